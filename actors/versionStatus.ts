@@ -11,6 +11,8 @@ export interface ServerVersions {
   readonly oldestNeeded: number;
   /** @internal The hashes of the sets of charts whose code this server has. */
   readonly chartSets?: readonly string[];
+  /** @internal The hash of its inactive charts, if all instances have fitted them at some time. */
+  readonly fittedCharts?: string;
   /** @internal False if the process has interrupted a step, or is stopping. */
   readonly wantsToLead?: boolean;
 }

@@ -22,11 +22,16 @@ import {
 } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
 import type { Catalog } from './state/storedCharts.js';
+import { previewMigration } from './upgrades/previewMigration.js';
 
 export interface ViewsOptions {
   readonly releases: Releases;
   readonly interrupter?: Interrupter | undefined;
   readonly isSimulated?: boolean | undefined;
+}
+
+function withReason(state: PackedState, { reason }: Instance): PackedState {
+  return reason === undefined ? state : { ...state, error: reason };
 }
 
 export class InstanceViews {
@@ -84,8 +89,22 @@ export class InstanceViews {
 
   /** Returns the tag for an instance's state, which has its own version unless it is migrated. */
   tagOf(instance: Instance | undefined): ReleaseTag {
-    const isStale = instance !== undefined && instance.release < this.#store.release;
-    return isStale && !this.code.migratesReads ? { release: instance.release } : this.releaseTag;
+    if (instance === undefined || instance.release >= this.#store.release) return this.releaseTag;
+    return { ...this.storedTagOf(instance), ...(this.code.migratesReads && this.releaseTag) };
+  }
+
+  /** Returns the tag for the result of `storedStateOf`. */
+  storedTagOf({ release, failure }: Instance): ReleaseTag {
+    const isAwaiting =
+      release < this.#store.release &&
+      !this.isInEntry &&
+      this.#store.logsResults &&
+      failure?.refusedBy === undefined;
+    return isAwaiting ? { release, awaitsMigration: true } : { release };
+  }
+
+  storedStateOf(instance: Instance): PackedState {
+    return withReason(parseState(instance.text), instance);
   }
 
   /** The tag that is added to responses. It says which version of the machines the log uses. */
@@ -138,14 +157,17 @@ export class InstanceViews {
     if (!this.needsMigration(instance.release) || instance.failure?.hasTimedOut)
       return parseState(instance.text);
     const { code } = this;
-    const migrate = () =>
-      code.semantics.migrate(release, versionedStateOf(instance), code.stepContext(0));
-    return this.isInEntry ? migrate() : this.runCheck(release, instance, migrate);
+    const context = code.stepContext(0);
+    const migrate = (at: number) =>
+      code.semantics.migrate(release, versionedStateOf(instance), { ...context, at });
+    if (this.isInEntry) return migrate(context.at);
+    return previewMigration(parseState(instance.text), (offsetMs) =>
+      this.runCheck(release, instance, () => migrate(context.at + offsetMs)),
+    );
   }
 
   #migratedState(instance: Instance): PackedState {
-    const state = this.#migrate(instance);
-    return instance.reason === undefined ? state : { ...state, error: instance.reason };
+    return withReason(this.#migrate(instance), instance);
   }
 
   /**

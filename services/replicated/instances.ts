@@ -168,6 +168,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       ...host,
       checkInstance: (instance, target) => real.upgrader.checkInstance(instance, target),
       assumedCharts: this.assumedCharts,
+      isReplaying: () => this.#isReplaying,
       onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
     });
     const gates = new EntryGates({

@@ -184,6 +184,8 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly instances: readonly ListedInstance<Ms, Name>[];
   /** The cursor to pass to `list` for the next page. Undefined on the last page. */
   readonly cursor: string | undefined;
+  /** Set if the filter has seen some instances with their state and context from before a migration. */
+  readonly isMigrating?: true;
 }
 
 type WorkerSettings = Omit<GroupWorkerOptions, 'releases' | 'logicByKey' | 'onAttemptEnded'>;

@@ -351,8 +351,6 @@ export function deployScenario(dice: Dice): ClientScenario {
       const late = await outlinesOf(['late']);
       const last = cluster.leader()!;
       await install(second, [last]);
-      // This server has never seen the instances fit, so as the leader it would refuse all steps.
-      if (cluster.leader() === last) world.handOver(ids.find((id) => id !== last)!);
       const hasStatus = (status: string) => async () =>
         (await logicOf('late').read()).status === status;
       await until(world, hasStatus('error'), 'an instance that does not fit fails');

@@ -73,7 +73,7 @@ export function checkBookkeeping(store: InstanceStore): string | undefined {
 export function checkScan(views: InstanceViews, dice: Dice): string | undefined {
   const { store } = views;
   const rows = instancesOf(store).map((instance) => ({
-    ...views.stateOf(instance),
+    ...views.storedStateOf(instance),
     ...parseAddress(instance.address),
     address: instance.address,
     condition: conditionOf(instance),

@@ -130,7 +130,7 @@ export async function readCatalog(
 
 async function summarizeMachines(connection: ActorConnection) {
   const catalog = await readCatalog(connection);
-  const allCounts = await countStates(connection, {});
+  const { counts: allCounts } = await countStates(connection, {});
   const machines = catalog.machines.map(({ name, storedName, chart, indexes }): MachineSummary => {
     const counts = allCounts.filter(({ machine }) => machine === storedName);
     const inCondition = (...conditions: readonly unknown[]) =>

@@ -11,6 +11,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
   return {
     releases: context.releases,
     position: context.sweep,
+    nowMs: () => context.nowMs(),
     getStore: () => context.store,
     // Use seed 0, so that an upgrade migrates a state exactly as a read of that state does.
     draftOptions: () => context.code.draftOptions(0, context.store.lastNumber),

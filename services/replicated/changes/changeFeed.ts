@@ -118,8 +118,12 @@ export class ChangeFeed {
 
   #currentState(address: string): InstanceChanges {
     const { version } = this.#source.store;
-    const { state, release } = this.#source.updateOf(address);
+    const { state, release, awaitsMigration } = this.#source.updateOf(address);
     const snapshot = state === undefined ? {} : { snapshot: state };
-    return { version, compacted: true, ...snapshot, ...(release !== undefined && { release }) };
+    const tag = {
+      ...(release !== undefined && { release }),
+      ...(awaitsMigration && { awaitsMigration }),
+    };
+    return { version, compacted: true, ...snapshot, ...tag };
   }
 }

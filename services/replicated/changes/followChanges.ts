@@ -218,8 +218,9 @@ function longPoll(
 }
 
 function updatesOf(response: InstanceChanges): readonly InstanceUpdate[] {
-  const { version, release } = response;
-  const releaseTag = release === undefined ? {} : { release };
+  const { version, release, awaitsMigration } = response;
+  const releaseTag =
+    release === undefined ? {} : { release, ...(awaitsMigration && { awaitsMigration }) };
   if ('changes' in response) return response.changes.map((change) => updateOf(change, releaseTag));
   return [{ version, state: response.snapshot, emitted: [], isCompacted: true, ...releaseTag }];
 }

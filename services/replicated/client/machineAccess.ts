@@ -1,9 +1,17 @@
 /** `actor`, `list` and `count`, for a client with the machines' code or with only their names. */
-import type { AnyStateMachine } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { copyValue } from '../../../actors/client/copyValue.js';
+import { Deadline } from '../../../actors/client/deadline.js';
 import type { ReadOptions } from '../../../actors/server.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import { sleep } from '../../../actors/time/retry.js';
 import type { ActorConnection } from '../changes/followChanges.js';
-import { countInstances, type InstanceCounts, listInstances } from '../listing/listInstances.js';
+import {
+  countInstances,
+  type InstanceCounts,
+  type ListedState,
+  listInstances,
+} from '../listing/listInstances.js';
 import { type InstanceFilter, listLimitMax, validateFilter } from '../listing/scanInstances.js';
 import {
   type Migrations,
@@ -11,12 +19,16 @@ import {
   publicNameOf,
   storedNameOf,
 } from '../machineVersions.js';
-import { resolveAddress } from '../state/instanceCommand.js';
+import { sendRequest } from '../sendRequest.js';
+import { parseAddress } from '../state/instance.js';
+import { type InstanceView, resolveAddress } from '../state/instanceCommand.js';
+import { type BatchingConnection, withBatching } from './directConnection.js';
 import {
   type ReplicatedLogic,
   type ReplicatedLogicOptions,
   replicatedLogic,
 } from './replicatedLogic.js';
+import { storeMigration } from './storeMigration.js';
 
 /** The machines by their names in the code. */
 type KnownMachines = ReadonlyMap<string, Pick<ReplicatedLogicOptions, 'hosted' | 'machine'>>;
@@ -24,6 +36,35 @@ type KnownMachines = ReadonlyMap<string, Pick<ReplicatedLogicOptions, 'hosted' |
 interface PageOptions extends InstanceFilter, ReadOptions {
   readonly limit?: number | undefined;
   readonly cursor?: string | undefined;
+}
+
+/** How many instances of a page are migrated at a time. */
+const migrationsAtOnce = 128;
+/** Previews of migrations hold up the client's process for about this many ms at a time. */
+const previewSliceMs = 10;
+
+/** Replaces the states that await their migration. Omits an instance that was removed meanwhile. */
+async function withMigrations(
+  connection: BatchingConnection,
+  states: readonly ListedState[],
+  deadline: Deadline<ReadOptions>,
+): Promise<readonly ListedState[]> {
+  const byAddress = new Map(states.map((state) => [state.address, state]));
+  const pending = states.filter((state) => state.awaitsMigration).map((state) => state.address);
+  while (pending.length > 0) {
+    const [batch, options] = [pending.splice(0, migrationsAtOnce), deadline.nextOptions()];
+    const stored = await Promise.all(
+      batch.map((it) => storeMigration(connection, parseAddress(it), options)),
+    );
+    for (const [position, address] of batch.entries()) {
+      const view: InstanceView | undefined =
+        stored[position] ??
+        (await sendRequest(connection, 'query', parseAddress(address), deadline.nextOptions()));
+      if (view === undefined) byAddress.delete(address);
+      else byAddress.set(address, { ...view, address });
+    }
+  }
+  return [...byAddress.values()];
 }
 
 export class MachineAccess {
@@ -52,15 +93,27 @@ export class MachineAccess {
     if (after !== undefined && typeof after !== 'string')
       throw new RangeError('cursor must come from the previous page');
     const [filter, readOptions] = this.#toStoredFilter(rest);
-    const page = await listInstances(connection, { ...filter, limit, after }, readOptions);
-    const instances = page.states.flatMap((state) => {
+    const clock = connection.clock ?? systemClock();
+    const deadline = new Deadline(clock, readOptions);
+    // A local read cannot wait for the log, so it takes the server's previews.
+    const isStored = readOptions.consistency !== 'local';
+    const query = { ...filter, limit, after, isStored };
+    const { states, next, ...flags } = await listInstances(connection, query, readOptions);
+    const current = await withMigrations(withBatching(connection, clock), states, deadline);
+    const instances: { machine: string; key: string; snapshot: AnyMachineSnapshot }[] = [];
+    let sliceEndMs = clock.monotonicMs() + previewSliceMs;
+    for (const state of current) {
       const { machine, key } = publicAddressOf(this.#release, state.address);
       // During a deploy, the cluster may have instances of a machine that this code lacks.
-      if (!this.#machines.has(machine)) return [];
+      if (!this.#machines.has(machine)) continue;
       const snapshot = this.actor(connection, machine, key, true).resolve(state.snapshot, state);
-      return { machine, key, snapshot };
-    });
-    return { instances, cursor: page.next };
+      instances.push({ machine, key, snapshot });
+      if ((state.release ?? 1) >= this.#release.version || clock.monotonicMs() < sliceEndMs)
+        continue;
+      await sleep(clock, 0, readOptions.signal);
+      sliceEndMs = clock.monotonicMs() + previewSliceMs;
+    }
+    return { instances, cursor: next, ...flags };
   }
 
   async count(connection: ActorConnection, options: PageOptions = {}): Promise<InstanceCounts> {

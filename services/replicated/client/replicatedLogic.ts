@@ -72,6 +72,7 @@ import {
   type SendResult,
 } from '../state/instanceCommand.js';
 import { activeTrace } from '../tracing.js';
+import { previewMigration } from '../upgrades/previewMigration.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
 import { withClusterTime } from './clusterTime.js';
@@ -84,6 +85,7 @@ import {
   reportRejection,
   withoutError,
 } from './proxyLogic.js';
+import { storeMigration } from './storeMigration.js';
 
 export interface ExecuteOptions extends CallOptions {
   /**
@@ -249,7 +251,12 @@ class InstanceProxy {
   }
 
   async #find(options?: ReadOptions): Promise<AnyMachineSnapshot | undefined> {
-    const view = await this.#query(options);
+    const deadline = new Deadline(this.#clock, options);
+    let view = await this.#query(options);
+    if (view?.awaitsMigration)
+      view =
+        (await storeMigration(this.#connection, this.#instanceQuery(), deadline.nextOptions())) ??
+        view;
     return view && this.#resolveServerState(view.snapshot, view);
   }
 
@@ -414,15 +421,30 @@ class InstanceProxy {
 
   #follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void, input: unknown): Unsubscribe {
     const { connection } = this.#options;
+    let latest: InstanceUpdate | undefined;
+    const deliver = (update: InstanceUpdate): void => {
+      // Ignore older updates: a lagging server may still report a failure that `retry` or
+      // `forget` has already resolved.
+      if (update.version >= this.#versionMin) onUpdate(this.#toProxyUpdate(update));
+    };
     const subscriber: Subscriber = {
       onUpdate: (update) => {
-        // Ignore older updates: a lagging server may still report a failure that `retry` or
-        // `forget` has already resolved.
-        if (update.version >= this.#versionMin) onUpdate(this.#toProxyUpdate(update));
+        latest = update;
+        if (!update.awaitsMigration) return deliver(update);
+        // The migration arrives as the next change. The preview serves only if that is refused.
+        if (update.isCompacted) onUpdate({ ...this.#toProxyUpdate(update), snapshot: (it) => it });
+        const { isCompacted: _, ...preview } = update;
+        void storeMigration(this.#connection, this.#instanceQuery()).then((stored) => {
+          if (stored === undefined && latest === update) deliver(preview);
+        });
       },
       onStopped: (error) => onUpdate(failureUpdate(error)),
     };
-    const cancel = subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber);
+    const stop = subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber);
+    const cancel = (): void => {
+      latest = undefined;
+      stop();
+    };
     if (input === undefined) return cancel;
     try {
       this.#senderOf(self).start(copyPacked(pack(input, 'input')));
@@ -469,11 +491,20 @@ class InstanceProxy {
   #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
     if (migrationsFrom(release, from).length === 0) return this.#resolve(state);
-    const versionedState = { address: addressOf(hosted.name, key), state, from };
+    const address = addressOf(hosted.name, key);
     const { stepTimeoutMs = Number.POSITIVE_INFINITY } = release;
-    const migrate = () => migrateState(release, versionedState, this.#stepContext());
+    const context = this.#stepContext();
+    const migrate = (offsetMs: number): PackedState =>
+      withinTimeLimit(systemInterrupter(), stepTimeoutMs, () => {
+        const at = context.at + offsetMs;
+        return migrateState(
+          release,
+          { address, state: copyPacked(state), from },
+          { ...context, at },
+        );
+      });
     try {
-      return this.#resolve(withinTimeLimit(systemInterrupter(), stepTimeoutMs, migrate));
+      return this.#resolve(previewMigration(state, migrate));
     } catch (error) {
       // A page of instances must not wait for one timeout after another.
       if (this.#options.isTolerant !== true || error instanceof MigrationTimeout) throw error;

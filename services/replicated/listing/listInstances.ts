@@ -36,6 +36,8 @@ export interface InstanceCounts {
   /** The number of instances that are running, have finished (`done`), or have failed (`error`). */
   readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
   readonly byMachine: Readonly<Record<string, number>>;
+  /** Set if some instances were counted by their state and context from before a migration. */
+  readonly isMigrating?: true;
 }
 
 const timeoutMsDefault = 5_000;
@@ -44,15 +46,22 @@ export async function listInstances(
   connection: ActorConnection,
   query: Omit<ScanQuery, 'scan'> & { readonly limit: number },
   options?: ReadOptions,
-): Promise<{ readonly states: readonly ListedState[]; readonly next: string | undefined }> {
+): Promise<{
+  readonly states: readonly ListedState[];
+  readonly next: string | undefined;
+  readonly isMigrating?: true;
+}> {
   const states: ListedState[] = [];
-  const deadline = new Deadline(connection.clock ?? systemClock(), options);
+  const clock = connection.clock ?? systemClock();
+  const deadline = new Deadline(clock, options);
   let next = query.after;
+  let isMigrating = false;
   do {
     const limit = query.limit - states.length;
     const scanQuery = { ...query, scan: 'list', limit, after: next } as const;
     const results = await scanAllShards(connection, scanQuery, deadline.nextOptions());
     next = lowestCursor(results);
+    isMigrating ||= results.some((result) => result.isMigrating);
     const listedStates = results
       .flatMap(({ instances, release = 1 }) =>
         instances.map((state) => ({ release, ...state }) as ListedState),
@@ -61,8 +70,10 @@ export async function listInstances(
       .sort((a, b) => (a.address < b.address ? -1 : 1));
     if (listedStates.length > limit) next = listedStates[limit - 1]!.address;
     for (const state of listedStates.slice(0, limit)) states.push(state);
+    // A server in this process responds at once, so its previews would add up to one long pause.
+    if (isMigrating && options?.consistency === 'local') await sleep(clock, 0);
   } while (next !== undefined && states.length < query.limit);
-  return { states, next };
+  return { states, next, ...(isMigrating && { isMigrating }) };
 }
 
 function lowestCursor(results: readonly ScanResult[]): string | undefined {
@@ -74,26 +85,29 @@ export async function countInstances(
   filter: InstanceFilter,
   options?: ReadOptions,
 ): Promise<InstanceCounts> {
-  return summarize(await countStates(connection, filter, options));
+  const { counts, isMigrating } = await countStates(connection, filter, options);
+  return { ...summarize(counts), ...(isMigrating && { isMigrating }) };
 }
 
 export async function countStates(
   connection: ActorConnection,
   filter: InstanceFilter,
   options?: ReadOptions,
-): Promise<readonly StateCount[]> {
+): Promise<{ readonly counts: readonly StateCount[]; readonly isMigrating: boolean }> {
+  let isMigrating = false;
   const counts: StateCount[] = [];
   const deadline = new Deadline(connection.clock ?? systemClock(), options);
   const scan = async (query: ScanQuery): Promise<void> => {
     const results = await scanAllShards(connection, query, deadline.nextOptions());
     for (const result of results) for (const count of result.counts) counts.push(count);
+    isMigrating ||= results.some((result) => result.isMigrating);
     const unfinishedScans = results.filter(({ next }) => next !== undefined);
     await Promise.all(
       unfinishedScans.map(({ shards, next }) => scan({ ...query, shards, after: next })),
     );
   };
   await scan({ ...filter, scan: 'count' });
-  return counts;
+  return { counts, isMigrating };
 }
 
 export function summarize(counts: readonly StateCount[]): InstanceCounts {

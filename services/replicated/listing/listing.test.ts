@@ -72,7 +72,7 @@ describe('count', () => {
     expect((await machines.count(connection, { state: 'closed' })).total).toBe(0);
   });
 
-  it('counts instances that wait for their migration under their new state', async () => {
+  it('counts instances that wait for their migration under their stored state', async () => {
     const before = replicate({ order: chart });
     const machines = replicate(
       { order: createMachine({ initial: 'draft', states: { draft: {} } }) },
@@ -81,8 +81,12 @@ describe('count', () => {
     const log = new InstancesLog(machines() as unknown as Instances);
     log.apply({ machine: 'order', key: 'a', event: { type: 'other' }, release: 1 });
     await machines.upgrade(connectionTo(log));
-    expect((await machines.count(connectionTo(log))).byState).toEqual({ draft: 1 });
-    expect((await machines.list(connectionTo(log), { state: 'draft' })).instances).toHaveLength(1);
+    expect(await machines.count(connectionTo(log))).toMatchObject({
+      byState: { open: 1 },
+      isMigrating: true,
+    });
+    const { instances } = await machines.list(connectionTo(log), { state: 'open' as never });
+    expect(instances.map(({ snapshot }) => snapshot.value)).toEqual(['draft']);
   });
 
   it('ends a query after a slow migration, so that heartbeats go on', async () => {
@@ -98,9 +102,9 @@ describe('count', () => {
       log.apply({ machine: 'order', key, event: { type: 'other' }, release: 1 });
     await machines.upgrade(connectionTo(log));
     migrationCount = 0;
-    expect(log.instances.query({ scan: 'list' } as never)).toMatchObject({ next: 'order/b' });
-    expect(migrationCount).toBe(2);
+    expect(log.instances.query({ scan: 'list' } as never)).toMatchObject({ next: 'order/a' });
     expect((await machines.count(connectionTo(log))).total).toBe(5);
+    expect(migrationCount).toBe(2);
     expect((await machines.list(connectionTo(log))).instances).toHaveLength(5);
   });
 });

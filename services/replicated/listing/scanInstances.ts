@@ -1,4 +1,7 @@
-/** Serves one group's list and count queries. Each query does bounded work and returns a cursor. */
+/**
+ * Serves one group's list and count queries. Each query does bounded work and returns a cursor.
+ * Filters and counts see the stored states, so they use the indexes during a migration too.
+ */
 import { matchesState, type StateValue } from 'xstate';
 import type {
   ContextFilter,
@@ -40,6 +43,8 @@ export interface ScanQuery extends InstanceFilter {
   readonly condition?: InstanceCondition | undefined;
   /** Lists summaries instead of states. Earlier releases ignore this field and `condition`. */
   readonly isSummary?: boolean;
+  /** Lists states as they are stored. A client of an earlier release expects them migrated. */
+  readonly isStored?: boolean;
 }
 
 export interface StateCount {
@@ -64,6 +69,8 @@ export interface ScanResult extends ReleaseTag {
   readonly counts: readonly StateCount[];
   /** Confirms the filter `context`, which earlier releases ignore. */
   readonly hasContextFilter?: true;
+  /** Set if the filter has seen states of an earlier version. */
+  readonly isMigrating?: true;
   /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
   readonly next?: string;
 }
@@ -120,22 +127,25 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
   const buckets = store.index
     .buckets()
     .filter((bucket) => machine === undefined || bucket.machine === machine);
-  const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
+  const isMigrating =
+    (store.upgradedFrom > 0 || !store.logsResults) &&
+    buckets.some((it) => it.release < store.release);
   const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
   const result = {
     shards,
     instances: scan.instances,
     counts: [],
     ...releaseTag,
+    ...(isMigrating && { isMigrating }),
     ...(context && { hasContextFilter: true as const }),
   };
-  if (shards.length === 0 || (areBucketsCurrent && matchingBuckets.length === 0)) return result;
+  if (shards.length === 0 || matchingBuckets.length === 0) return result;
   const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined && !context;
-  if (isFromIndex && areBucketsCurrent && scan.subtractOtherShards()) {
+  if (isFromIndex && scan.subtractOtherShards()) {
     for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
     return { ...result, counts: scan.counts() };
   }
-  const next = scan.run(areBucketsCurrent ? matchingBuckets : undefined);
+  const next = scan.run(matchingBuckets);
   return { ...result, counts: scan.counts(), ...(next === undefined ? {} : { next }) };
 }
 
@@ -202,12 +212,11 @@ class Scan {
   }
 
   /** Returns the addresses from `first` on that may match, from the most selective index. */
-  #candidates(first: string, buckets: readonly StateBucket[] | undefined): Iterable<string> {
+  #candidates(first: string, buckets: readonly StateBucket[]): Iterable<string> {
     const { index, fieldIndex } = this.#source.store;
     const { machine = '', condition = 'normal', context = {} } = this.#query;
     const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
-    if (buckets === undefined || !paths?.length)
-      return (index.byCondition[condition] ?? index.addresses).from(first);
+    if (!paths?.length) return (index.byCondition[condition] ?? index.addresses).from(first);
     const open = (path: string) =>
       fieldIndex!.addresses(buckets, path, String(context[path]), first);
     const probes = paths.map(open);
@@ -220,13 +229,14 @@ class Scan {
 
   /**
    * Examines instances in address order. Returns the last address if it stops early. `buckets` are
-   * the matching states, unless some instances need a migration, which no index reflects.
+   * the matching states.
    */
-  run(buckets: readonly StateBucket[] | undefined): string | undefined {
+  run(buckets: readonly StateBucket[]): string | undefined {
     const source = this.#source;
     const { machine, prefix = '', after = '', limit = listLimitMax, scan, context } = this.#query;
     const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
     let [workSpent, length, last] = [0, 0, after];
+    const isStored = this.#query.isStored === true && source.store.logsResults;
     const endMs = source.nowMs() + migrationSliceMs;
     for (const address of this.#candidates(
       after > addressPrefix ? after : addressPrefix,
@@ -241,26 +251,26 @@ class Scan {
       if (!address.startsWith(prefix, slash + 1)) continue;
       if (!this.#shards.has(shardOfAddress(address))) continue;
       const instance = source.store.get(address)!;
-      const isMigrated = source.needsMigration(instance.release);
-      const migrated = isMigrated ? source.stateOf(instance, true) : undefined;
-      if (isMigrated) workSpent += source.nowMs() > endMs ? workBudget : migrationCost;
-      const label = labelOf(isMigrated ? JSON.stringify(migrated) : instance.text);
+      const label = labelOf(instance.text);
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
       if (match === undefined) continue;
       if (context !== undefined) {
         workSpent += instance.text.length / parsedLengthPerWork;
-        if (!matchesContext(migrated ? migrated.context : contextOf(instance), context)) continue;
+        if (!matchesContext(contextOf(instance), context)) continue;
       }
       if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
       else if (this.#query.isSummary === true) {
         this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });
       } else {
-        this.instances.push({
-          address,
-          snapshot: migrated ?? source.stateOf(instance),
-          ...source.tagOf(instance),
-        });
+        if (source.needsMigration(instance.release) && !isStored) {
+          const snapshot = source.stateOf(instance, true);
+          this.instances.push({ address, snapshot, ...source.releaseTag });
+          workSpent += source.nowMs() > endMs ? workBudget : migrationCost;
+        } else {
+          const snapshot = source.storedStateOf(instance);
+          this.instances.push({ address, snapshot, ...source.storedTagOf(instance) });
+        }
         length += instance.text.length;
       }
     }

@@ -127,6 +127,8 @@ export function instanceEndedMessage(address: string): string {
 export interface ReleaseTag {
   /** The version of the machines; absent means 1. */
   readonly release?: number;
+  /** @internal Set if the group is about to migrate the instance; see `storeMigration`. */
+  readonly awaitsMigration?: true;
 }
 
 export interface InstanceResult extends InstanceView {

@@ -7,7 +7,7 @@
  *
  * 1. A majority has its code, and the instances fit: it activates its own charts.
  * 2. A member has the active code: it hands its leadership over.
- * 3. The instances have fitted at some time, and the switch is reversible or has a majority: it
+ * 3. The instances have fitted on some member, and the switch is reversible or has a majority: it
  *    activates its own charts. An instance that has stopped fitting fails.
  * 4. Otherwise it refuses the steps, which have no effect, until one of these cases applies.
  *
@@ -24,6 +24,7 @@ import type { MachineRelease, Releases } from '../machineVersions.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
 import { FitCheck, type Obstacle } from './fitCheck.js';
+import { oncePerShape } from './fittingShapes.js';
 import { chartSetOf } from './skeleton.js';
 import { describeObstacles, type Upgrader } from './upgrader.js';
 
@@ -34,6 +35,8 @@ export interface DeploymentHost {
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
   getStore(): InstanceStore;
+  /** Whether the server is applying the entries that it had at its start. */
+  isReplaying(): boolean;
   onUnfit(reason: string): void;
 }
 
@@ -112,6 +115,7 @@ export class Deployment {
     const own = {
       ...noting(blockedBy ?? 'this server has other charts'),
       ...(blockedBy && { blockedBy }),
+      ...(this.#check?.fit.hasPassed && { fittedCharts: this.#check.id }),
     };
     if (this.#isSuperseded || (blockedBy === undefined && this.#check?.fit.hasResult)) return own;
     const problem = blockedBy && `cannot run the instances: ${blockedBy}`;
@@ -136,6 +140,9 @@ export class Deployment {
       this.#hasWarned = false;
       return;
     }
+    // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
+    const fit = this.#check?.fit;
+    if (fit !== undefined && this.#host.isReplaying()) fit.passedVersionMin = fit.store.version;
     if (!this.#isSuperseded) this.#checkSoon();
     if (this.#proposeEntry !== undefined) this.#planAfter(0);
   }
@@ -178,7 +185,9 @@ export class Deployment {
     if (fit === undefined || !isInformed) return undefined;
     if (!fit.hasResult) return 'wait';
     const isSafe = (hasMajority || set.version === store.release) && (fits || !holder);
-    return fit.hasPassed && isSafe ? activation : undefined;
+    const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
+    if (fits && !hasPassed) return 'wait';
+    return hasPassed && isSafe ? activation : undefined;
   }
 
   get #code(): MachineRelease {
@@ -259,7 +268,9 @@ export class Deployment {
     const fit: FitCheck = new FitCheck({
       clock: log.clock,
       store,
-      tryInstance: (instance) => checkInstance(instance, this.#code),
+      tryInstance: oncePerShape(store, chartSetOf(this.#code), (instance) =>
+        checkInstance(instance, this.#code),
+      ),
       isNeeded: () => this.#check?.fit === fit && this.#host.getStore() === store,
       onPassEnded: () => {
         const problem = describeObstacles(fit.unfit.values()).describe(this.#code.version);

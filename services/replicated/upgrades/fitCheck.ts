@@ -22,24 +22,37 @@ export type Obstacle = readonly [instance: Instance, error: unknown];
 /** The work of one slice, in instances that are read. Trying one costs `tryCost`. */
 const sliceWorkMax = 10_000;
 const tryCost = 100;
+/** A migration may take any time, so a slice also ends after this many ms. */
+export const sliceMsMax = 10;
 /** The pause between two passes: at least this many ms, and 1 ms for each 200 instances. */
 const pauseMsMin = 100;
 
 export class FitCheck {
   readonly store: InstanceStore;
-  /** Whether some pass has found that all instances fit. */
-  hasPassed = false;
+  /** A pass over an older version of the store does not count for `hasPassed`. */
+  passedVersionMin = 0;
+  #passedVersion = -1;
   readonly #host: FitCheckHost;
   readonly #unfit = new Map<string, Obstacle>();
   /** The store's version at the start of the latest complete pass; -1 before the first. */
   #checkedVersion = -1;
   #isRunning = false;
   #cancelPause: (() => void) | undefined;
-  #hasTimedOut = false;
+  /** The instance whose migration has timed out. The check rests until it is removed. */
+  #slow: Instance | undefined;
 
   constructor(host: FitCheckHost) {
     this.#host = host;
     this.store = host.store;
+  }
+
+  /** Whether some pass has found that all instances fit. */
+  get hasPassed(): boolean {
+    return this.#passedVersion >= this.passedVersionMin;
+  }
+
+  get #hasTimedOut(): boolean {
+    return this.#slow !== undefined;
   }
 
   get hasResult(): boolean {
@@ -56,6 +69,10 @@ export class FitCheck {
 
   /** Schedules a pass if instances have changed. An urgent pass starts without a pause. */
   update(isUrgent: boolean): void {
+    if (this.#slow !== undefined && this.store.get(this.#slow.address) === undefined) {
+      this.#slow = undefined;
+      this.#checkedVersion = -1;
+    }
     if (this.isCurrent || this.#isRunning || (this.#cancelPause && !isUrgent)) return;
     this.#cancelPause?.();
     const hasPause = this.hasResult && !isUrgent;
@@ -71,11 +88,13 @@ export class FitCheck {
   #checkFrom(firstPage: number, version: number): void {
     if (!this.#host.isNeeded()) return void (this.#isRunning = false);
     let page: number | undefined = firstPage;
+    const endMs = this.#host.clock.monotonicMs() + sliceMsMax;
     for (let work = 0; page !== undefined && work < sliceWorkMax && !this.#hasTimedOut; ) {
       const { instances, next } = this.store.table.pagesFrom(page, 1);
       for (const instance of instances)
         work += instance.version > this.#checkedVersion && this.#check(instance) ? tryCost : 1;
       page = next;
+      if (instances.length > 0 && this.#host.clock.monotonicMs() > endMs) break;
     }
     if (page !== undefined && !this.#hasTimedOut)
       return this.#host.clock.defer(() => this.#checkFrom(page, version));
@@ -83,7 +102,7 @@ export class FitCheck {
       if (this.store.get(address) === undefined) this.#unfit.delete(address);
     this.#checkedVersion = version;
     this.#isRunning = false;
-    this.hasPassed ||= this.#unfit.size === 0;
+    if (this.#unfit.size === 0) this.#passedVersion = version;
     this.#host.onPassEnded();
     this.update(false);
   }
@@ -95,7 +114,7 @@ export class FitCheck {
     try {
       return this.#host.tryInstance(instance);
     } catch (error) {
-      this.#hasTimedOut = error instanceof MigrationTimeout;
+      if (error instanceof MigrationTimeout) this.#slow = instance;
       this.#unfit.set(instance.address, [instance, error]);
       return true;
     }

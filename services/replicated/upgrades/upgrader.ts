@@ -27,6 +27,7 @@ import {
   upgradeEvent,
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
+import { sliceMsMax } from './fitCheck.js';
 import {
   IncompatibilityList,
   type UpgradeCheckResult,
@@ -70,6 +71,8 @@ interface Recheck {
 export interface UpgraderHost {
   readonly position: SweepPosition;
   readonly releases: Releases;
+  /** See `InstanceViews.nowMs`. */
+  readonly nowMs: () => number;
   getStore(): InstanceStore;
   draftOptions(): DraftOptions;
   store(draft: Draft): void;
@@ -106,8 +109,18 @@ export class Upgrader {
     if (upgrade <= release)
       return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
     const target = this.targetOf(upgrade);
-    const { instances, next } = table.pagesFrom(page, instancesPerBatch);
-    const { obstacles, hasTimedOut } = findIncompatibilities(instances, (instance) =>
+    const { nowMs } = this.host;
+    const endMs = nowMs() + sliceMsMax;
+    let next = page as number | undefined;
+    function* batch(): Generator<Instance> {
+      for (let count = 0; next !== undefined && count < instancesPerBatch; ) {
+        const pages = table.pagesFrom(next, 1);
+        [count, next] = [count + pages.instances.length, pages.next];
+        yield* pages.instances;
+        if (nowMs() > endMs) return;
+      }
+    }
+    const { obstacles, hasTimedOut } = findIncompatibilities(batch(), (instance) =>
       this.host.runCheck(target, instance, () => this.tryAdapting(instance, target)),
     );
     const { unfit, keys } = obstacles;
@@ -288,7 +301,7 @@ export function isLeftBehind(
 
 /** Tries each instance. Stops after one that times out, because all others may take as long. */
 function findIncompatibilities(
-  instances: readonly Instance[],
+  instances: Iterable<Instance>,
   tryUpgrade: (instance: Instance) => void,
   timeoutClass: ErrorClass = MigrationTimeout,
 ) {

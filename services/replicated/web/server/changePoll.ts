@@ -6,6 +6,7 @@
 import type { EventObject } from 'xstate';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
+import { storeMigration } from '../../client/storeMigration.js';
 import { unpack } from '../../packing/pack.js';
 import type { InstanceChange, InstanceChanges } from '../../state/instanceCommand.js';
 import { RejectedRequest, toWireError } from '../clientError.js';
@@ -67,7 +68,7 @@ export class ChangePoll {
   }
 
   async #readAll(caller: Caller): Promise<void> {
-    const { watches } = this.#options.service;
+    const { watches, connection } = this.#options.service;
     const read = (index: number) =>
       this.#deliver(caller, index, async ({ access }) => {
         await access.assertAllowed({ action: 'read' });
@@ -75,7 +76,10 @@ export class ChangePoll {
         if (after !== undefined && this.#waitMs > 0 && watches.covers({ ...address, after }))
           return { version: after, changes: [] };
         // Read the initial state linearizably, so that a reloaded page never shows an older state.
-        return this.#query(index, after === undefined);
+        const changes = await this.#query(index, after === undefined);
+        if (!changes.awaitsMigration) return changes;
+        await storeMigration(connection, address, { timeoutMs: readTimeoutMs });
+        return this.#query(index, true);
       });
     const indexes = [...this.#cursors.keys()];
     for (let from = 0; from < indexes.length; from += concurrentReadsMax) {
