@@ -1,6 +1,7 @@
 /** `raftchart actors check`: tries a module's machines on a backup or a running cluster. */
 import { RaftError } from '../../actors/raftError.js';
 import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
+import { definitionOf } from '../../services/replicated/replicate.js';
 import { findUnfitInstances } from '../../services/replicated/upgrades/findUnfitInstances.js';
 import { badInput, CliError } from '../cliError.js';
 import { openInput } from '../cluster/backup/streams.js';
@@ -43,6 +44,10 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
   const total = countText(instanceCount, 'instance');
   if (unfit.length === 0) lines.push(`${total} can follow ${target}`);
   else if (isSameVersion) lines.push('to convert them, raise `version` and add `migrate`');
+  if (!isSameVersion && definitionOf(machines).options.migratePayloads === undefined) {
+    const remedy = 'list those with a new meaning in `migratePayloads`';
+    lines.unshift(`older events, messages, inputs and outputs will arrive unchanged; ${remedy}`);
+  }
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
 }

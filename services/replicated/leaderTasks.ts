@@ -110,8 +110,9 @@ export class LeaderTasks {
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */
   #runActions(address: string, actions: readonly LeaderAction[]): void {
+    const { release } = this.#options.replica.context.store;
     const send = (delivery: Delivery) =>
-      runDetached(() => this.leaderContext.propose({ kind: 'relay', address, delivery }));
+      runDetached(() => this.leaderContext.propose({ kind: 'relay', address, delivery, release }));
     const onError = (error: unknown) => this.#options.onActionError?.(error, address);
     this.leaderContext.clock.defer(() => {
       for (const action of actions) {

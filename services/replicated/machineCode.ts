@@ -3,10 +3,12 @@ import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceD
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
+import { parseState } from './packing/packedState.js';
 import type { StepContext } from './sandbox/stepContext.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Draft } from './stepResult.js';
 import type { MachineStep } from './stepRunner.js';
+import { convertsPayloads, PayloadConverter } from './upgrades/convertPayloads.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
   readonly releases: Releases;
@@ -26,7 +28,8 @@ export class MachineCode {
   }
 
   /** Runs a machine. A server that has the step's logged result does not call this. */
-  readonly compute = ({ base, delivery, input, seed, lastNumber }: MachineStep): Draft => {
+  readonly compute = (step: MachineStep): Draft => {
+    const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
     const options = this.draftOptions(seed, lastNumber);
     return delivery === undefined
       ? beginDraft(this.release(), base.address, input, options)
@@ -62,6 +65,23 @@ export class MachineCode {
       finalKeptMs,
       lastNumber,
       largeStates: this.#largeStates,
+    };
+  }
+
+  protected withCurrentPayload(step: MachineStep): MachineStep {
+    const { base, delivery, input, seed } = step;
+    const [release, from] = [this.release(), (delivery ?? input)?.from];
+    if (from === undefined || !convertsPayloads(release, from)) return step;
+    const converter = new PayloadConverter(release, base.address, this.stepContext(seed));
+    if (delivery === undefined)
+      return {
+        ...step,
+        input: { value: converter.startInput(input!.value, from), from: release.version },
+      };
+    const receiver = () => parseState(base.text).actors?.find((it) => it.number === delivery.to);
+    return {
+      ...step,
+      delivery: { ...delivery, event: converter.event(delivery.event, from, receiver) },
     };
   }
 

@@ -13,10 +13,12 @@ import {
   type PackedMachineState,
   type PackedState,
   parseState,
+  sessionIdOf,
 } from './packing/packedState.js';
 import { inSandbox } from './sandbox/sandbox.js';
 import type { StepContext } from './sandbox/stepContext.js';
 import { type Instance, parseAddress } from './state/instance.js';
+import type { PayloadMigrations } from './upgrades/payloadVersions.js';
 
 /** The state of an instance that was written by an earlier version of the machines. */
 export interface OldInstance {
@@ -65,6 +67,10 @@ export interface Migrations {
   readonly version: number;
   /** Converts states that earlier machine versions wrote. If undefined, they are used unchanged. */
   readonly migrate: Migrate | undefined;
+  /** Converts the payloads of earlier versions, by the stored name of their machine. */
+  readonly payloads?: ReadonlyMap<string, PayloadMigrations>;
+  /** Set in a client without the code. Unless it is `versioned`, `version` is that of the log. */
+  readonly withoutCode?: 'versioned' | 'unversioned';
   /** Whether to detect nondeterminism by running the first step of each kind twice. */
   readonly traps: boolean | undefined;
   /** The version that was given as `before`. */
@@ -198,21 +204,30 @@ export function migrateState(
   const { address } = versioned;
   let { state, from } = versioned;
   for (const link of migrationsFrom(release, from)) {
-    const migrate = prepareMigration(link, { address, state, from }, withPlaceholders);
+    const migrate = prepareMigration(
+      link,
+      { address, state, from },
+      withPlaceholders,
+      context.runsOnce,
+    );
     state = inSandbox(context, `migrate ${address}`, migrate);
     from = link.version;
   }
   return state;
 }
 
-/** Decodes a state, and returns the function that passes it through one version's `migrate`. */
+/**
+ * Decodes a state, and returns the function that passes it through one version's `migrate`. A step
+ * that every server runs must keep its result, so it leaves `hasAllChildren` off.
+ */
 export function prepareMigration(
   release: Migrations,
   { address, state, from }: VersionedState,
   extension: Extension | undefined,
+  hasAllChildren = false,
 ): () => PackedState {
   const { migrate } = release;
-  const migration = new Migration(state, extension);
+  const migration = new Migration(state, extension, hasAllChildren);
   const old: OldInstance = { ...publicAddressOf(release, address), ...migration.unpackRoot() };
   return () => migration.packRoot(migrate!(old, from));
 }
@@ -235,24 +250,37 @@ class Migration {
   readonly #state: PackedState;
   readonly #actors: Map<number, PackedActor>;
   readonly #extension: Extension | undefined;
+  /** By parent, the running children whose id a later spawn has taken, with their session ids. */
+  readonly #shadowed = new Map<number, [string, number][]>();
 
-  constructor(state: PackedState, extension: Extension | undefined) {
+  constructor(state: PackedState, extension: Extension | undefined, hasAllChildren: boolean) {
     this.#state = state;
     this.#actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
     this.#extension = extension;
+    if (!hasAllChildren || state.actors === undefined) return;
+    const machines = [state, ...state.actors.map((actor) => actor.state)];
+    const listed = new Set(machines.flatMap((it) => it?.childIds?.map(([, n]) => n) ?? []));
+    for (const { number, parent, hasEnded } of state.actors) {
+      if (hasEnded === true || listed.has(number)) continue;
+      if (!this.#shadowed.has(parent)) this.#shadowed.set(parent, []);
+      this.#shadowed.get(parent)!.push([sessionIdOf(number), number]);
+    }
   }
 
   unpackRoot(): Omit<OldInstance, 'machine' | 'key'> {
     const { output, error } = this.#state;
     return {
-      ...this.#unpackMachine(this.#state),
+      ...this.#unpackMachine(0, this.#state),
       ...(output === undefined ? {} : { output: unpack(output, 'output', this.#extension) }),
       ...(error === undefined ? {} : { error: unpack(error, 'error', this.#extension) }),
     };
   }
 
-  #unpackMachine({ status, value, context, history, childIds }: PackedMachineState) {
-    const children = childIds?.map(([id, number]) => [id, this.#unpackChild(number)]);
+  #unpackMachine(actor: number, { status, value, context, history, childIds }: PackedMachineState) {
+    const shadowed = this.#shadowed.get(actor);
+    const children = (shadowed ? [...shadowed, ...(childIds ?? [])] : childIds)?.map(
+      ([id, number]) => [id, this.#unpackChild(number)],
+    );
     return {
       status,
       ...(history === undefined ? {} : { history }),
@@ -264,14 +292,14 @@ class Migration {
 
   #unpackChild(number: number): OldChild {
     const { src, state, snapshot } = this.#actors.get(number)!;
-    if (state !== undefined) return { src, ...this.#unpackMachine(state) };
+    if (state !== undefined) return { src, ...this.#unpackMachine(number, state) };
     const { status, context } = unpack(snapshot, 'snapshot', this.#extension) as OldChild;
     return { src, status, ...(context === undefined ? {} : { context }) };
   }
 
   packRoot(migrated: OldInstance): PackedState {
     const { status, output, error, history } = migrated;
-    const { value, context, ...childIds } = this.#packMachine(this.#state, migrated);
+    const { value, context, ...childIds } = this.#packMachine(0, this.#state, migrated);
     const { actors, lastActor } = this.#state;
     return {
       status,
@@ -286,10 +314,12 @@ class Migration {
     };
   }
 
-  #packMachine(oldState: PackedMachineState, migrated: OldInstance | OldChild) {
+  #packMachine(actor: number, oldState: PackedMachineState, migrated: OldInstance | OldChild) {
     const { value, context, children } = migrated;
+    const shadowed = new Map(this.#shadowed.get(actor));
+    for (const [id, number] of shadowed) if (children?.[id]) this.#packChild(number, children[id]);
     const unknownId = Object.keys(children ?? {}).find(
-      (id) => oldState.childIds?.some(([childId]) => childId === id) !== true,
+      (id) => !shadowed.has(id) && oldState.childIds?.some(([childId]) => childId === id) !== true,
     );
     if (unknownId !== undefined) throw new Error(`migrate cannot add the child ${unknownId}`);
     const childIds = oldState.childIds?.filter(([id, number]) => {
@@ -311,7 +341,7 @@ class Migration {
     if (actor.state !== undefined) {
       const { order: _, history: _history, childIds: _ids, ...keptFields } = actor.state;
       const { history } = migrated;
-      const fields = this.#packMachine(actor.state, migrated);
+      const fields = this.#packMachine(number, actor.state, migrated);
       actor.state = { ...keptFields, ...fields, ...(history === undefined ? {} : { history }) };
     } else if (migrated.context !== undefined) {
       const context = pack(migrated.context, `the context of ${actor.id}`, this.#extension);

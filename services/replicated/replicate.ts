@@ -60,6 +60,7 @@ import type { InstanceFilter } from './listing/scanInstances.js';
 import {
   type MachineRelease,
   type Migrate,
+  type Migrations,
   publicAddressOf,
   publicNameOf,
   Releases,
@@ -74,10 +75,12 @@ import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
 import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
+import type { PayloadMigrations } from './upgrades/payloadVersions.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { activitiesByKey } from './upgrades/skeleton.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { validateMachine } from './validation/validateMachine.js';
+import { validatePayloads } from './validation/validatePayloads.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 
@@ -135,6 +138,11 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly storedAs?: { readonly [K in keyof Ms]?: string };
   /** Converts states that earlier machine versions wrote. By default they are used unchanged. */
   readonly migrate?: Migrate;
+  /**
+   * For each machine, converts the events, inputs and outcomes whose meaning this version has
+   * changed. Those that it does not list reach this version unchanged.
+   */
+  readonly migratePayloads?: { readonly [K in keyof Ms]?: PayloadMigrations };
   /**
    * Interval at which servers compare their states during an upgrade of raftchart, in ms.
    * Afterwards they compare every entry. Default: 10,000.
@@ -204,6 +212,8 @@ export interface Replicated<Ms extends MachinesByName> {
   readonly shardCount: number;
   /** Returns the shard of an instance. */
   shardOf(machine: keyof Ms & string, key: string): number;
+  /** @internal This version's migrations. */
+  readonly release: Migrations;
   /** @internal Returns the name that commands use for a machine; see `storedAs`. */
   storedNameOf(machine: string): string;
   /** @internal Starts a worker in the copy of raftchart that has defined the activities. */
@@ -347,6 +357,7 @@ export function replicate<Ms extends MachinesByName>(
   };
   const members = {
     storedNameOf: (name: string) => storedNameOf(newest, name),
+    release: newest,
     createWorker,
     actor,
     upgrade,
@@ -391,7 +402,8 @@ function createRelease<Ms extends MachinesByName>(
     return dryRun(hostedMachine, machine.id);
   });
   if (findings.length > 0) throw new NotReplicable(findings);
-  const stepOptions = { migrate, traps, finalKeptMs, stepTimeoutMs };
+  const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
+  const stepOptions = { migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
   const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
   return { version, machines: hosted, indexes, storedNames, earlier, autoUpgrade, ...stepOptions };
 }

@@ -16,6 +16,13 @@ export interface Delivery {
   readonly to?: number | undefined;
   /** The actors that get the event in turn, as long as none has handled it. */
   readonly fallbacks?: readonly number[] | undefined;
+  /** The version of the machines that has made the event. Default: that of the instance. */
+  readonly from?: number | undefined;
+}
+
+/** Adds the version that has made a delivery's event, if that is known. */
+export function madeBy(from: number | undefined, delivery: Delivery): Delivery {
+  return from === undefined ? delivery : { ...delivery, from };
 }
 
 export interface StepBase {

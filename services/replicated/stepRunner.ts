@@ -26,7 +26,7 @@ export interface MachineStep extends Step {
   readonly base: DraftBase;
   readonly delivery: Delivery | undefined;
   /** The input of a new instance. Default: what the option `input` gives. */
-  readonly input: { readonly value: unknown } | undefined;
+  readonly input: { readonly value: unknown; readonly from: number } | undefined;
 }
 
 export interface StepRunner {

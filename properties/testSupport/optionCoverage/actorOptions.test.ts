@@ -50,6 +50,7 @@ const label = notDrawn('It is only a name for people.');
 const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   input: account((it) => it.hasInput),
   indexes: account((it) => it.indexes),
+  migratePayloads: notDrawn('Test: convertPayloads.'),
   storedAs: account((it) => it.storedAs),
   history: account((it) => it.history === false),
   entries: account(({ history }) => history && history.entries === 1),
@@ -142,6 +143,7 @@ const browsers: CoverageTable<WebHandlerOptions<any, any> & WebLimits & WebClien
   bufferedBytesMax: slowReaders,
   transferMs: slowReaders,
   headers: web((it) => it.isAsync),
+  version: notDrawn('No web run deploys. Test: convertPayloads.'),
   whenFailed: web((it) => it.whenFailed),
   credentials: notDrawn('The client only passes it on to `fetch`.'),
   fetch: virtual,
@@ -170,6 +172,7 @@ type Processes = Omit<
 >;
 
 const processes: CoverageTable<Processes> = {
+  version: notDrawn('Test: connect.all.e2e.'),
   bootstrap: notDrawn('It initializes a real folder. Test: connect.all.e2e.'),
   timeoutMs: notDrawn('It limits the first wait for a real socket, before any event.'),
 };

@@ -42,8 +42,7 @@ export type SystemCommand =
   | ReportCommand
   | SendCommand
   | BatchCommand
-  /** Carries an event that a plain function action sent to an actor in the same instance. */
-  | { readonly kind: 'relay'; readonly address: string; readonly delivery: Delivery }
+  | RelayCommand
   /** Carries messages from the outbox of another group. */
   | {
       readonly kind: 'deliver';
@@ -72,6 +71,15 @@ export type SystemCommand =
   | Decision
   | RepairCommand
   | OperatorCommand;
+
+/** Carries an event that a plain function action sent to an actor in the same instance. */
+export interface RelayCommand {
+  readonly kind: 'relay';
+  readonly address: string;
+  readonly delivery: Delivery;
+  /** The version of the machines that has the action. It needs feature level 7. */
+  readonly release?: number | undefined;
+}
 
 /** The leader's decision on the entry `index`, or on `entries` from there. It changes nothing. */
 export type Decision = ResultsCommand | SlowStepsCommand | SealCommand | VerdictCommand;

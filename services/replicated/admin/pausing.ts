@@ -36,12 +36,12 @@ export function holdMessage(store: InstanceStore, message: Message, logTimeMs: n
 export function holdDelivery(
   store: InstanceStore,
   instance: Instance,
-  { event, to }: Delivery,
+  { event, to, from }: Delivery,
   logTimeMs: number,
 ): void {
   if (instance.timers.length >= limits.timersPerInstanceMax) return;
   const number = store.lastNumber + 1;
-  const timer = { id: undefined, dueMs: logTimeMs, number, event, to };
+  const timer = { id: undefined, dueMs: logTimeMs, number, event, to, ...(from && { from }) };
   store.change({ ...instance, timers: [...instance.timers, timer], lastNumber: number });
 }
 

@@ -11,13 +11,18 @@ import {
   scheduleRetry,
   withClaim,
 } from '../activities/activityClaims.js';
-import type { ClaimCommand, ReportCommand, SettleCommand } from '../activities/systemCommand.js';
+import type {
+  ClaimCommand,
+  RelayCommand,
+  ReportCommand,
+  SettleCommand,
+} from '../activities/systemCommand.js';
 import type { AssignCommand } from '../activities/workerProtocol.js';
 import { holdDelivery } from '../admin/pausing.js';
 import { unstorableResult } from '../failure.js';
 import { parseState } from '../packing/packedState.js';
 import { messageLimits } from '../state/outbox.js';
-import { activityDelivery, type Delivery } from '../stepResult.js';
+import { activityDelivery, type Delivery, madeBy } from '../stepResult.js';
 import type { CoreParts } from './timers.js';
 
 export class ActivityCommands {
@@ -72,7 +77,11 @@ export class ActivityCommands {
     const error = typeof unstorable === 'string' ? unstorableResult(unstorable) : undefined;
     const source = { number, activity, cause: 'activity', error } as const;
     steps.setCause(activity.trace);
-    steps.applyInternalEvent({ ...instance, activities }, delivery, source);
+    steps.applyInternalEvent(
+      { ...instance, activities },
+      madeBy(activity.claim!.release, delivery),
+      source,
+    );
   }
 
   /** Applies outcomes within the entry's budget. The leader proposes the others again. */
@@ -106,7 +115,7 @@ export class ActivityCommands {
         kind === 'delivery'
           ? (value as unknown as Delivery)
           : activityDelivery(activity, kind, value);
-      if (steps.applyInternalEvent(instance, delivery, source)) continue;
+      if (steps.applyInternalEvent(instance, madeBy(claim.release, delivery), source)) continue;
       // Take the count back, so that the leader proposes this report again.
       replaceActivity(store, counted, pending.activity);
       return;
@@ -114,7 +123,8 @@ export class ActivityCommands {
   }
 
   /** Applies an event that a plain function action sent, if this group still runs the instance. */
-  relay(address: string, delivery: Delivery, index: number): void {
+  relay({ address, delivery: sent, release }: RelayCommand, index: number): void {
+    const delivery = madeBy(release, sent);
     const { context, upgrader, outgoing, steps } = this.parts;
     const { store, logTimeMs } = context;
     upgrader.adapt(address);

@@ -22,6 +22,7 @@ import {
   type Rejected,
   resolveAddress,
   type SendCommand,
+  type SenderVersion,
   type SendResult,
   unpackEvent,
 } from '../state/instanceCommand.js';
@@ -29,6 +30,7 @@ import { type Receipt, truncateErrors } from '../state/receipts.js';
 import { resultStateOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
+import { versionOfSender } from '../upgrades/payloadVersions.js';
 import { BatchResultBuilder } from './batchResult.js';
 import type { CoreParts } from './timers.js';
 
@@ -44,8 +46,10 @@ export class ClientEvents {
     const { timers, steps } = this.parts;
     const address = this.#prepare(command, logTimeMs);
     unpackEvent(command);
+    this.assertVersion(command);
     timers.fireBeforeEvent(address);
-    return steps.applyEvent(address, command.event as never, seedOf(index, address));
+    const delivery = { event: command.event as never, from: versionOfSender(command) };
+    return steps.applyEvent(address, delivery, seedOf(index, address));
   }
 
   /** Returns the reply to `send`. */
@@ -94,6 +98,7 @@ export class ClientEvents {
     const { context, steps } = this.parts;
     const { store } = context;
     const { id, start, events } = command;
+    const from = versionOfSender(command);
     const receipt = this.receiptOf(command, address);
     const obstacle = this.#fireTimers(command, address, receipt);
     if (receipt !== undefined && receipt.isPartial !== true) {
@@ -110,7 +115,9 @@ export class ClientEvents {
       start !== undefined && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
       const input =
-        start.input === undefined ? undefined : { value: unpack(copyPacked(start.input), 'input') };
+        start.input === undefined
+          ? undefined
+          : { value: unpack(copyPacked(start.input), 'input'), from };
       steps.start(address, input, seedOf(index, address));
     }
     let draft: Draft | undefined;
@@ -119,7 +126,7 @@ export class ClientEvents {
       if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
-        draft = steps.applyEvent(address, event, seedOf(index, `${position} ${address}`));
+        draft = steps.applyEvent(address, { event, from }, seedOf(index, `${position} ${address}`));
         outcomes.push({ handled: draft.handled });
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
@@ -158,6 +165,17 @@ export class ClientEvents {
 
   protected get needsReplies(): boolean {
     return !this.parts.context.store.isSpeculative;
+  }
+
+  /** Throws if the payloads have a meaning that the active version does not know yet. */
+  protected assertVersion({ releaseMin = 0 }: SenderVersion): void {
+    const { release } = this.parts.context.store;
+    if (!(releaseMin > release)) return;
+    const problem = `the call needs version ${releaseMin} of the machines`;
+    throw new Backpressure(
+      `${problem}, and the group runs version ${release}; finish the deploy`,
+      'unfit',
+    );
   }
 
   /** An event that an older chart did not know has not used up its id. */
@@ -210,6 +228,7 @@ export class ClientEvents {
   /** Throws why events must wait. A duplicate must not be rejected, so it gets that as a result. */
   #fireTimers(command: SendCommand, address: string, receipt?: Receipt): Backpressure | undefined {
     try {
+      this.assertVersion(command);
       this.parts.timers.fireBeforeEvent(address);
       return undefined;
     } catch (error) {

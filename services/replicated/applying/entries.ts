@@ -130,7 +130,7 @@ export class Entries {
       case 'report':
         return activities.report(command);
       case 'relay':
-        return activities.relay(command.address, command.delivery, entry.index);
+        return activities.relay(command, entry.index);
       case 'settle':
         observer?.onOutcome(command);
         return activities.settle(command);
@@ -139,7 +139,7 @@ export class Entries {
         return activities.settleAll(command.outcomes);
       case 'deliver':
         store.release ||= context.catalog(command.release ?? 1).version;
-        if (messages.accept(command.messages, command.charts).length === command.messages.length)
+        if (messages.accept(command.messages, command).length === command.messages.length)
           return undefined;
         // The sending group then resends them all, and those that were applied are skipped.
         throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');

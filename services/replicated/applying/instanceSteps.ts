@@ -67,7 +67,13 @@ export class InstanceSteps {
   }
 
   /** Applies the event of a client or a message, creating the instance if needed. */
-  applyEvent(address: string, event: Packed, seed: number, cause: HistoryCause = 'event'): Draft {
+  applyEvent(
+    address: string,
+    delivery: Delivery,
+    seed: number,
+    cause: HistoryCause = 'event',
+  ): Draft {
+    const { event } = delivery;
     const { store, runner, code } = this.context;
     const writer = this.#writer;
     const instance = store.get(address);
@@ -77,7 +83,7 @@ export class InstanceSteps {
       // If the initial state is already final, the event is not delivered.
       if (initial && initial.state.status !== 'active') draft = { ...initial, handled: false };
       else {
-        const step = this.#stepOf(initial ?? instance!, { event }, seed, initial?.lastNumber);
+        const step = this.#stepOf(initial ?? instance!, delivery, seed, initial?.lastNumber);
         try {
           draft = runner.runStep(step, code.compute) as Draft;
         } catch (error) {
@@ -109,13 +115,15 @@ export class InstanceSteps {
     const [{ address }, { event }, writer] = [instance, delivery, this.#writer];
     try {
       if (source.error !== undefined) throw source.error;
-      const draft = this.draft(instance, delivery, seedOf(-number, address));
+      const step = this.#stepOf(instance, delivery, seedOf(-number, address));
+      const draft = this.context.runner.runStep(step, this.context.code.compute) as Draft;
       if (!draft.isChanged) writer.update(instance);
       writer.store(draft);
       writer.trace(address, cause, event, draft);
       writer.record(address, cause, { event, state: draft.state });
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
+      if (thrown instanceof StepTimeout) this.chargeTimeout();
       if (this.mustWait(thrown)) return false;
       const error = asError(thrown);
       writer.trace(address, cause, event, error);

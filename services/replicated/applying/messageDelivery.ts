@@ -21,7 +21,7 @@ import {
   watermarksOf,
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
-import type { Draft } from '../stepResult.js';
+import { type Draft, madeBy } from '../stepResult.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -36,6 +36,12 @@ const rejectionReasons = {
   threw: 'threw',
   unhandled: 'invalid',
 } as const;
+
+/** The version and the id of the charts that the sending group runs. Empty for this group. */
+interface SendingGroup {
+  readonly release?: number;
+  readonly charts?: string | undefined;
+}
 
 export class MessageDelivery {
   /**
@@ -102,20 +108,27 @@ export class MessageDelivery {
    * messages that are now received. The others exceed the budget of the entry, or must wait for
    * capacity or a deploy, and with them all later messages of their channel.
    */
-  accept(messages: readonly NumberedMessage[], senderCharts?: string): readonly NumberedMessage[] {
+  accept(
+    messages: readonly NumberedMessage[],
+    sender: SendingGroup = {},
+  ): readonly NumberedMessage[] {
     const { store } = this.parts.context;
     const waitingChannels = new Set<number>();
-    return messages.filter((message) => {
-      if (store.outbox.isReceived(message)) return true;
-      const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
-      const admitted = mustWait ? undefined : this.admit(message, senderCharts);
-      if (admitted === undefined || !this.deliver(admitted)) {
-        waitingChannels.add(channelOf(message));
-        return false;
+    const received: NumberedMessage[] = [];
+    for (const message of messages) {
+      if (!store.outbox.isReceived(message)) {
+        const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
+        const versioned = this.parts.outgoing.withRelease(message, sender.release);
+        const admitted = mustWait ? undefined : this.admit(versioned, sender.charts);
+        if (admitted === undefined || !this.deliver(admitted)) {
+          waitingChannels.add(channelOf(message));
+          continue;
+        }
+        store.outbox.markReceived(message);
       }
-      store.outbox.markReceived(message);
-      return true;
-    });
+      received.push(message);
+    }
+    return received;
   }
 
   /** Removes delivered messages from the outbox, except those of shards that are being moved. */
@@ -156,12 +169,8 @@ export class MessageDelivery {
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */
   protected withIdentity(message: Message): Message {
     if (message.isBounce) return message;
-    const [{ release }, handlers] = [this.parts.context.store, this.#handlersFor(message)];
-    return {
-      ...message,
-      ...(release > 1 && { release }),
-      ...(handlers !== undefined && { handlers }),
-    };
+    const handlers = this.#handlersFor(message);
+    return handlers === undefined ? message : { ...message, handlers };
   }
 
   /**
@@ -208,7 +217,12 @@ export class MessageDelivery {
     const [address, event] = [message.to, JSON.parse(message.event) as Packed];
     try {
       timers.fireBeforeEvent(address, heldSinceMs);
-      return steps.applyEvent(address, event, seedOf(context.logTimeMs, address), 'message');
+      return steps.applyEvent(
+        address,
+        { event, from: message.release },
+        seedOf(context.logTimeMs, address),
+        'message',
+      );
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
       if (steps.mustWait(thrown)) return 'backpressure';
@@ -261,6 +275,10 @@ export class MessageDelivery {
     const [to, ...ancestors] = senders;
     const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
     const source = { number: store.version, cause: 'message' } as const;
-    return steps.applyInternalEvent(instance, { event: bounce, ...route }, source);
+    return steps.applyInternalEvent(
+      instance,
+      madeBy(message.release, { event: bounce, ...route }),
+      source,
+    );
   }
 }

@@ -8,7 +8,7 @@ import {
 } from '../messages/sendToInstance.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { Rejection } from '../rejection.js';
-import { addressOf } from '../state/instance.js';
+import { addressOf, type Instance } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import { createMessage, lengthOf, type Message, messageLimits } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
@@ -69,7 +69,8 @@ export class OutgoingMessages {
       unpackEvent({ event });
       const message = createMessage(from, addressOf(machine.name, key), event);
       const { length } = message.event;
-      if (length <= eventLengthMax) return this.withReturnFields(message, sent);
+      if (length <= eventLengthMax)
+        return this.withRelease(this.withReturnFields(message, sent), store.release);
       const problem = `a message has ${length} characters; the limit is ${eventLengthMax}`;
       throw new Rejection('tooLarge', problem);
     });
@@ -89,12 +90,29 @@ export class OutgoingMessages {
     const bounce = isBounce
       ? { from: to, to, event }
       : createMessage(to, from, { ...fields, event: JSON.parse(event) as Packed });
-    this.#messages.push({ ...this.withReturnFields(bounce, { senders }), isBounce: true });
+    const returned = this.withRelease(this.withReturnFields(bounce, { senders }), message.release);
+    this.#messages.push({ ...returned, isBounce: true });
   }
 
   /** Adds the bounces that waited for an instance. Call it when the instance stops failing. */
   unpark(address: string): void {
     for (const bounce of this.context.store.outbox.unpark(address)) this.#messages.push(bounce);
+  }
+
+  /** Adds the version that has made a message, unless the message names it already. */
+  withRelease<M extends Message>(message: M, release: number | undefined): M {
+    return message.release !== undefined || !release ? message : { ...message, release };
+  }
+
+  /** Gives an instance's version to the messages that wait for it since an earlier feature level. */
+  beforeMigration(instance: Instance): void {
+    const { store, logTimeMs } = this.context;
+    const { address, pause, failure, release } = instance;
+    for (const bounce of failure === undefined ? [] : store.outbox.unpark(address))
+      store.outbox.park(this.withRelease(bounce, release), logTimeMs);
+    if (pause === undefined || pause.inbox.every((it) => it.release !== undefined)) return;
+    const inbox = pause.inbox.map((message) => this.withRelease(message, release));
+    store.change({ ...instance, pause: { ...pause, inbox }, lastNumber: store.lastNumber });
   }
 
   /** Adds the fields that say when and to which actor a message is returned, and its trace. */

@@ -119,10 +119,10 @@ export class Repairs {
     const { context, steps, writer, events } = this.parts;
     const [{ store }, { address, failure }] = [context, instance];
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
-    const { to, fallbacks } = failure!;
+    const { to, fallbacks, from } = failure!;
     const recorded = to === noActor ? {} : { event };
     if (event !== undefined) {
-      const delivery = { event, to, fallbacks };
+      const delivery = { event, to, fallbacks, from };
       const draft = steps.draft(restored, delivery, seedOf(index, address), lastNumber);
       writer.store(draft);
       if (draft.isChanged) {

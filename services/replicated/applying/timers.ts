@@ -4,6 +4,7 @@ import { removeTimer } from '../evaluation/instanceDraft.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { Instance, Timer } from '../state/instance.js';
+import { madeBy } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { Upgrader } from '../upgrades/upgrader.js';
 import type { InstanceSteps, StepsParts } from './instanceSteps.js';
@@ -84,7 +85,7 @@ export class Timers {
       this.expire(instance);
       return true;
     }
-    const delivery = { event: timer.event, to: timer.to };
+    const delivery = madeBy(timer.from, { event: timer.event, to: timer.to });
     const timers = removeTimer(instance.timers, timer);
     invariant(timers.length < instance.timers.length, 'TimerFiresOnce');
     const source = { number: timer.number, cause: 'timer' } as const;

@@ -16,6 +16,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
     // Use seed 0, so that an upgrade migrates a state exactly as a read of that state does.
     draftOptions: () => context.code.draftOptions(0, context.store.lastNumber),
     store: (draft) => {
+      outgoing.beforeMigration(context.store.get(draft.address)!);
       outgoing.withOutboxLimit(Number.POSITIVE_INFINITY, () => writer.store(draft));
       writer.record(draft.address, 'upgrade');
     },

@@ -72,6 +72,7 @@ import {
   type SendResult,
 } from '../state/instanceCommand.js';
 import { activeTrace } from '../tracing.js';
+import { senderVersionOf } from '../upgrades/payloadVersions.js';
 import { previewMigration } from '../upgrades/previewMigration.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
@@ -356,7 +357,7 @@ class InstanceProxy {
       machine: hosted.name,
       key,
       event: event as never,
-      release: release.version,
+      ...senderVersionOf(release, hosted.name, { events: [event] }),
       ...trace,
     };
     return this.#submitWhenSupported(command, options);
@@ -375,7 +376,7 @@ class InstanceProxy {
       ...activeTrace(),
       ...batch,
       ...(id === undefined ? {} : { id }),
-      release: release.version,
+      ...senderVersionOf(release, hosted.name, batch),
     });
   }
 

@@ -3,6 +3,7 @@ import { supports } from '../../../actors/capabilities.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import { MachineCode } from '../machineCode.js';
 import type { MachineRelease } from '../machineVersions.js';
+import type { MachineStep } from '../stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
 export class LegacyCode extends MachineCode {
@@ -18,6 +19,10 @@ export class LegacyCode extends MachineCode {
 
   override get migratesReads(): boolean {
     return !this.host.store.logsResults || super.migratesReads;
+  }
+
+  protected override withCurrentPayload(step: MachineStep): MachineStep {
+    return this.host.store.logsResults ? super.withCurrentPayload(step) : step;
   }
 
   protected override get runsOnce(): boolean {

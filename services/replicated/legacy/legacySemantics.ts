@@ -4,7 +4,12 @@ import { supports } from '../../../actors/capabilities.js';
 import { asError } from '../../../actors/raftError.js';
 import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import { type PendingActivity, scheduleRetry, withClaim } from '../activities/activityClaims.js';
-import type { OperatorCommand, RepairCommand, SettleCommand } from '../activities/systemCommand.js';
+import type {
+  OperatorCommand,
+  RelayCommand,
+  RepairCommand,
+  SettleCommand,
+} from '../activities/systemCommand.js';
 import type { RecordedStep } from '../admin/historyRecorder.js';
 import { ActivityCommands } from '../applying/activityCommands.js';
 import { ClientEvents } from '../applying/clientEvents.js';
@@ -48,6 +53,12 @@ class LegacyOutgoingMessages extends OutgoingMessages {
     super.send(from, events);
   }
 
+  override withRelease<M extends Message>(message: M): M {
+    return message;
+  }
+
+  override beforeMigration(): void {}
+
   protected override withReturnFields(message: Message, fields: ReturnFields): Message {
     const isReliable = supports(this.context.store.rules, 'reliableBounces');
     return isReliable ? super.withReturnFields(message, fields) : message;
@@ -57,7 +68,8 @@ class LegacyOutgoingMessages extends OutgoingMessages {
 class LegacyWriter extends InstanceWriter {
   override fail(instance: Instance, cause: FailureCause): Instance {
     const canFail = supports(this.context.store.rules, 'failedInstances');
-    return canFail ? super.fail(instance, cause) : this.update(instance);
+    const { from: _, ...delivery } = cause.delivery;
+    return canFail ? super.fail(instance, { ...cause, delivery }) : this.update(instance);
   }
 
   override record(address: string, cause: HistoryCause, step?: RecordedStep): void {
@@ -108,6 +120,8 @@ class LegacyEvents extends ClientEvents {
   protected override get needsReplies(): boolean {
     return !this.parts.context.store.logsResults || super.needsReplies;
   }
+
+  protected override assertVersion(): void {}
 
   protected override unknownTypeOf(): undefined {
     return undefined;
@@ -172,6 +186,10 @@ class LegacyActivities extends ActivityCommands {
     const claimed = withClaim(store, pending, entry, wasLost && store.isBounded);
     return store.hasActorSystems ? claimed : { ...pending.activity, claim: claimed.claim! };
   };
+
+  override relay(command: RelayCommand, index: number): void {
+    super.relay({ ...command, release: undefined }, index);
+  }
 
   override settle(outcome: SettleCommand): void {
     const { hasActorSystems, logsResults } = this.parts.context.store;

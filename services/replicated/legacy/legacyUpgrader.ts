@@ -7,6 +7,7 @@ import type { MachineRelease } from '../machineVersions.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
+import { payloadLevelProblem } from '../upgrades/payloadVersions.js';
 import type { UpgradeCheckResult, UpgradeQuery } from '../upgrades/requestUpgrade.js';
 import { recheckedMax, Upgrader } from '../upgrades/upgrader.js';
 import { olderServerReason } from './singleActorStepper.js';
@@ -14,8 +15,10 @@ import { olderServerReason } from './singleActorStepper.js';
 export class LegacyUpgrader extends Upgrader {
   override check(query: UpgradeQuery): UpgradeCheckResult {
     const { release, rules } = this.host.getStore();
-    if (supports(rules, 'versionedOptions') || release === 0 || query.upgrade <= release)
-      return super.check(query);
+    const isMigration = release > 0 && query.upgrade > release;
+    const problem = isMigration && payloadLevelProblem(this.targetOf(query.upgrade));
+    if (problem) throw new Error(problem);
+    if (supports(rules, 'versionedOptions') || !isMigration) return super.check(query);
     const { machines } = this.targetOf(query.upgrade);
     for (const name of this.host.releases.codeFor(release).machines.keys()) {
       if (!machines.has(name))

@@ -20,6 +20,8 @@ export interface Timer {
   readonly actor?: number | undefined;
   /** The number of the actor that receives the event. Absent for the root. */
   readonly to?: number | undefined;
+  /** The version of the machines that has made the event. Default: that of the instance. */
+  readonly from?: number | undefined;
   /** When the timer was set, in ms of log time. Stored only for an `after` with a named delay. */
   readonly armedMs?: number;
   /** Set by backpressure: the log time before which the timer is not tried again, in ms. */
@@ -53,6 +55,9 @@ export interface Activity {
     readonly leaseMs?: number;
     /** The function that the worker must run; see `codeIdentity.ts`. */
     readonly key?: string;
+    /** After a migration of payloads: the version that runs the attempt, and its input there. */
+    readonly release?: number;
+    readonly input?: Packed;
   };
   /** The `traceparent` of the call that has caused the activity; see `../tracing.ts`. */
   readonly trace?: string;
@@ -85,6 +90,8 @@ export interface InstanceFailure {
   readonly to?: number | undefined;
   /** The actors that get `event` in turn if `to` does not handle it. */
   readonly fallbacks?: readonly number[] | undefined;
+  /** The version of the machines that has made the event. Default: that of the instance. */
+  readonly from?: number | undefined;
   readonly timers: readonly Timer[];
   /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];
@@ -105,7 +112,7 @@ export interface Message {
   readonly senders?: readonly number[];
   /** Set if the message must be returned if no transition takes it. */
   readonly returnUnhandled?: true;
-  /** In an outbox: the sender's version of the machines, if it is above 1. */
+  /** The version of the machines that has made the event. Absent below feature level 7. */
   readonly release?: number;
   /** In an outbox: the transitions that the sender's charts have for it; see `handlersOf`. */
   readonly handlers?: string;

@@ -8,15 +8,23 @@ import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import type { Stored } from './commandCodec.js';
 
+/** Says which version of the machines has made the events and the input of a command. */
+export interface SenderVersion {
+  /** The sender's version of the machines. The first command in a log sets the log's version. */
+  readonly release?: number;
+  /** The oldest version that gives the payloads the same meaning. It needs feature level 7. */
+  readonly releaseMin?: number;
+  /** Set if `release` says nothing about the payloads, because the sender lacks the code. */
+  readonly isUnversioned?: true;
+}
+
 /** Sends an event to the instance of `machine` with this key. */
-export interface InstanceCommand {
+export interface InstanceCommand extends SenderVersion {
   readonly machine: string;
   /** The key of the instance, at most 1,024 characters long. */
   readonly key: string;
   /** The event, encoded with `pack`, which leaves plain JSON unchanged. */
   readonly event: EventObject;
-  /** The sender's version of the machines. The first command in a log sets the log's version. */
-  readonly release?: number;
   /** The caller's W3C `traceparent`. It is ignored below feature level 6. */
   readonly trace?: string;
 }
@@ -25,7 +33,7 @@ export interface InstanceCommand {
  * A command for one instance that can carry several events, the input for creating the instance,
  * and an idempotency key. Below feature level 4 it fails without effect.
  */
-export interface SendCommand {
+export interface SendCommand extends SenderVersion {
   readonly kind: 'send';
   readonly machine: string;
   readonly key: string;
@@ -41,7 +49,6 @@ export interface SendCommand {
    */
   readonly isDivisible?: true;
   readonly trace?: string;
-  readonly release?: number;
 }
 
 /** Carries events for several instances. It needs feature level 4. */

@@ -30,6 +30,7 @@ import {
 } from '../evaluation/hostedLogic.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
+import { noActor } from '../failure.js';
 import { endActor, type MachineRelease } from '../machineVersions.js';
 import { copyJson, type Packed } from '../packing/pack.js';
 import {
@@ -47,6 +48,7 @@ import { type Activity, parseAddress, type Timer } from '../state/instance.js';
 import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
 import { MissingState } from '../stepRunner.js';
+import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { inlineSitesOf, matchInlineSites } from './inlineLogic.js';
 
 export interface ReleaseChange {
@@ -75,14 +77,15 @@ export function upgradeDraft(
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
   // If an `after` timer caused the failure, the upgrade may rename its event. So treat the failed
   // event as a pending timer, with the number 0.
-  const { event, to } = failure;
+  const { event, to, from } = failure;
   const type = (event as EventObject | undefined)?.type ?? '';
-  const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
+  const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to, from };
   const timers = failure.timers.concat(event === undefined ? [] : { ...redelivery, actor: to });
   const resumedBase = { ...base, timers, activities: failure.activities };
   const upgrade = new InstanceUpgrade(change, resumedBase, options);
   const draft = upgrade.draft();
-  const failedEvent = draft.timers.find(({ number }) => number === 0)?.event ?? event;
+  const { event: failedEvent, from: eventVersion } =
+    draft.timers.find(({ number }) => number === 0) ?? redelivery;
   const state = { ...draft.state, status: 'error' } as const;
   return {
     ...draft,
@@ -95,6 +98,7 @@ export function upgradeDraft(
       refusedBy: undefined,
       refusedByCharts: undefined,
       hasTimedOut: undefined,
+      from: eventVersion,
       ...(failedEvent === undefined ? {} : { event: upgrade.renameOutcome(failedEvent) }),
       timers: draft.timers.filter(({ number }) => number !== 0),
       activities: draft.activities,
@@ -139,6 +143,8 @@ class InstanceUpgrade {
   /** The logic of each actor, before and after the upgrade. */
   readonly #logics = new Map<number, readonly [HostedLogic | undefined, HostedLogic | undefined]>();
   readonly #activities: readonly Activity[];
+  /** Set if the new version converts payloads. */
+  readonly #payloads: PayloadConverter | undefined;
   #timers: readonly Timer[];
   #lastNumber: number;
   /** The children whose invocations have been found in the new chart. */
@@ -156,6 +162,8 @@ class InstanceUpgrade {
     this.#machineName = machine;
     this.#key = key;
     this.#timers = timers;
+    if (this.#isLogged && convertsPayloads(change.release, from))
+      this.#payloads = new PayloadConverter(change.release, address, options.stepContext);
     this.#lastNumber = options.lastNumber;
     const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
     // Each migration gets its own copy, because `migrate` may mutate its argument.
@@ -181,6 +189,7 @@ class InstanceUpgrade {
     if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
     // Drop the timer that removes a finished instance, as `migrate` may have made it active.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
+    this.#timers = this.#timers.map((timer) => this.#convertTimer(timer));
     this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
     this.#adaptMachine(0);
     // Parents have lower numbers, so each child was already renamed or stopped by its parent.
@@ -255,6 +264,8 @@ class InstanceUpgrade {
     this.#actors.set(number, { ...child, src });
     const [oldLogic, logic] = [childLogic(oldParent, oldSrc), childLogic(newParent, src)];
     this.#logics.set(number, [oldLogic, logic]);
+    if (child.hasEnded === true && this.#payloads !== undefined)
+      this.#actors.set(number, this.#payloads.endedChild({ ...child, src }, this.#base.release));
     if (!this.#isRunning(number)) return;
     if (
       logic === undefined ||
@@ -273,8 +284,14 @@ class InstanceUpgrade {
       const actor = this.#actors.get(number);
       return actor === undefined ? [] : [...pathOf(actor.parent), actor.src];
     };
-    const { id } = this.#actors.get(activity.actor!)!;
-    return { ...activity, id, source: activitySource(pathOf(activity.actor!)) };
+    const child = this.#actors.get(activity.actor!)!;
+    const adapted = { ...activity, id: child.id, source: activitySource(pathOf(child.number)) };
+    return this.#payloads?.activity(adapted, this.#base.release, child) ?? adapted;
+  }
+
+  #convertTimer(timer: Timer): Timer {
+    if (this.#payloads === undefined || timer.to === noActor) return timer;
+    return this.#payloads.timer(timer, this.#base.release, this.#actors.get(timer.to ?? 0));
   }
 
   #adaptMachine(number: number): void {

@@ -14,6 +14,7 @@
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
+import { supports } from '../../../actors/capabilities.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type {
   ServerVersions,
@@ -25,6 +26,7 @@ import type { InstanceStore } from '../state/instanceStore.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
 import { FitCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
+import { payloadLevelProblem } from './payloadVersions.js';
 import { chartSetOf } from './skeleton.js';
 import { describeObstacles, type Upgrader } from './upgrader.js';
 
@@ -99,7 +101,7 @@ export class Deployment {
   /** Why this server cannot take over, if that is known. */
   get #blockedBy(): string | undefined {
     if (!this.lacksCode) return undefined;
-    if (!this.#isOutdated) return this.#obstacle;
+    if (!this.#isOutdated) return this.#levelProblem ?? this.#obstacle;
     const [active, own] = [this.#host.getStore().release, this.#code.version];
     const remedy = `deploy version ${active}, or give these machines a higher version`;
     return `the log is at version ${active} of the machines, and this server has ${own}: ${remedy}`;
@@ -199,6 +201,12 @@ export class Deployment {
     return !releases.isDevelopment && this.#code.version < this.#host.getStore().release;
   }
 
+  get #levelProblem(): string | undefined {
+    const { rules, release } = this.#host.getStore();
+    const isEarly = this.#code.version > release && !supports(rules, 'codeIdentity');
+    return isEarly ? payloadLevelProblem(this.#code) : undefined;
+  }
+
   #hasActiveCode({ chartSets, deployed }: ServerVersions): boolean {
     const { charts, release } = this.#host.getStore();
     // Shards from a group of an earlier release can bring a version without its charts.
@@ -262,7 +270,7 @@ export class Deployment {
   #fitCheck(): FitCheck | undefined {
     const { log, checkInstance } = this.#host;
     const store = this.#host.getStore();
-    if (this.#isOutdated || store.charts === undefined) return undefined;
+    if (this.#isOutdated || this.#levelProblem || store.charts === undefined) return undefined;
     const { id } = chartSetOf(this.#code);
     if (this.#check?.id === id && this.#check.fit.store === store) return this.#check.fit;
     const fit: FitCheck = new FitCheck({

@@ -71,7 +71,16 @@ function parseSend(fields: Fields): SendRequest {
     throw badRequest(`events must be a list of ${countMin} to ${eventsMax} events`);
   }
   const address = parseAddress(fields);
-  const request = { op: 'send', ...address, id: asText(id, 'id', idLengthMax), events } as const;
+  const version = fields['version'] !== undefined && {
+    version: asCount(fields['version'], 'version'),
+  };
+  const request = {
+    op: 'send',
+    ...address,
+    id: asText(id, 'id', idLengthMax),
+    events,
+    ...version,
+  } as const;
   if (start === undefined) return request;
   const { input } = asFields(start, 'start');
   return { ...request, start: input === undefined ? {} : { input: input as never } };

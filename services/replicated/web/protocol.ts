@@ -32,6 +32,8 @@ export interface SendRequest extends Address {
   readonly id: string;
   readonly start?: { readonly input?: Packed };
   readonly events: readonly Packed[];
+  /** The version of the machines that the page was written for. */
+  readonly version?: number | undefined;
 }
 
 /** A client's position in an instance's change feed. `after` is absent in the first poll. */

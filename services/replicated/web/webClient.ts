@@ -4,6 +4,7 @@ import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { encodeBase64 } from '../../../actors/wire/base64.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
+import { assertClientVersion } from '../upgrades/payloadVersions.js';
 import { HttpChannel } from './client/httpChannel.js';
 import { Subscriptions, type WebClientStatus } from './client/subscriptions.js';
 import { type WebLogic, WebProxy } from './client/webLogic.js';
@@ -24,6 +25,11 @@ export interface WebClientOptions extends FetchOption {
    * `wait`: it stays active, shows the error in `snapshot.failure`, and continues after `retry`.
    */
   readonly whenFailed?: 'end' | 'wait';
+  /**
+   * The version of the machines for which this page makes its events and inputs. Those that
+   * `migratePayloads` lists are rejected unless it is the handler's version.
+   */
+  readonly version?: number;
   /** The clock for timeouts. Default: the system clock. */
   readonly clock?: Clock;
   /** The random source for request ids and retry jitter. Default: the platform's generator. */
@@ -81,6 +87,7 @@ export function createWebClient<R = unknown, Contexts = object>(
   const { whenFailed = 'end' } = options;
   if (!['end', 'wait'].includes(whenFailed))
     throw new RangeError(`whenFailed: ${whenFailed} is not 'end' or 'wait'`);
+  assertClientVersion(options.version);
   const channel = new HttpChannel({
     urls: parseUrls(url),
     headers,
@@ -97,7 +104,12 @@ export function createWebClient<R = unknown, Contexts = object>(
   });
   const clientId = createClientId(options.random);
   let idCount = 0;
-  const queue = new WebSender(channel, subscriptions, () => `${clientId}.${++idCount}`);
+  const queue = new WebSender(
+    channel,
+    subscriptions,
+    () => `${clientId}.${++idCount}`,
+    options.version,
+  );
   return {
     actor(machine, key, { chart } = {}) {
       const address = parseAddress({ machine, key });

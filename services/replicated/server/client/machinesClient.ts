@@ -54,6 +54,7 @@ const catalogIntervalMs = 5_000;
 export async function machinesClient(
   groups: RemoteGroups,
   connectOptions: CallOptions,
+  version?: number,
 ): Promise<MachinesClient> {
   const { clock } = groups;
   const connecting = new Deadline(clock, connectOptions);
@@ -61,11 +62,12 @@ export async function machinesClient(
   // A name keeps its meaning after a deploy has renamed its machine.
   const storedNames = new Map<string, string>();
   const known = new Map<string, { readonly hosted: { readonly name: string } }>();
-  const release = { version: 1, migrate: undefined, traps: false, storedNames };
+  const withoutCode = version === undefined ? ('unversioned' as const) : ('versioned' as const);
+  const release = { version: 1, migrate: undefined, traps: false, storedNames, withoutCode };
   const access = new MachineAccess(release, known);
   const readNames = async (options?: CallOptions): Promise<void> => {
     const catalog = await readCatalog(connection, options);
-    release.version = catalog.release;
+    release.version = version ?? catalog.release;
     for (const { name, storedName } of catalog.machines) {
       storedNames.set(name, storedName);
       known.set(name, { hosted: { name: storedName } });

@@ -9,6 +9,11 @@ export interface ConnectOptions extends Omit<TcpClientOptions, 'servers' | 'clus
   readonly cluster?: string | undefined;
   /** How long to wait for the first response of a leader, in ms. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * The version of the machines for which this program makes its events and inputs. The client's
+   * `actor` needs it for those that `migratePayloads` lists.
+   */
+  readonly version?: number | undefined;
 }
 
 interface HasMachines {

@@ -7,6 +7,7 @@ import {
 } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
 import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
+import { assertClientVersion } from '../../upgrades/payloadVersions.js';
 import { type MachinesClient, machinesClient } from './machinesClient.js';
 import type { ConnectOptions } from './nodeConnect.js';
 import { RemoteGroups } from './remoteGroups.js';
@@ -15,8 +16,9 @@ export async function openClient(
   addresses: string | readonly string[],
   options: ConnectOptions,
 ): Promise<MachinesClient> {
-  const { cluster, timeoutMs = 10_000, ...portOptions } = options;
+  const { cluster, timeoutMs = 10_000, version, ...portOptions } = options;
   const seeds = seedsOf(addresses);
+  assertClientVersion(version);
   const reasons = new Map<string, string>();
   const hopeless = new AbortController();
   let realName: string | undefined;
@@ -38,11 +40,11 @@ export async function openClient(
     openPort: (group, servers) => pooledPort({ ...portOptions, cluster: group, servers }, observe),
   });
   try {
-    return await machinesClient(groups, { timeoutMs, signal: hopeless.signal });
+    return await machinesClient(groups, { timeoutMs, signal: hopeless.signal }, version);
   } catch (cause) {
     await groups.stop();
     if (realName !== undefined)
-      return openClient(seeds, { ...portOptions, timeoutMs, cluster: realName });
+      return openClient(seeds, { ...portOptions, timeoutMs, version, cluster: realName });
     const { code, message } = cause as RaftError;
     const hostsOther = cause instanceof SyntaxError || code === 'RAFT_APPLY_THREW';
     const details = [...reasons].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');

@@ -56,9 +56,16 @@ export class WebSender {
   readonly #channel: HttpChannel;
   readonly #subscriptions: Subscriptions;
   readonly #createId: () => string;
+  readonly #version: number | undefined;
   readonly #queues = new Map<string, SendQueue<Item>>();
 
-  constructor(channel: HttpChannel, subscriptions: Subscriptions, createId: () => string) {
+  constructor(
+    channel: HttpChannel,
+    subscriptions: Subscriptions,
+    createId: () => string,
+    version?: number,
+  ) {
+    this.#version = version;
     this.#channel = channel;
     this.#subscriptions = subscriptions;
     this.#createId = createId;
@@ -135,7 +142,7 @@ export class WebSender {
     if (options.timeoutMs <= 0)
       throw new RaftError('RAFT_TIMEOUT', 'notDone', `the event was queued for ${timeoutMsMax} ms`);
     const id = submission.id ?? this.#createId();
-    const request = { op: 'send', ...address, ...submission, id } as const;
+    const request = { op: 'send', ...address, ...submission, id, version: this.#version } as const;
     const { response, isInDoubt } = await this.#channel.call(request, options, async () => {
       await turn;
       // Wait until the subscription is active, so that a new actor sees what this event emits.

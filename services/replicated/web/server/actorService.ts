@@ -14,6 +14,7 @@ import { decodeRejection } from '../../rejectionCodec.js';
 import type { Replicated } from '../../replicate.js';
 import { isUnsupported, sendRequest } from '../../sendRequest.js';
 import { toStored } from '../../state/commandCodec.js';
+import type { SenderVersion } from '../../state/instanceCommand.js';
 import {
   level4MissingReason,
   type ReleaseTag,
@@ -21,6 +22,7 @@ import {
   type SendResult,
 } from '../../state/instanceCommand.js';
 import { activeTrace } from '../../tracing.js';
+import { senderVersionOf } from '../../upgrades/payloadVersions.js';
 import { RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
@@ -116,14 +118,13 @@ export class ActorService {
     }
     // The prefix keeps a client's ids from colliding with those of other users or of server code.
     const id = `web/${scopeOf(caller.userId)}/${request.id}`;
-    const release = this.#machines.version;
     const command: SendCommand = {
       kind: 'send',
       machine,
       key,
       events,
       id,
-      release,
+      ...this.#versionOf(request, machine, { events, start }),
       ...activeTrace(),
     };
     const result = await this.#execute(start ? { ...command, start } : command, access, signal);
@@ -140,6 +141,22 @@ export class ActorService {
       state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
       created: result.created === true,
       outcomes: mergeOutcomes(refusals, outcomes),
+    };
+  }
+
+  /** `authorize` has seen the payloads as they are, so those of another version are not converted. */
+  #versionOf(
+    { version = 0 }: SendRequest,
+    machine: string,
+    payloads: Pick<SendCommand, 'events' | 'start'>,
+  ): SenderVersion {
+    const release = this.#machines.release;
+    const own = senderVersionOf(release, machine, payloads);
+    if (version === release.version) return own;
+    return {
+      ...own,
+      isUnversioned: true,
+      ...(version > release.version && { releaseMin: version }),
     };
   }
 

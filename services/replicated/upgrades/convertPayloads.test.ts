@@ -1,0 +1,214 @@
+import { describe, expect, it } from 'vitest';
+import { assign, createMachine, fromCallback, raise, setup, spawnChild } from 'xstate';
+import { activity } from '../activities/activity.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
+import { type Replicated, replicate } from '../replicate.js';
+import { Deployment } from '../testSupport/deployment.fixture.js';
+import { createWebClient } from '../web/webClient.js';
+import { createWebHandler } from '../web/webHandler.js';
+
+const times100 = (amount: number) => 100 * amount;
+const book = (old: any) => ({ type: 'book', amount: times100(old.amount) });
+const add = (amountOf: (event: any) => number) => ({
+  actions: assign(({ context, event }: any) => ({ sum: context.sum + amountOf(event) })),
+});
+
+/** Version 1 counts euros, and version 2 cents. Every payload is worth 5 euros. */
+async function start(options: object = {}) {
+  const world = { isBroken: false, calls: [] as string[], finish: [] as (() => void)[] };
+  const edition = (version: number, more: object): Replicated<any> => {
+    const event = { type: 'book', amount: version === 1 ? 5 : 500 };
+    const charge = activity(async ({ input }: any) => {
+      world.calls.push(`${version}: ${input}`);
+      await new Promise<void>((resolve) => world.finish.push(resolve));
+      return input;
+    });
+    const listen = fromCallback(() => void world.calls.push(`listens in ${version}`));
+    const orThrow = (amount: number) => (world.isBroken ? JSON.parse('') : amount);
+    const m = setup({ actors: { charge, listen } }).createMachine({
+      context: ({ input }: any) => ({ sum: typeof input === 'number' ? input : 0 }),
+      initial: 'open',
+      on: {
+        book: add(({ amount }) => orThrow(amount)),
+        '@undelivered': add((it) => -it.event.amount),
+        later: { actions: raise(event, { delay: 5_000 }) },
+        tell: { actions: sendToInstance('m', 'to', event) },
+        act: { actions: ({ self }: any) => world.finish.push(() => self.send(event)) },
+        charge: '.charging',
+        listen: { actions: spawnChild('listen') },
+      },
+      states: {
+        open: {},
+        charging: {
+          invoke: { src: 'charge', input: event.amount, onDone: add((it) => orThrow(it.output)) },
+        },
+      },
+    } as any);
+    return replicate({ m }, { version, effects: 'leader', ...more });
+  };
+  const v1 = edition(1, {});
+  const actors = { charge: { input: times100, output: times100 } };
+  const v2 = edition(2, {
+    before: v1,
+    migrate: (old: any) => ({ ...old, context: { sum: times100(old.context.sum) } }),
+    migratePayloads: { m: { input: times100, events: { book, deposit: book }, actors } },
+    ...options,
+  });
+  const deployment = new Deployment(v1, 1);
+  const { connection } = deployment;
+  const settle = <T>(promise: Promise<T>) => deployment.settle(promise);
+  const send = (machines: Replicated<any>, event: object, id?: string) =>
+    settle(machines.actor(connection, 'm', 'k').execute(event, { id }));
+  await deployment.wait(1_000);
+  await settle(v1.actor(connection, 'm', 'to').start());
+  await deployment.deploy(v2);
+  return {
+    ...{ world, v1, v2, deployment, connection, settle, send },
+    upgrade: () => settle(v2.upgrade(connection)),
+    repair: (operation: 'pause' | 'resume' | 'forget' | 'retry', key = 'k') =>
+      settle(actorAdmin(connection)[operation]({ machine: 'm', key })),
+    async finish() {
+      for (const finish of world.finish.splice(0)) finish();
+      await deployment.wait(200);
+    },
+    sum: async (key = 'k') => (await settle(v2.actor(connection, 'm', key).read())).context.sum,
+  };
+}
+
+describe('migratePayloads', () => {
+  it('converts the events and the input of an older client, and no others', async () => {
+    const { v1, v2, connection, settle, send, upgrade, sum } = await start();
+    await upgrade();
+    await settle(v1.actor(connection, 'm', 'k').start({ input: 5 }));
+    await send(v1, { type: 'book', amount: 5 });
+    await send(v1, { type: 'deposit', amount: 5 }, 'id');
+    await send(v2, { type: 'book', amount: 500 });
+    expect(await sum()).toBe(2_000);
+  });
+
+  it("rejects a newer client's changed payloads until the upgrade, and keeps the id", async () => {
+    const { v1, v2, connection, settle, send, upgrade, sum } = await start();
+    const [event, refusal] = [
+      { type: 'book', amount: 500 },
+      { reason: 'unfit', outcome: 'notDone' },
+    ];
+    await expect(
+      settle(v2.actor(connection, 'm', 'k').start({ input: 500 })),
+    ).rejects.toMatchObject(refusal);
+    for (const id of [undefined, 'a'])
+      await expect(send(v2, event, id)).rejects.toMatchObject(refusal);
+    expect(await send(v2, { type: 'tell' })).toMatchObject({ handled: true });
+    await send(v1, { type: 'book', amount: 5 }, 'b');
+    expect(await send(v2, event, 'b')).toMatchObject({ handled: true });
+    await upgrade();
+    await send(v2, event, 'a');
+    expect(await sum()).toBe(1_000);
+  });
+
+  it.each([
+    [undefined, 0],
+    [1, 0],
+    [2, 500],
+  ])('lets a page of version %s book %i cents', async (version, expected) => {
+    const { v2, connection, settle, upgrade, sum } = await start();
+    await upgrade();
+    const handler = createWebHandler(v2, connection, { authorize: () => true });
+    const fetch = (url: any, init: any) => handler.fetch(new Request(url, init));
+    const client = createWebClient('http://localhost/', { fetch, version });
+    const actor = client.actor('m', 'k');
+    await settle(actor.execute({ type: 'tell' }));
+    const reply = await settle(actor.execute({ type: 'book', amount: 500 }).catch((it) => it));
+    client.close();
+    expect(reply).toMatchObject(expected === 0 ? { outcome: 'notDone' } : { handled: true });
+    expect(await sum()).toBe(expected);
+  });
+
+  it.each([
+    ['resume', 'to', 500],
+    ['forget', 'k', -500],
+  ] as const)('converts a message that waits for %s', async (operation, key, expected) => {
+    const { v1, send, repair, upgrade, sum } = await start();
+    await repair('pause', 'to');
+    await send(v1, { type: 'tell' });
+    await upgrade();
+    await repair(operation, 'to');
+    expect(await sum(key)).toBe(expected);
+  });
+
+  describe.each(['later', 'charge', 'act'])('converts once what %s has left in flight', (type) => {
+    it.each(['never', 'before', 'after'])('if the instance fails %s', async (when) => {
+      const { world, v1, deployment, send, repair, upgrade, finish, sum } = await start();
+      await send(v1, { type });
+      await deployment.wait(100);
+      if (when !== 'before') await upgrade();
+      world.isBroken = when !== 'never';
+      await finish();
+      if (type === 'later') await deployment.wait(5_000);
+      world.isBroken = false;
+      await upgrade();
+      if (when !== 'never') expect(await sum()).toBe(0);
+      await repair('retry');
+      expect(await sum()).toBe(500);
+      expect(world.calls).toEqual(type === 'charge' ? ['1: 5'] : []);
+    });
+  });
+
+  it("gives a later attempt the converted input, and a paused instance an action's event", async () => {
+    const { world, v1, send, repair, upgrade, finish, sum } = await start();
+    for (const type of ['charge', 'act']) await send(v1, { type });
+    await repair('pause');
+    await upgrade();
+    await finish();
+    await repair('resume');
+    await finish();
+    await finish();
+    expect([world.calls, await sum()]).toEqual([['1: 5', '2: 500'], 1_000]);
+  });
+
+  it('restarts a callback under the new code', async () => {
+    const { world, v1, send, upgrade, finish } = await start();
+    await send(v1, { type: 'listen' });
+    await upgrade();
+    await finish();
+    expect(world.calls).toEqual(['listens in 1', 'listens in 2']);
+  });
+
+  it('refuses the upgrade if a stored event cannot be converted', async () => {
+    const migratePayloads = { m: { events: { book: () => {} } } };
+    const { v1, send, upgrade } = await start({ migratePayloads });
+    await send(v1, { type: 'later' });
+    await expect(upgrade()).rejects.toThrow('must return an event with a type');
+  });
+
+  it.each([
+    [{ other: {} }, 'there is no other; known: m'],
+    [{ m: { event: {} } }, 'there is no event'],
+    [{ m: { actors: { chrage: {} } } }, 'there is no chrage'],
+    [{ m: { events: { 'a.*': book } } }, 'wildcard'],
+    [{ m: { input: async () => {} } }, 'm.input must be a synchronous function'],
+    [book, 'must be an object'],
+  ])('rejects the option %j', (migratePayloads: any, message) => {
+    const options = { version: 2, migratePayloads };
+    expect(() => replicate({ m: createMachine({}) }, options)).toThrow(message);
+  });
+});
+
+it('migrate reaches a child whose id a later spawn has taken', async () => {
+  const child = createMachine({ context: { sum: 5 } });
+  const m = setup({ actors: { child } }).createMachine({
+    entry: [spawnChild('child'), spawnChild('child')],
+  });
+  const migrate = (old: any) => {
+    for (const { context } of Object.values<any>(old.children)) context.sum *= 100;
+    return old;
+  };
+  const deployment = new Deployment(replicate({ m }), 1);
+  await deployment.settle(replicate({ m }).actor(deployment.connection, 'm', 'k').start());
+  await deployment.deploy(replicate({ m }, { version: 2, migrate }));
+  const view = deployment.connection.query({ machine: 'm', key: 'k' } as never);
+  const migrated = { state: { context: { sum: 500 } } };
+  expect(await deployment.settle(view)).toMatchObject({
+    snapshot: { actors: [migrated, migrated] },
+  });
+});

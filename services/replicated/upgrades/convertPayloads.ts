@@ -1,0 +1,159 @@
+/**
+ * Converts the payloads that an older version of the machines has made.
+ *
+ * What an instance stores (the events of timers, the inputs of activities) is converted with its
+ * state. All else carries its version, and is converted in the step that receives it.
+ *
+ * Invariant: a payload passes through each version's function at most once.
+ */
+import { isPromiseLogic, parseBuiltInEvent } from '../../../machines/xstateInternals.js';
+import {
+  type MachineRelease,
+  type Migrations,
+  publicNameOf,
+  storedNameOf,
+  withPlaceholders,
+} from '../machineVersions.js';
+import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
+import type { PackedActor } from '../packing/packedState.js';
+import { Rejection } from '../rejection.js';
+import { inSandbox } from '../sandbox/sandbox.js';
+import type { StepContext } from '../sandbox/stepContext.js';
+import { type Activity, parseAddress, payloadDigestOf, type Timer } from '../state/instance.js';
+import { activityEventTypes } from '../stepResult.js';
+import {
+  type ConvertPayload,
+  ownField,
+  type PayloadMigrations,
+  payloadMigrationsOf,
+  typeOfPacked,
+  unknownVersion,
+} from './payloadVersions.js';
+
+type Fields = Readonly<Record<string, Packed>>;
+
+/** Returns a version's function for a payload, if that version has changed it. */
+type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | undefined;
+
+/** Whether any payload of this version may need a conversion. */
+export function convertsPayloads(release: Migrations | undefined, from: number): boolean {
+  if (release === undefined || from >= release.version) return false;
+  return Boolean(release.payloads?.size) || convertsPayloads(release.earlier, from);
+}
+
+/** Converts the payloads of one instance. Each method returns an unchanged payload itself. */
+export class PayloadConverter {
+  readonly #release: MachineRelease;
+  readonly #address: string;
+  readonly #machine: string;
+  readonly #context: StepContext;
+
+  constructor(release: MachineRelease, address: string, context: StepContext) {
+    this.#release = release;
+    this.#address = address;
+    this.#machine = parseAddress(address).machine;
+    this.#context = context;
+  }
+
+  startInput(input: unknown, from: number): unknown {
+    const packed = pack(input, 'input');
+    return unpack(
+      this.#convert(packed, from, 'its input', (changed) => changed.input),
+      'input',
+    );
+  }
+
+  /** `receiver` returns the child that gets the event. For an outcome, that is its activity. */
+  event(event: Packed, from: number, receiver: () => PackedActor | undefined): Packed {
+    const [type, fields] = [String(typeOfPacked(event)), event as Fields];
+    const kind = parseBuiltInEvent(type)?.kind;
+    if (kind === 'done' || kind === 'error') {
+      const part = kind === 'done' ? 'output' : 'error';
+      return this.#withPart(fields, part, from, receiver());
+    }
+    if (type === activityEventTypes.event)
+      return { ...fields, value: this.#plainEvent(fields['value']!, from, this.#machine) };
+    if (type !== '@undelivered' || fields['event'] === undefined)
+      return this.#plainEvent(event, from, this.#machine);
+    const machine = storedNameOf(this.#release, fields['machine'] as string);
+    return { ...fields, event: this.#plainEvent(fields['event'], from, machine) };
+  }
+
+  timer(timer: Timer, from: number, receiver: PackedActor | undefined): Timer {
+    if (timer.event === undefined) return timer;
+    const { from: ownVersion = from, payloadDigest: _, ...rest } = timer;
+    const event = this.event(timer.event, ownVersion, () => receiver);
+    return event === timer.event ? timer : { ...rest, event, ...payloadDigestOf(event) };
+  }
+
+  /** Converts the outcome that a parent can still read from the snapshot of an ended child. */
+  endedChild(child: PackedActor, from: number): PackedActor {
+    const field = child.state === undefined ? 'snapshot' : 'state';
+    const withOutput = this.#withPart(child[field] as Fields, 'output', from, child);
+    return { ...child, [field]: this.#withPart(withOutput, 'error', from, child) };
+  }
+
+  /**
+   * A claimed promise goes on under its old code, so its claim keeps the version and the input of
+   * that code. Logic that exchanges events with its parent starts again under the new code.
+   */
+  activity(activity: Activity, from: number, child: PackedActor): Activity {
+    if (payloadMigrationsOf(this.#release, this.#machine, from).length === 0) return activity;
+    const { claim, payloadDigest: _, ...rest } = activity;
+    const { input: oldInput = pack(undefined, 'input') } = activity;
+    const { input } = this.#withPart({ input: oldInput }, 'input', from, child);
+    const isChanged = input !== oldInput;
+    const converted = { ...rest, ...(isChanged && { input }), ...payloadDigestOf(input) };
+    const logic = this.#release.machines.get(this.#machine)!.activityLogic(activity.source);
+    if (claim === undefined || !isPromiseLogic(logic)) return converted;
+    return {
+      ...converted,
+      claim: { release: from, ...(isChanged && { input: oldInput }), ...claim },
+    };
+  }
+
+  #plainEvent(event: Packed, from: number, machine: string): Packed {
+    const name = `the event ${String(typeOfPacked(event))}`;
+    const select: Select = ({ events }, old) => ownField(events, typeOfPacked(old));
+    const converted = this.#convert(event, from, name, select, machine);
+    const type = typeOfPacked(converted);
+    if (converted === event || (typeof type === 'string' && !type.startsWith('xstate.')))
+      return converted;
+    throw new Rejection('invalid', `migratePayloads must return an event with a type for ${name}`);
+  }
+
+  #withPart(
+    fields: Fields,
+    part: 'input' | 'output' | 'error',
+    from: number,
+    child: PackedActor | undefined,
+  ): Fields {
+    if (child === undefined || fields[part] === undefined) return fields;
+    const name = child.src.startsWith('xstate.') ? child.id : child.src;
+    const select: Select = ({ actors }) => ownField(actors, name)?.[part];
+    const value = this.#convert(fields[part], from, `the ${part} of ${name}`, select);
+    return value === fields[part] ? fields : { ...fields, [part]: value };
+  }
+
+  #convert(old: Packed, from: number, name: string, select: Select, machine = this.#machine) {
+    let [payload, oldVersion] = [old, from];
+    for (const [version, changed] of payloadMigrationsOf(this.#release, machine, from)) {
+      const convert = select(changed, payload);
+      if (convert === undefined) continue;
+      if (from === unknownVersion) {
+        const subject = `version ${version} of ${publicNameOf(this.#release, machine)}`;
+        const remedy = 'give the client its `version`, or reload an outdated page';
+        throw new Rejection('unfit', `${subject} has changed the meaning of ${name}; ${remedy}`);
+      }
+      const [value, valueVersion] = [
+        unpack(copyPacked(payload), name, withPlaceholders),
+        oldVersion,
+      ];
+      payload = inSandbox(this.#context, `migratePayloads ${this.#address}`, () =>
+        pack(convert(value, valueVersion), `${name} from migratePayloads`, withPlaceholders),
+      );
+      oldVersion = version;
+    }
+    return payload;
+  }
+}
