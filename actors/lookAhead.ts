@@ -111,13 +111,17 @@ export class LookAhead {
     };
   }
 
-  beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
+  hasWork(proposalCount: number): boolean {
     const { server, applyLoop } = this.#options;
-    if (this.#appendListener === undefined || !server.isLeader || !applyLoop().mayRunAhead) return;
+    if (this.#appendListener === undefined || !server.isLeader || !applyLoop().mayRunAhead)
+      return false;
     const { lastApplied, commitIndex, lastIndex } = server;
-    if (lastApplied < commitIndex || lastApplied === lastIndex + proposals.length) return;
+    return lastApplied >= commitIndex && lastApplied !== lastIndex + proposalCount;
+  }
+
+  beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
     this.#entriesToAppend = toEntries(this.#context, proposals, wallMs);
-    this.#appendListener(lastApplied + 1);
+    this.#appendListener!(this.#options.server.lastApplied + 1);
     this.#entriesToAppend = [];
   }
 

@@ -27,8 +27,12 @@ export interface MailboxOptions {
     after: ServerSnapshot,
     effects: readonly Effect[],
   ) => void;
-  /** Called before each step, with the queued proposals and their time. It may propose more. */
-  readonly beforeAppend: (proposals: readonly ProposedEntry[], wallMs: number) => void;
+  readonly lookAhead: () => {
+    /** Whether the state machine would run entries before these proposals are appended. */
+    hasWork(proposalCount: number): boolean;
+    /** Runs them. It may propose more. */
+    beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void;
+  };
   readonly onError: (thrown: unknown) => void;
 }
 
@@ -117,7 +121,7 @@ export class Mailbox {
       // Let overdue heartbeats go out first: a large append would delay them further.
       if (timers.checkOverdue(clock.monotonicMs())) return clock.defer(flush);
       this.#isFlushDeferred = false;
-      if (!this.#isClosed) this.drain();
+      if (!this.#isClosed) this.drain(true);
     };
     clock.defer(flush);
   }
@@ -129,13 +133,22 @@ export class Mailbox {
       this.drain();
   }
 
-  /** Processes all queued events, including those that are posted meanwhile. */
-  drain(): void {
+  /**
+   * Processes all queued events, including those that are posted meanwhile. The state machine runs
+   * ahead only in the mailbox's own tick, so that its code never runs inside a callback of I/O.
+   */
+  drain(isOwnTick = false): void {
     if (this.#isBusy || this.#stepper === undefined) return;
     this.#isBusy = true;
     try {
       while (!this.#isClosed) {
-        this.#appendProposals();
+        const [lookAhead, { length }] = [this.#options.lookAhead(), this.#pendingProposals];
+        const wallMs = length > 0 ? this.#proposalTimeMs() : undefined;
+        if (lookAhead.hasWork(length)) {
+          if (isOwnTick) lookAhead.beforeAppend(this.#pendingProposals, wallMs ?? 0);
+          else this.flushSoon();
+        }
+        this.#appendProposals(wallMs);
         this.#startReads();
         // Without an event, the requests of callbacks wait for `flushSoon`, so that I/O can run.
         if (this.#events.length === 0) break;
@@ -149,10 +162,8 @@ export class Mailbox {
     }
   }
 
-  #appendProposals(): void {
-    const { time, beforeAppend } = this.#options;
-    const earlyWallMs = this.#pendingProposals.length > 0 ? this.#proposalTimeMs() : undefined;
-    beforeAppend(this.#pendingProposals, earlyWallMs ?? 0);
+  #appendProposals(earlyWallMs?: number): void {
+    const { time } = this.#options;
     if (this.#pendingProposals.length === 0) return;
     const proposals = this.#pendingProposals;
     this.#pendingProposals = [];

@@ -183,7 +183,7 @@ export class ServerActor {
       time,
       reads: this.#reads.queue,
       onStep: this.#onStep,
-      beforeAppend: (proposals, wallMs) => this.#lookAhead.beforeAppend(proposals, wallMs),
+      lookAhead: () => this.#lookAhead,
       onError: (thrown) => this.#fail(asError(thrown)),
     });
     this.featureLevels = new FeatureLevels({

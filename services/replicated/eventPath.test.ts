@@ -1,6 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { activity } from './activities/activity.js';
+import { sendToInstance } from './messages/sendToInstance.js';
 import { replicate } from './replicate.js';
 
 it("a machine's assign runs at most 35 frames deep, outside the legacy code", async () => {
@@ -9,7 +12,13 @@ it("a machine's assign runs at most 35 frames deep, outside the legacy code", as
   Error.stackTraceLimit = 100;
   const stacks: string[] = [];
   const actions = assign(() => ({ count: stacks.push(new Error('here').stack!) }));
-  const machines = replicate({ m: createMachine({ on: { go: { actions } } }) });
+  const m = createMachine({
+    entry: sendToInstance('other', 'k', { type: 'go' }),
+    after: { 1: { actions } },
+    invoke: { src: activity(async () => {}), onDone: { actions } },
+    on: { go: { actions } },
+  });
+  const machines = replicate({ m, other: createMachine({ on: { go: { actions } } }) });
   const cluster = await createCluster({ servers: 3, stateMachine: machines });
   onTestFinished(() => cluster.stop());
   for (const id of [undefined, 'a']) {
@@ -17,12 +26,9 @@ it("a machine's assign runs at most 35 frames deep, outside the legacy code", as
     await go('alone');
     await Promise.all(['in', 'one', 'batch'].map(go));
   }
-  expect(stacks.length).toBeGreaterThanOrEqual(8);
+  await eventually(() => expect(stacks.length).toBeGreaterThanOrEqual(20));
   for (const stack of stacks) {
-    const frames = stack.split('\n').slice(1);
-    // The mailbox's own tick has two frames below it. A timer or a message may drain it earlier.
-    const mailboxAt = frames.findIndex((frame) => frame.includes('Mailbox.drain'));
-    expect(mailboxAt < 0 ? frames.length : mailboxAt + 3, stack).toBeLessThanOrEqual(35);
+    expect(stack.split('\n').length - 1, stack).toBeLessThanOrEqual(35);
     expect(stack).not.toMatch(/legacy|Applier/u);
   }
 });

@@ -156,14 +156,18 @@ export class MessageDelivery {
     }
     const { steps, outgoing } = this.parts;
     steps.setCause(message.trace);
-    const isDelivered =
-      message.isBounce === true
-        ? outgoing.withOutboxLimit(Number.POSITIVE_INFINITY, () =>
-            this.deliverBounce(message, heldSinceMs),
-          )
-        : this.#deliverEvent(message, heldSinceMs);
-    if (isDelivered) this.#deliveredCount++;
-    return isDelivered;
+    const outerLengthMax = outgoing.setOutboxLimit(
+      message.isBounce ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
+    );
+    try {
+      const isDelivered = message.isBounce
+        ? this.deliverBounce(message, heldSinceMs)
+        : this.#settle(message, this.receive(message, heldSinceMs));
+      if (isDelivered) this.#deliveredCount++;
+      return isDelivered;
+    } finally {
+      outgoing.setOutboxLimit(outerLengthMax);
+    }
   }
 
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */
@@ -198,11 +202,9 @@ export class MessageDelivery {
     return messageLimits.chainLengthMax;
   }
 
-  #deliverEvent(message: Message, heldSinceMs?: number): boolean {
+  /** Sends a rejected message back. Returns false if the message must wait. */
+  #settle(message: Message, result: Draft | ReturnReason | 'backpressure'): boolean {
     const { outgoing } = this.parts;
-    const result = outgoing.withOutboxLimit(messageLimits.outboxLengthForRepliesMax, () =>
-      this.receive(message, heldSinceMs),
-    );
     if (result === 'backpressure') return false;
     if (typeof result === 'string') outgoing.returnToSender(message, result);
     else if (!result.handled) this.returnIgnored(message, result);

@@ -46,14 +46,19 @@ export class OutgoingMessages {
     return this.#messages.length === 0 ? undefined : this.#messages.splice(0);
   }
 
-  /** Runs steps for which the outbox is full at another length. */
-  withOutboxLimit<T>(lengthMax: number, run: () => T): T {
-    const outerLengthMax = this.#outboxLengthMax;
+  /** Sets the length at which the outbox is full for the next steps. Returns the previous one. */
+  setOutboxLimit(lengthMax: number): number {
+    const previous = this.#outboxLengthMax;
     this.#outboxLengthMax = lengthMax;
+    return previous;
+  }
+
+  withOutboxLimit<T>(lengthMax: number, run: () => T): T {
+    const outerLengthMax = this.setOutboxLimit(lengthMax);
     try {
       return run();
     } finally {
-      this.#outboxLengthMax = outerLengthMax;
+      this.setOutboxLimit(outerLengthMax);
     }
   }
 

@@ -128,6 +128,10 @@ export class ActorSystem implements SystemHost {
   #deliveredEvent: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
+  /** Set from the end of an activity until it has sent its outcome, which is its last act. */
+  #expectsOutcome = false;
+  /** That outcome and its receiver. It is delivered after the activity's stack has unwound. */
+  #outcome: readonly [AnyActorRef, EventObject] | undefined;
   /** The first error that rejects the step. It is stored because XState catches thrown errors. */
   #stepError: Error | undefined;
   /** The actors that are reachable from the state that is being serialized. */
@@ -163,6 +167,9 @@ export class ActorSystem implements SystemHost {
       this.#sendCount = this.#sendDepth = 1;
       if (!hostedActor.isStopped(this.#receiver))
         hostedActor.mailboxOf(this.#receiver)(this.#deliveredEvent);
+      const [parent, outcome] = this.#outcome ?? [];
+      this.#sendDepth = 2;
+      if (parent !== undefined) hostedActor.mailboxOf(parent)(outcome!);
     } else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
@@ -392,6 +399,10 @@ export class ActorSystem implements SystemHost {
       );
     }
     if (hostedActor.isStopped(target)) return;
+    if (this.#expectsOutcome) {
+      [this.#expectsOutcome, this.#outcome] = [false, [target, event]];
+      return;
+    }
     this.#sendDepth++;
     try {
       hostedActor.enqueue(target, event);
@@ -465,8 +476,10 @@ export class ActorSystem implements SystemHost {
       const type = event === this.#deliveredEvent && self === this.#receiver ? event.type : '';
       switch (parseBuiltInEvent(type)?.kind ?? type) {
         case 'done':
+          this.#expectsOutcome = true;
           return ended(snapshot, { status: 'done', output: event.output });
         case 'error':
+          this.#expectsOutcome = true;
           return ended(snapshot, { status: 'error', error: event.error });
         case activityEventTypes.snapshot:
           return { ...snapshot, context: event.value };

@@ -58,7 +58,7 @@ async function start(options: object = {}) {
   const deployment = new Deployment(v1, 1);
   const { connection } = deployment;
   const settle = <T>(promise: Promise<T>) => deployment.settle(promise);
-  const send = (machines: Replicated<any>, event: object, id?: string) =>
+  const send = (machines: Replicated<any>, event: any, id?: string) =>
     settle(machines.actor(connection, 'm', 'k').execute(event, { id }));
   await deployment.wait(1_000);
   await settle(v1.actor(connection, 'm', 'to').start());
