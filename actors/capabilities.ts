@@ -76,6 +76,8 @@ export const capabilities = {
   rejectionReasons: 7,
   /** Claims of workers and messages between groups name the code that they are meant for. */
   codeIdentity: 7,
+  /** The ids of events are stored as hashes, and expire by entries of the leader. */
+  packedIds: 7,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -28,6 +28,8 @@ export type InstanceWarning =
   | { readonly type: 'stepInterrupted'; readonly isReloading: boolean; readonly error?: string }
   /** This server's machines cannot take the instances over, so the server is not ready. */
   | { readonly type: 'machinesUnfit'; readonly reason: string }
+  /** Memory is short, so the ids of events expire after `ms` instead of `idKeptMs`. */
+  | { readonly type: 'idsExpireEarly'; readonly ms: number }
   /** Timers wait to fire, and the earliest was due `ms` ago. */
   | { readonly type: 'timersLate'; readonly ms: number }
   /** `count` messages between instances wait for delivery, the oldest for `ms`. */

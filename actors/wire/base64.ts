@@ -1,46 +1,35 @@
 /** Base64 (RFC 4648) for any platform. */
+import { decoder, encoder } from './utf8.js';
 
-const base64Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-const base64Values = new Map(
-  Array.from(base64Digits, (digit, value) => [digit.charCodeAt(0), value]),
-);
-const base64Pattern = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/u;
-
-/** The number of bytes to encode at a time. Must be a multiple of 3. */
-const sliceBytes = 3 * 1024;
+const digits = encoder.encode('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/');
+/** The value of each ASCII character, or -1. */
+const values = Int8Array.from({ length: 128 }, (_, code) => digits.indexOf(code));
+const paddingCode = 0x3d;
 
 /** Encodes bytes as base64, without depending on Node's `Buffer` or the browser's `window`. */
 export function encodeBase64(bytes: Uint8Array): string {
-  let text = '';
-  for (let from = 0; from < bytes.length; from += sliceBytes) {
-    text += encodeSlice(bytes.subarray(from, from + sliceBytes));
+  const codes = new Uint8Array(4 * Math.ceil(bytes.length / 3));
+  for (let from = 0, to = 0; from < bytes.length; from += 3) {
+    const triple = (bytes[from]! << 16) | ((bytes[from + 1] ?? 0) << 8) | (bytes[from + 2] ?? 0);
+    codes[to++] = digits[triple >>> 18]!;
+    codes[to++] = digits[(triple >>> 12) & 63]!;
+    codes[to++] = digits[(triple >>> 6) & 63]!;
+    codes[to++] = digits[triple & 63]!;
   }
-  return text;
-}
-
-function encodeSlice(bytes: Uint8Array): string {
-  let text = '';
-  for (let index = 0; index < bytes.length; index += 3) {
-    const triple = (bytes[index]! << 16) | ((bytes[index + 1] ?? 0) << 8) | (bytes[index + 2] ?? 0);
-    text += base64Digits[triple >>> 18]! + base64Digits[(triple >>> 12) & 63]!;
-    text += index + 1 < bytes.length ? base64Digits[(triple >>> 6) & 63]! : '=';
-    text += index + 2 < bytes.length ? base64Digits[triple & 63]! : '=';
-  }
-  return text;
+  return decoder.decode(codes.fill(paddingCode, Math.ceil((4 * bytes.length) / 3)));
 }
 
 /** Decodes base64 text. Returns undefined if `text` is not valid base64. */
 export function decodeBase64(text: string): Uint8Array | undefined {
-  if (!base64Pattern.test(text)) return undefined;
-  const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
-  const bytes = new Uint8Array((text.length / 4) * 3 - padding);
-  for (let from = 0, index = 0; from < text.length; from += 4) {
-    const sextets = [0, 1, 2, 3].map(
-      (digit) => base64Values.get(text.charCodeAt(from + digit)) ?? 0,
-    );
-    const triple = (sextets[0]! << 18) | (sextets[1]! << 12) | (sextets[2]! << 6) | sextets[3]!;
-    for (let shift = 16; shift >= 0 && index < bytes.length; shift -= 8)
-      bytes[index++] = triple >>> shift;
+  if (text.length % 4 !== 0) return undefined;
+  const digitCount = text.length - (text.endsWith('==') ? 2 : Number(text.endsWith('=')));
+  const bytes = new Uint8Array(Math.floor((3 * digitCount) / 4));
+  for (let from = 0, to = 0, bits = 0; from < digitCount; from++) {
+    const value = values[text.charCodeAt(from)] ?? -1;
+    if (value < 0) return undefined;
+    bits = (bits << 6) | value;
+    // Each digit but the first of four completes a byte.
+    if ((from & 3) > 0) bytes[to++] = bits >>> (6 - 2 * (from & 3));
   }
   return bytes;
 }

@@ -181,7 +181,13 @@ const interfaceMutants: readonly Mutant[] = [
     'ids-expire-early',
     'Ids always expire after the shortest retention.',
     ['Ids Last for Their Retention'],
-    ['state/receipts.ts', '? keptMsMin : keptMsMax', '? keptMsMin : keptMsMin'],
+    ['state/ids/idExpiry.ts', 'keptMs: idKeptMs,', 'keptMs: keptMsMin,'],
+  ),
+  mutant(
+    'ids-shortened-silently',
+    'No metric shows that ids have expired early.',
+    ['Ids Last for Their Retention'],
+    ['state/ids/receipts.ts', 'if (isEarly === true)', 'if (false)'],
   ),
   mutant(
     'start-always-creates',
@@ -334,7 +340,7 @@ const interfaceMutants: readonly Mutant[] = [
     'final-instance-removed-early',
     'A final instance is removed before `finalKeptMs` is over.',
     ['Final Instances Expire'],
-    ['machineCode.ts', 'this.release().finalKeptMs', 'this.release().finalKeptMs - 300'],
+    ['evaluation/instanceDraft.ts', 'finalKeptMs(base.address)', 'finalKeptMs(base.address) - 300'],
   ),
   mutant(
     'retry-without-delay',

@@ -25,7 +25,7 @@ import type {
   InstanceStatistics,
   MachineOverview,
 } from '../operations/monitoring/machineOverview.js';
-import type { Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
+import type { MovePrerequisite, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { type SystemCommand } from './activities/systemCommand.js';
 import { WorkerFeed } from './activities/workerFeed.js';
@@ -66,10 +66,12 @@ import {
   importShards,
   lastShardThatFits,
   measureShards,
+  prerequisiteOf,
 } from './sharding/shardTransfer.js';
 import type { GroupMemory } from './speculation/memoryGuard.js';
 import { type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
+import { idStatistics } from './state/ids/idExpiry.js';
 import { firesAtMs, formatDigest, type Instance } from './state/instance.js';
 import {
   type InstanceChanges,
@@ -91,6 +93,8 @@ export interface InstancesOptions extends ViewsOptions {
   readonly history?: HistoryByMachine | false | undefined;
   /** How often the servers compare their state digests while the state is changing, in ms. */
   readonly compareEveryMs: number;
+  /** How long the ids of events are kept while this server leads, in ms. */
+  readonly idKeptMs: number;
   /** Entries with an earlier timestamp may have other results than the log records. */
   readonly rewriteHistoryBeforeMs: number;
   readonly onActionError?: ActionErrorListener | undefined;
@@ -375,7 +379,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   instanceStatistics(nowMs: number): InstanceStatistics {
     const runningCount = this.#leaderTasks?.runner.runningCount ?? 0;
     const statistics = this.#diagnostics.statistics(this.#context.store, nowMs, runningCount);
-    return { ...statistics, interruptedSteps: this.#interruptions.count };
+    const ids = idStatistics(this.#context.store.receipts, this.#options.idKeptMs, nowMs);
+    return { ...statistics, ids, interruptedSteps: this.#interruptions.count };
   }
 
   // ---- leadership
@@ -407,6 +412,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       deployment: this.#deployment,
       route: this.#route,
       rulesMax: this.#rulesMax,
+      idKeptMs: this.#options.idKeptMs,
+      getMemory: () => this.memory,
       intercept: this.#intercept,
       isDraining: () => this.#isDraining,
       onActionError: this.#options.onActionError,
@@ -468,6 +475,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   bytesOf(shards: Shards): number {
     return this.measure(shards).bytes;
+  }
+
+  prerequisiteOf(shards: Shards): MovePrerequisite<Stored<SystemCommand>> | undefined {
+    return prerequisiteOf(this.#context.store, shards);
   }
 
   chartsInUse(): ChartsInUse | undefined {

@@ -9,13 +9,16 @@ import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import type { Replica } from './replica.js';
 import type { SearchHooks } from './searchHooks.js';
 import { adoptNewestRules } from './semanticsVersions.js';
+import { IdExpiry, type IdExpiryOptions } from './state/ids/idExpiry.js';
 import type { Delivery, Draft, LeaderAction } from './stepResult.js';
 import type { Deployment } from './upgrades/deployment.js';
 import { Rollout } from './upgrades/rollout.js';
 
 export type ActionErrorListener = (error: unknown, address: string) => void;
 
-export interface LeaderOptions extends Pick<SearchHooks, 'intercept'> {
+export interface LeaderOptions
+  extends Pick<SearchHooks, 'intercept'>,
+    Pick<IdExpiryOptions, 'idKeptMs' | 'getMemory'> {
   readonly replica: Replica;
   readonly diagnostics: Diagnostics;
   readonly workerFeed: WorkerFeed;
@@ -34,6 +37,7 @@ export class LeaderTasks {
   readonly rollout: Rollout;
   readonly #options: LeaderOptions;
   readonly #outboxSender: OutboxSender;
+  readonly #idExpiry: IdExpiry;
   readonly #stopAdopting: () => void;
   readonly #stopDeploying: (() => void) | undefined;
 
@@ -75,6 +79,12 @@ export class LeaderTasks {
       getStore,
       check: (query) => replica.upgrader.check(query),
     });
+    this.#idExpiry = new IdExpiry({
+      ...options,
+      leaderContext,
+      getStore,
+      onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
+    });
     this.#stopAdopting = adoptNewestRules(leaderContext, getStore, options.rulesMax);
     this.#stopDeploying = deployment?.lead(() => leaderContext.propose({ kind: 'flush' }));
   }
@@ -84,6 +94,7 @@ export class LeaderTasks {
     const { store, logTimeMs } = this.#options.replica.context;
     this.runner.reconcile();
     this.#outboxSender.reconcile();
+    this.#idExpiry.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
   }
 
@@ -105,6 +116,7 @@ export class LeaderTasks {
     this.#stopDeploying?.();
     this.runner.stop();
     this.#outboxSender.stop();
+    this.#idExpiry.stop();
     this.rollout.stop();
   }
 

@@ -89,7 +89,7 @@ export class MachineCode {
     return this.host.isEvaluating || !this.host.isInEntry;
   }
 
-  protected get finalKeptMs(): number {
+  protected get finalKeptMs(): MachineRelease['finalKeptMs'] {
     return this.release().finalKeptMs;
   }
 }

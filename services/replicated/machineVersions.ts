@@ -88,7 +88,7 @@ export interface MachineRelease extends Migrations {
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */
-  readonly finalKeptMs: number;
+  readonly finalKeptMs: (address: string) => number;
   readonly stepTimeoutMs: number;
   readonly autoUpgrade?: boolean | undefined;
 }

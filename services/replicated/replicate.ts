@@ -73,6 +73,9 @@ import { systemInterrupter } from './sandbox/nodeInterrupter.js';
 import { now } from './sandbox/stepContext.js';
 import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
+import { idKeptMsDefault } from './state/ids/idExpiry.js';
+import { receiptLimits } from './state/ids/receipts.js';
+import { parseAddress } from './state/instance.js';
 import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import type { PayloadMigrations } from './upgrades/payloadVersions.js';
@@ -109,8 +112,16 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * without a scan. A nested field has a dotted path. This may change without a new `version`.
    */
   readonly indexes?: { readonly [K in keyof Ms]?: readonly FieldPath<Ms[K]>[] };
-  /** How long an instance is retained after it reaches a final state, in ms. Default: one hour. */
-  readonly finalKeptMs?: number;
+  /**
+   * How long an instance is retained after it reaches a final state, in ms: one value, or one for
+   * each machine. Default: one hour.
+   */
+  readonly finalKeptMs?: number | { readonly [K in keyof Ms]?: number };
+  /**
+   * How long the `id` of an event is remembered, in ms, from ten minutes up. A lack of memory can
+   * shorten it. The leader's value counts, also for ids that are already stored. Default: one day.
+   */
+  readonly idKeptMs?: number;
   /**
    * Allows side effects in the machines. The leader runs `fromPromise`, `fromCallback` and
    * `fromObservable` as activities, at least once, and plain function actions at most once.
@@ -302,6 +313,8 @@ export function replicate<Ms extends MachinesByName>(
     Number.MAX_SAFE_INTEGER,
   );
   assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
+  const { idKeptMs = idKeptMsDefault } = options;
+  assertIntegerInRange('idKeptMs', idKeptMs, receiptLimits.keptMsMin, Number.MAX_SAFE_INTEGER);
   const { history: historyByName = {} } = options;
   if (historyByName !== false) validateHistory(historyByName, Object.keys(machines));
   const earlier = options.before === undefined ? [] : definitionOf(options.before).releases.all();
@@ -310,7 +323,7 @@ export function replicate<Ms extends MachinesByName>(
   const history =
     historyByName &&
     withNames(historyByName as HistoryByMachine, (name) => storedNameOf(newest, name));
-  const instancesOptions = { releases, compareEveryMs, rewriteHistoryBeforeMs };
+  const instancesOptions = { releases, compareEveryMs, idKeptMs, rewriteHistoryBeforeMs };
   const createInterrupter = Reflect.get(options, interrupterOption) as
     | ((id?: ServerId) => Interrupter)
     | undefined;
@@ -377,8 +390,7 @@ function createRelease<Ms extends MachinesByName>(
   earlier: MachineRelease | undefined,
 ): MachineRelease {
   const { version = 1, traps, migrate, effects, autoUpgrade } = options;
-  const { finalKeptMs = finalKeptMsDefault, stepTimeoutMs = limits.stepTimeoutMs } = options;
-  assertIntegerInRange('finalKeptMs', finalKeptMs, 0, limits.delayMsMax);
+  const { stepTimeoutMs = limits.stepTimeoutMs } = options;
   if (stepTimeoutMs !== Number.POSITIVE_INFINITY)
     assertIntegerInRange('stepTimeoutMs', stepTimeoutMs, 10, 3_600_000);
   if (effects !== undefined && effects !== 'leader') {
@@ -389,6 +401,7 @@ function createRelease<Ms extends MachinesByName>(
     throw new RangeError(`version: ${version} must be higher than ${earlier.version}`);
   const entries = Object.entries(machines);
   const storedNames = storedNamesOf(Object.keys(machines), options.storedAs);
+  const finalKeptMs = retentionOf(options.finalKeptMs, Object.keys(machines), storedNames);
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
@@ -406,6 +419,25 @@ function createRelease<Ms extends MachinesByName>(
   const stepOptions = { migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
   const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
   return { version, machines: hosted, indexes, storedNames, earlier, autoUpgrade, ...stepOptions };
+}
+
+/** Validates the option `finalKeptMs`. */
+function retentionOf(
+  option: ReplicateOptions<MachinesByName>['finalKeptMs'] = finalKeptMsDefault,
+  names: readonly string[],
+  storedNames: ReadonlyMap<string, string>,
+): MachineRelease['finalKeptMs'] {
+  if (typeof option !== 'object' || option === null) {
+    assertIntegerInRange('finalKeptMs', option, 0, limits.delayMsMax);
+    return () => option;
+  }
+  const byStoredName = new Map<string, number>();
+  for (const [name, ms = finalKeptMsDefault] of Object.entries(option)) {
+    if (!names.includes(name)) throw new RangeError(`finalKeptMs: there is no machine ${name}`);
+    assertIntegerInRange(`finalKeptMs.${name}`, ms, 0, limits.delayMsMax);
+    byStoredName.set(storedNames.get(name) ?? name, ms);
+  }
+  return (address) => byStoredName.get(parseAddress(address).machine) ?? finalKeptMsDefault;
 }
 
 const indexedFieldsMax = 8;

@@ -92,7 +92,10 @@ const ledger = setup({
   },
 });
 
-const machines = replicate({ ledger }, { effects: 'leader', finalKeptMs, compareEveryMs: 200 });
+const machines = replicate(
+  { ledger },
+  { effects: 'leader', finalKeptMs: { ledger: finalKeptMs }, compareEveryMs: 200 },
+);
 
 /** Events apply once and in order, and an actor sees each change in order, or a reported gap. */
 async function sendAndWatch(world: World): Promise<void> {

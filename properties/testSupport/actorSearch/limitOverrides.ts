@@ -1,9 +1,9 @@
 /** Replaces the fixed limits of replicated actors for one run, so that a few events reach them. */
 import { systemLimits } from '../../../services/replicated/evaluation/actorSystem.js';
 import { limits } from '../../../services/replicated/sandbox/limits.js';
+import { receiptLimits } from '../../../services/replicated/state/ids/receipts.js';
 import { commandLimits } from '../../../services/replicated/state/instanceCommand.js';
 import { messageLimits } from '../../../services/replicated/state/outbox.js';
-import { receiptLimits } from '../../../services/replicated/state/receipts.js';
 import type { Dice } from '../runs/dice.js';
 
 const tables = [limits, systemLimits, messageLimits, commandLimits, receiptLimits] as const;

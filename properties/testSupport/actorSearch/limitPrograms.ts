@@ -25,6 +25,7 @@ import {
   until,
   type World,
 } from './clientWorld.js';
+import { idScenario } from './idPrograms.js';
 import type { LimitOverrides } from './limitOverrides.js';
 import { timeoutScenario } from './timeoutPrograms.js';
 
@@ -214,26 +215,6 @@ async function fillGroup(world: World): Promise<void> {
   checkEqual('the steps', [(await contextOf('c')).count, (await contextOf('d')).count], [2, 1]);
 }
 
-/** One id is kept for 600 ms. Two are kept for 300 ms, and leave no room for a third. */
-async function expireIds(world: World): Promise<void> {
-  const { expect, contextOf } = jarsOf(world);
-  const calls = [
-    [0, 'x', 'applied', 1],
-    [400, 'y', 'applied', 2],
-    [0, 'x', 'applied', 2],
-    [0, 'z', 'applied', 3],
-    [100, 'x', postponed, 3],
-    [0, 'y', 'applied', 3],
-    [700, 'x', 'applied', 4],
-    [0, 'z', 'applied', 5],
-  ] as const;
-  for (const [pauseMs, id, outcome, count] of calls) {
-    await world.sleep(pauseMs);
-    await expect(outcome, 'a', { type: 'use' }, id);
-    checkEqual(`the steps after the id ${id}`, (await contextOf('a')).count, count);
-  }
-}
-
 async function fillMemory(world: World, memory: { leastFreeBytes: number }): Promise<void> {
   const { expect, contextOf, logicOf } = jarsOf(world);
   const fill = (n: number) => ({ type: 'fill', n });
@@ -314,6 +295,7 @@ async function gatherCrowd(world: World): Promise<void> {
 
 export function limitScenario(dice: Dice): ClientScenario {
   if (dice.oneIn(6)) return timeoutScenario();
+  if (dice.oneIn(5)) return idScenario(dice);
   const memory = { usedBytes: 1_000, leastFreeBytes: 0 };
   const stepLimits: LimitOverrides = Object.fromEntries(
     Object.entries(uses).map(([name, [n]]) => [name, n]),
@@ -329,10 +311,6 @@ export function limitScenario(dice: Dice): ClientScenario {
           'Limits Refuse Without Effect': fillGroup,
           'Unsafe Charts Are Refused': refuseCharts,
         },
-      },
-      {
-        limits: { keptMsMin: 300, keptMsMax: 600, usualBytesMax: 300, bytesMax: 400 },
-        programs: { 'Ids Last for Their Retention': expireIds },
       },
       {
         limits: {

@@ -129,11 +129,14 @@ const sortedJson = (items: Iterable<unknown>): string[] =>
 /** Returns a copy of the data of all shards. It freezes no history, which would hide a fault. */
 function dataOf(store: InstanceStore) {
   const instances = instancesOf(store);
-  const receipts = [...store.receipts.freeze()];
+  const receipts = [...store.receipts.texts.freeze()];
   return {
     instances: copyJson(instances),
     histories: instances.map(({ address }) => store.histories.get(address)),
     receipts: sortedJson(receipts.map(({ address, id }) => store.receipts.get(address, id))),
+    packedIds: Array.from({ length: shardCount }, (_, shard) =>
+      Array.from(store.receipts.linesOfShard(shard), (line) => line()),
+    ).flat(),
     messages: sortedJson(store.outbox.messages()),
     watermarks: sortedJson(store.outbox.watermarks()),
     sizes: [store.histories.length, store.receipts.bytes, store.outbox.length],
@@ -147,6 +150,7 @@ export function beginSnapshotCheck(
 ): () => string | undefined {
   const stateOf = (it: InstanceStore) => ({
     ...dataOf(it),
+    idShortage: it.receipts.shortage,
     counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
     bytes: it.bytes - (it.fieldIndex?.bytes ?? 0),
   });
@@ -184,7 +188,7 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
   );
   const size = {
     keys: twin.instanceCount,
-    bytes: twin.bytes - twin.receipts.bytes - twin.outbox.length,
+    bytes: twin.bytes - twin.receipts.texts.bytes - twin.outbox.length,
   };
   const problem =
     differenceOf('a moved store', actual, expected) ??

@@ -23,6 +23,7 @@ import type { WebHandlerOptions } from '../../../services/replicated/web/webHand
 import { drawAccountPlan } from '../actorSearch/accountPrograms.js';
 import { drawActivityPlan } from '../actorSearch/activityPrograms.js';
 import { drawDeployPlan } from '../actorSearch/deployPrograms.js';
+import { drawIdPlan } from '../actorSearch/idPrograms.js';
 import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
 import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
 import { drawWebPlan } from '../actorSearch/webPrograms.js';
@@ -58,6 +59,7 @@ const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   onActionError: setBy('accountPrograms.ts'),
   effects: setBy('chartPrograms.ts'),
   finalKeptMs: deploy((it) => it.finalKeptMs),
+  idKeptMs: drawnBy(drawIdPlan)((it) => it.retentionsMs[0]),
   stepTimeoutMs: deploy((it) => it.stepTimeoutMs),
   version: deploy((it) => it.version),
   migrate: deploy((it) => it.edits.includes('nestedState')),

@@ -178,6 +178,10 @@ function logLineOf(event: RaftEvent): string | undefined {
       return 'interrupted a step, which may have damaged a library; restart this process soon';
     case 'machinesUnfit':
       return `is not ready, because its machines cannot take over: ${oneLine(event.reason, 2_000)}`;
+    case 'idsExpireEarly': {
+      const summary = `memory is short: event ids expire after ${Math.round(event.ms / 1_000)} s`;
+      return `${summary}, and a later repetition applies again; raise --maxmemory`;
+    }
     case 'timersLate':
       return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
     case 'messagesWaiting': {

@@ -16,6 +16,15 @@ export interface MachineOverview {
   readonly isPartial: boolean;
 }
 
+/** The ids of events that a group remembers. */
+export interface IdStatistics {
+  readonly count: number;
+  readonly bytes: number;
+  /** The age up to which every id is remembered, and whether that is less than `idKeptMs`. */
+  readonly keptMs: number;
+  readonly isShortened: boolean;
+}
+
 /** The instances of one server and their pending work. Only a leader counts attempts. */
 export interface InstanceStatistics {
   readonly byCondition: Readonly<Record<string, number>>;
@@ -30,6 +39,7 @@ export interface InstanceStatistics {
   readonly timerLagMs: number;
   readonly outbox: { readonly count: number; readonly length: number; readonly ageMs: number };
   readonly historyLength: number;
+  readonly ids?: IdStatistics;
   /** How many steps the process has interrupted, in any of its groups. */
   readonly interruptedSteps?: number;
 }

@@ -236,6 +236,18 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     'The estimated memory of the instances, which counts against `--maxmemory`.',
     (s) => s.instances?.bytes,
   ],
+  ['event_ids', 'Remembered ids of events.', (s) => s.instances?.ids?.count],
+  ['event_id_bytes', 'The memory of the ids of events.', (s) => s.instances?.ids?.bytes],
+  [
+    'event_id_retention_seconds',
+    'The age up to which every id of an event is remembered.',
+    (s) => s.instances?.ids && s.instances.ids.keptMs / 1_000,
+  ],
+  [
+    'event_id_retention_shortened',
+    'Whether a lack of memory has removed ids that are younger than `idKeptMs`.',
+    (s) => s.instances?.ids?.isShortened,
+  ],
   ['history_bytes', 'The size of the histories of instances.', (s) => s.instances?.historyLength],
 ];
 

@@ -12,6 +12,7 @@ import {
 import type { Packed } from '../packing/pack.js';
 import { Rejection } from '../rejection.js';
 import { fromStored } from '../state/commandCodec.js';
+import type { ExpireIdsCommand } from '../state/ids/receipts.js';
 import { isCount } from '../state/instance.js';
 import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
 import {
@@ -68,6 +69,7 @@ export type SystemCommand =
       /** The store's change counter at the time of the compatibility check, if one was run. */
       readonly since?: number;
     }
+  | ExpireIdsCommand
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -240,6 +242,7 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
+  expireIds: (command) => (isCount(command.keptMs) && isCount(command.count) ? command : undefined),
   results: (command) =>
     isCount(command.index) && Array.isArray(command.entries) && command.entries.every(Array.isArray)
       ? command

@@ -10,6 +10,8 @@ import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { handlersOf } from '../state/codeIdentity.js';
 import { storedKindOf } from '../state/commandCodec.js';
+import type { Receipt } from '../state/ids/receiptRecord.js';
+import { truncateErrors } from '../state/ids/receipts.js';
 import { addressOf } from '../state/instance.js';
 import {
   type BatchCommand,
@@ -26,7 +28,6 @@ import {
   type SendResult,
   unpackEvent,
 } from '../state/instanceCommand.js';
-import { type Receipt, truncateErrors } from '../state/receipts.js';
 import { resultStateOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
@@ -110,7 +111,7 @@ export class ClientEvents {
       while (outcomes.length < events.length) outcomes.push(this.rejectionOf(obstacle));
       return { index, outcomes, ...this.#currentView(address) };
     }
-    if (id !== undefined) store.receipts.reserve(logTimeMs);
+    if (id !== undefined) this.receipts.reserve(logTimeMs);
     const isCreated =
       start !== undefined && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
@@ -161,6 +162,11 @@ export class ClientEvents {
     if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
     const snapshot = wholeStateOf(draft);
     return release > 1 ? { version, snapshot, release } : { version, snapshot };
+  }
+
+  /** Where new receipts go. */
+  protected get receipts(): { reserve(logTimeMs: number): void; add(receipt: Receipt): void } {
+    return this.parts.context.store.receipts;
   }
 
   protected get needsReplies(): boolean {
@@ -244,7 +250,7 @@ export class ClientEvents {
    * overtaken is final, because events must keep their order.
    */
   #remember(receipt: Receipt, earlier: Receipt | undefined): void {
-    const { receipts } = this.parts.context.store;
+    const { receipts } = this;
     const { outcomes } = receipt;
     const count = outcomes.findLastIndex((it) => !('error' in it) || this.isFinal(it)) + 1;
     const kept = { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) };

@@ -147,6 +147,8 @@ export class Entries {
         return messages.confirm(command.watermarks);
       case 'flush':
         return messages.flush();
+      case 'expireIds':
+        return store.receipts.expire(command, entry.at, store.serves);
       case 'check':
         return observer?.onDigest(command, entry);
       case 'upgrade':

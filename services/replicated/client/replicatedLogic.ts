@@ -92,7 +92,7 @@ export interface ExecuteOptions extends CallOptions {
   /**
    * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
    * gets the outcome of the first call, unless that was `notDone`. Ids belong to one instance. They
-   * are kept for 24 hours, but for only ten minutes while a group has more than about 100,000.
+   * are kept for `idKeptMs`, which is a day by default, and for at least ten minutes.
    */
   readonly id?: string | undefined;
 }

@@ -26,7 +26,7 @@ export interface DraftOptions {
   readonly stepContext: StepContext;
   readonly semantics: StepSemantics;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */
-  readonly finalKeptMs: number;
+  readonly finalKeptMs: (address: string) => number;
   /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
   readonly largeStates?: LargeStates | undefined;
@@ -132,7 +132,7 @@ function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): P
   }
   if (result.state.status !== 'active') {
     const number = options.lastNumber + 1;
-    const dueMs = options.stepContext.at + options.finalKeptMs;
+    const dueMs = options.stepContext.at + options.finalKeptMs(base.address);
     const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
     return { timers: [removalTimer], activities: emptyList, lastNumber: number };
   }

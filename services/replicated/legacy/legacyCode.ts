@@ -29,7 +29,7 @@ export class LegacyCode extends MachineCode {
     return this.host.store.logsResults && super.runsOnce;
   }
 
-  protected override get finalKeptMs(): number {
+  protected override get finalKeptMs(): MachineRelease['finalKeptMs'] {
     const { store, releases } = this.host;
     return supports(store.rules, 'versionedOptions')
       ? super.finalKeptMs

@@ -29,6 +29,7 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
   settleAll: 'loggedResults',
   assign: 'loggedResults',
   heartbeat: 'loggedResults',
+  expireIds: 'packedIds',
 };
 
 export class LegacyEntries extends Entries {

@@ -29,6 +29,8 @@ import type { RepairReply } from '../listing/instanceSummary.js';
 import type { MessageEvent } from '../messages/sendToInstance.js';
 import type { Packed } from '../packing/pack.js';
 import { isTemporary } from '../rejection.js';
+import type { Receipt } from '../state/ids/receiptRecord.js';
+import type { TextReceipts } from '../state/ids/textReceipts.js';
 import type { Instance } from '../state/instance.js';
 import {
   type BatchCommand,
@@ -40,7 +42,6 @@ import {
   type SendResult,
 } from '../state/instanceCommand.js';
 import { type Message, messageLimits } from '../state/outbox.js';
-import type { Receipt } from '../state/receipts.js';
 import type { Delivery, Draft } from '../stepResult.js';
 import { LegacyUpgrader } from './legacyUpgrader.js';
 import { reasonOfText } from './rejectionTexts.js';
@@ -123,12 +124,16 @@ class LegacyEvents extends ClientEvents {
 
   protected override assertVersion(): void {}
 
+  protected override get receipts(): TextReceipts {
+    return this.parts.context.store.receipts.texts;
+  }
+
   protected override unknownTypeOf(): undefined {
     return undefined;
   }
 
   protected override receiptOf({ id }: SendCommand, address: string): Receipt | undefined {
-    return id === undefined ? undefined : this.parts.context.store.receipts.get(address, id);
+    return id === undefined ? undefined : this.receipts.get(address, id);
   }
 
   protected override rejectionOf(thrown: unknown): Rejected {

@@ -18,7 +18,13 @@ function stateHashOf(store: InstanceStore): StateDigest {
   const { version, lastNumber, release, upgradedFrom, servedHash, outbox, receipts } = store;
   const hash = mixAll(store.digest, [version, lastNumber, release, upgradedFrom, servedHash]);
   const chartsHash = store.charts?.hash ?? 0;
-  return mixAll(hash, [chartsHash, receipts.bytes, outbox.length, outbox.lastNumber, outbox.hash]);
+  return mixAll(hash, [
+    chartsHash,
+    receipts.checksum,
+    outbox.length,
+    outbox.lastNumber,
+    outbox.hash,
+  ]);
 }
 
 /** Returns the key of an entry. Its first half depends only on the state. */

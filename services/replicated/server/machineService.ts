@@ -131,8 +131,10 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
     host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
       const { room, service } = decodeHealth(outcome.value);
-      const obstacleFor = (): string | undefined => {
+      const obstacleFor = (shards: Shards): string | undefined => {
         const theirs = service as ChartsInUse | undefined;
+        if (theirs && !theirs.packsIds && instances.prerequisiteOf(shards))
+          return `${destination} needs feature level 7 for the ids of events; finish the upgrade`;
         const mismatch = describeMismatch(instances.chartsInUse(), theirs);
         return mismatch && `${destination} has ${mismatch}; finish the deploy or the upgrade`;
       };

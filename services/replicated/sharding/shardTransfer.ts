@@ -11,12 +11,15 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../actors/capabilities.js';
 import { decoder, encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
-import type { ShardPiece } from '../../sharding/shardable/shardable.js';
+import type { MovePrerequisite, ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withoutClaim } from '../activities/activityClaims.js';
+import type { SystemCommand } from '../activities/systemCommand.js';
 import type { ShardArrival } from '../changes/changeRing.js';
+import { type Stored, toStored } from '../state/commandCodec.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
 import { bytesOf } from '../state/instanceBytes.js';
+import { earlierReleaseReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../state/instancesSnapshot.js';
 import { shardOfAddress } from '../state/shardMapping.js';
@@ -121,7 +124,7 @@ function sectionsOf(
   sections.push(() => records('watermark', store.outbox.watermarks(isIncluded)));
   // Export receipts newest first, because the oldest may expire between two chunks.
   sections.push(() => {
-    const receipts = [...store.receipts.freeze()].toReversed();
+    const receipts = [...store.receipts.texts.freeze()].toReversed();
     return records(
       'receipt',
       receipts.filter(({ address }) => isIncluded(shardOfAddress(address))),
@@ -130,7 +133,24 @@ function sectionsOf(
   // Cursors count the sections, and earlier releases end before these.
   for (let shard = first; shard <= last; shard++)
     sections.push(() => records('history', [...store.histories.ofShard(shard)]));
+  for (let shard = first; shard <= last; shard++)
+    sections.push(() => store.receipts.linesOfShard(shard));
   return sections;
+}
+
+/** A group below feature level 7 would lose packed receipts, and it rejects this empty command. */
+export function prerequisiteOf(
+  { receipts }: InstanceStore,
+  { first, last }: Shards,
+): MovePrerequisite<Stored<SystemCommand>> | undefined {
+  if (receipts.bytesOfShards(first, last) === 0) return undefined;
+  return {
+    command: toStored({ kind: 'expireIds', keptMs: 0, count: 0 }),
+    isUnmet: (error) =>
+      [`expireIds: ${earlierReleaseReason}`, '{"duty":"expireIds"'].some((text) =>
+        String(error).includes(text),
+      ),
+  };
 }
 
 /** Returns the highest shard `n` such that the shards from `first` to `n` fit into `bytesMax`. */
@@ -143,9 +163,9 @@ export function lastShardThatFits(store: InstanceStore, { first, last }: Shards,
   return last;
 }
 
-/** Returns the number of instances in the shards, and their estimated bytes with histories. */
+/** Returns the number of instances in the shards, and their bytes with histories and ids. */
 export function measureShards(store: InstanceStore, { first, last }: Shards) {
-  let [keys, bytes] = [0, 0];
+  let [keys, bytes] = [0, store.receipts.bytesOfShards(first, last)];
   for (let shard = first; shard <= last; shard++) {
     for (const instance of store.table.instancesOfShard(shard)) {
       keys++;
@@ -234,5 +254,5 @@ export function dropShards(store: InstanceStore, { first, last }: Shards): void 
     for (const instance of store.table.instancesOfShard(shard)) store.remove(instance);
   }
   store.outbox.drop(isDropped);
-  store.receipts.removeWhere((address) => isDropped(shardOfAddress(address)));
+  store.receipts.dropShards(isDropped);
 }

@@ -10,6 +10,7 @@ import { limits } from '../sandbox/limits.js';
 import { FieldIndex, type IndexedFields } from './fieldIndex.js';
 import { Histories, type StoredHistory } from './histories.js';
 import { IdleInstances } from './idleInstances.js';
+import { Receipts } from './ids/receipts.js';
 import {
   type Activity,
   addDigests,
@@ -27,7 +28,6 @@ import {
 import { bytesPerCharacter, heapBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
-import { type Receipt, Receipts } from './receipts.js';
 import {
   pageCount,
   pageIndexOf,
@@ -280,7 +280,8 @@ export interface StoreCounters {
 
 export interface FrozenInstanceStore extends StoreCounters {
   readonly table: FrozenTable;
-  readonly receipts: Iterable<Receipt>;
+  /** The lines that hold the receipts. */
+  readonly receipts: Iterable<string>;
   readonly messages: readonly NumberedMessage[];
   readonly watermarks: readonly Watermark[];
   readonly histories: Iterable<StoredHistory>;

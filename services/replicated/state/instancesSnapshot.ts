@@ -10,6 +10,7 @@
  * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
  *   object with that one field
  * - from feature level 5 on, one such line per history, which depends on the option `history`
+ * - from feature level 7 on, lines with the packed receipts of each shard (`./ids/receipts.ts`)
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 
@@ -33,7 +34,6 @@ import {
 } from './instance.js';
 import { type FrozenInstanceStore, InstanceStore, type StoreCounters } from './instanceStore.js';
 import { isNumberedMessage, isWatermark } from './outbox.js';
-import { type Receipt, withoutCauses } from './receipts.js';
 import { type PackedCharts, StoredCharts } from './storedCharts.js';
 
 const format = 'raftchart instances';
@@ -67,7 +67,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
   yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
   for (const instance of table.instances()) yield `${instanceLine(instance)}\n`;
-  for (const receipt of store.receipts) yield `${JSON.stringify({ receipt })}\n`;
+  for (const line of store.receipts) yield `${line}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
   for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
   for (const history of store.histories) yield `${JSON.stringify({ history })}\n`;
@@ -94,25 +94,12 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
 
 /** Restores a receipt, message, watermark or history. Returns false for any other line. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
-  const { receipt, message, watermark, history } = record as Readonly<Record<string, unknown>>;
-  if (isReceipt(receipt))
-    store.receipts.add(
-      supports(store.rules, 'rejectionReasons') ? receipt : withoutCauses(receipt),
-    );
-  else if (isNumberedMessage(message)) store.outbox.restore(message);
+  const { message, watermark, history } = record as Readonly<Record<string, unknown>>;
+  if (isNumberedMessage(message)) store.outbox.restore(message);
   else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
   else if (isStoredHistory(history)) store.histories.set(history[0], history[1]);
-  else return false;
+  else return store.receipts.restore(record);
   return true;
-}
-
-function isReceipt(value: unknown): value is Receipt {
-  const { address, id, at, outcomes } = Object(value) as Partial<Receipt>;
-  return (
-    [address, id].every((text) => typeof text === 'string') &&
-    isCount(at) &&
-    Array.isArray(outcomes)
-  );
 }
 
 /** Returns the part of an instance's line before the tab: its header and any failure reason. */

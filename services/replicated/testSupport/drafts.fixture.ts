@@ -24,7 +24,7 @@ export function releaseOf(
 ): MachineRelease {
   const options = { input: () => ({ path: '' }), traps: undefined, effects: 'leader' } as const;
   const machines = new Map([['m', new HostedMachine({ name: 'm', machine, ...options })]]);
-  return { finalKeptMs: 0, stepTimeoutMs: 500, version, machines, migrate, traps: undefined };
+  return { finalKeptMs: () => 0, stepTimeoutMs: 500, version, machines, migrate, traps: undefined };
 }
 
 export class DraftedInstance {
@@ -58,7 +58,7 @@ export class DraftedInstance {
       stepContext,
 
       semantics: stepSemanticsOf(this.rules),
-      finalKeptMs: 1e9,
+      finalKeptMs: () => 1e9,
       lastNumber: this.#lastNumber,
     };
   }

@@ -19,6 +19,13 @@ export interface ShardPiece {
   readonly next?: Uint8Array | undefined;
 }
 
+/** @internal A command without effect. A group that accepts it once must always accept it. */
+export interface MovePrerequisite<C> {
+  readonly command: C;
+  /** Whether an error proves that the group has rejected the command. */
+  isUnmet(error: unknown): boolean;
+}
+
 /** The operations that a state machine provides so that its shards can move between groups. */
 export interface ShardHolder {
   /** Imports a chunk that another group exported with `give`. `index` is the current log index. */
@@ -56,6 +63,8 @@ export interface Shardable<C, R, Q = never, A = never>
    * when it has finished.
    */
   bytesOf?(shards: Shards): number;
+  /** @internal Tests whether a destination can store these shards. Otherwise their move aborts. */
+  prerequisiteOf?(shards: Shards): MovePrerequisite<C> | undefined;
   /**
    * Returns the shard at which to end the range so that it holds about `bytesMax` bytes. This lets
    * all moves take about equally long, even if shard sizes vary. If this method is absent, moves

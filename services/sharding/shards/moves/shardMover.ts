@@ -25,7 +25,7 @@ import { chunkBytesMax } from './moveWindow.js';
 export interface ShardMoverOptions<C> {
   readonly leaderContext: LeaderContext<C>;
   readonly group: string;
-  readonly machine: Pick<Shardable<C, unknown>, 'give'>;
+  readonly machine: Pick<Shardable<C, unknown>, 'give' | 'prerequisiteOf'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
   readonly destinations: Pick<Destinations, 'clockOffset'>;
@@ -174,8 +174,19 @@ class Transfer<C> {
       this.#clockOffsetMs = offsetMs;
       this.#attemptCount++;
       this.#cursor = undefined;
-      this.#stageChunk(0);
+      this.#checkPrerequisite();
     });
+  }
+
+  /** Aborting is safe, because no leader can have sent data to a group that fails the check. */
+  #checkPrerequisite(): void {
+    const { machine, neighbours } = this.#options;
+    const prerequisite = machine.prerequisiteOf?.(this.#move);
+    if (prerequisite === undefined) return this.#stageChunk(0);
+    neighbours.execute(this.#move.to, prerequisite.command).then(
+      () => this.#defer(() => this.#stageChunk(0)),
+      (error) => this.#sendEvent({ type: prerequisite.isUnmet(error) ? 'refused' : 'lost' }),
+    );
   }
 
   #stageChunk(chunkIndex: number): void {

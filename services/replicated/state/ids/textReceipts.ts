@@ -1,25 +1,12 @@
 /**
- * Deduplicates commands by their idempotency keys. A receipt records the outcome of one command.
- * Receipts are replicated state. They outlive their instance and move with its shard.
+ * The receipts of entries below feature level 7, which keep their id as text and expire by fixed
+ * limits. From level 7 on, they expire together with the packed ones (`receipts.ts`).
  */
-import { Rejection } from '../rejection.js';
-import type { EventOutcome } from './instanceCommand.js';
 
-export interface Receipt {
-  readonly address: string;
-  readonly id: string;
-  /** The timestamp of the command's log entry, in ms. */
-  readonly at: number;
-  readonly index: number;
-  readonly outcomes: readonly EventOutcome[];
-  readonly created?: true;
-  /** Set if the last events have no final outcome yet. Repeating the command tries them again. */
-  readonly isPartial?: true;
-  /** The type of an event that the chart did not know. The receipt lapses once a chart knows it. */
-  readonly unknownType?: string;
-}
+import { Rejection } from '../../rejection.js';
+import type { Receipt } from './receiptRecord.js';
 
-export const receiptLimits = {
+export const textReceiptLimits = {
   /** The minimum retention of a receipt, in ms of log time. */
   keptMsMin: 10 * 60 * 1_000,
   /** The retention of a receipt in ms, as long as all receipts fit into `usualBytesMax`. */
@@ -32,19 +19,19 @@ export const receiptLimits = {
 
 const receiptOverheadBytes = 200;
 
-export class Receipts {
+export class TextReceipts {
   /** The receipts, oldest first. Elements are never overwritten, so `freeze` need not copy them. */
   #queue: Receipt[] = [];
   #head = 0;
   #bytes = 0;
   readonly #byKey = new Map<string, Receipt>();
-  readonly #base: Receipts | undefined;
+  readonly #base: TextReceipts | undefined;
 
   /** The receipts of `base` that this view has dropped. They are its oldest ones. */
   readonly #droppedFromBase = new Set<Receipt>();
 
-  /** With `base`, creates a view for `get`, `reserve` and `add`. `base` is never changed. */
-  constructor(base?: Receipts) {
+  /** With `base`, creates a view for applying entries. `base` is never changed. */
+  constructor(base?: TextReceipts) {
     this.#base = base;
     if (base !== undefined) this.#bytes = base.#bytes;
   }
@@ -53,31 +40,42 @@ export class Receipts {
     return this.#bytes;
   }
 
-  /** The part of `bytes` that is on the JavaScript heap. */
-  get heapBytes(): number {
-    return this.#bytes;
+  get count(): number {
+    return this.#queue.length - this.#head + (this.#base?.count ?? 0) - this.#droppedFromBase.size;
+  }
+
+  /** The timestamp of the first receipt, or `Infinity`. */
+  get oldestMs(): number {
+    return (this.#firstInherited ?? this.#queue[this.#head])?.at ?? Number.POSITIVE_INFINITY;
+  }
+
+  get #firstInherited(): Receipt | undefined {
+    const base = this.#base;
+    return base && base.#queue[base.#head + this.#droppedFromBase.size];
+  }
+
+  /** Drops the first receipt. */
+  shift(): void {
+    const inherited = this.#firstInherited;
+    this.#unindex(inherited ?? this.#queue[this.#head++]!);
+    if (inherited !== undefined) this.#droppedFromBase.add(inherited);
+    if (this.#head * 2 > this.#queue.length) this.#replaceQueue(this.#queue.slice(this.#head));
   }
 
   get(address: string, id: string): Receipt | undefined {
+    if (this.#bytes === 0) return undefined;
     const receipt = this.#byKey.get(keyOf(address, id)) ?? this.#base?.get(address, id);
     return receipt === undefined || this.#droppedFromBase.has(receipt) ? undefined : receipt;
   }
 
   /** Drops expired receipts. Throws if there is no capacity for another one. */
   reserve(logTimeMs: number): void {
-    const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
+    const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = textReceiptLimits;
     // Limit the work per log entry. The queue still shrinks, as a command adds only one receipt.
     for (let droppedCount = 0; droppedCount < 64; droppedCount++) {
-      const base = this.#base;
-      const inherited = base && base.#queue[base.#head + this.#droppedFromBase.size];
-      const oldest = inherited ?? this.#queue[this.#head];
-      if (oldest === undefined) break;
-      if (logTimeMs - oldest.at < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;
-      this.#unindex(oldest);
-      if (inherited === undefined) this.#head++;
-      else this.#droppedFromBase.add(inherited);
+      if (logTimeMs - this.oldestMs < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;
+      this.shift();
     }
-    if (this.#head * 2 > this.#queue.length) this.#replaceQueue(this.#queue.slice(this.#head));
     if (this.#bytes < bytesMax) return;
     throw new Rejection(
       'overloaded',
@@ -88,10 +86,9 @@ export class Receipts {
   add(receipt: Receipt): void {
     this.#queue.push(receipt);
     const key = keyOf(receipt.address, receipt.id);
-    // A receipt supersedes a partial or lapsed one. After a move, the two arrive in the reverse
-    // order.
+    // A receipt supersedes a partial one. After a move, the two arrive in the reverse order.
     const other = this.#byKey.get(key);
-    if (other === undefined || rankOf(other) <= rankOf(receipt)) {
+    if (other === undefined || other.outcomes.length <= receipt.outcomes.length) {
       this.#byKey.set(key, receipt);
     }
     this.#bytes += estimateBytes(receipt);
@@ -128,28 +125,6 @@ export class Receipts {
   }
 }
 
-/** Returns a receipt for a group below feature level 7, whose servers must agree on its size. */
-export function withoutCauses(receipt: Receipt): Receipt {
-  if (!receipt.outcomes.some((outcome) => 'cause' in outcome)) return receipt;
-  const outcomes = receipt.outcomes.map((outcome) =>
-    'cause' in outcome ? { error: outcome.error, reason: outcome.reason! } : outcome,
-  );
-  return { ...receipt, outcomes };
-}
-
-/** Truncates the error messages in event outcomes, so that the stored receipt stays small. */
-export function truncateErrors(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
-  return outcomes.map((outcome) =>
-    'error' in outcome
-      ? { ...outcome, error: outcome.error.slice(0, receiptLimits.errorLengthMax) }
-      : outcome,
-  );
-}
-
-function rankOf({ outcomes, unknownType }: Receipt): number {
-  return unknownType === undefined ? outcomes.length : -1;
-}
-
 function keyOf(address: string, id: string): string {
   return `${id.length} ${id}${address}`;
 }
@@ -158,8 +133,7 @@ function keyOf(address: string, id: string): string {
 function estimateBytes({ address, id, outcomes }: Receipt): number {
   let bytes = receiptOverheadBytes + 2 * (address.length + id.length);
   for (const outcome of outcomes) {
-    bytes += 'error' in outcome ? receiptLimits.errorLengthMax : 16;
-    if ('cause' in outcome) bytes += 2 * JSON.stringify(outcome.cause).length;
+    bytes += 'error' in outcome ? textReceiptLimits.errorLengthMax : 16;
   }
   return bytes;
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Receipts, receiptLimits } from './receipts.js';
+import { TextReceipts, textReceiptLimits } from './textReceipts.js';
 
-const { keptMsMin, keptMsMax, bytesMax } = receiptLimits;
+const { keptMsMin, keptMsMax, bytesMax } = textReceiptLimits;
 
-describe('Receipts', () => {
+describe('TextReceipts', () => {
   const receiptOf = (id: string, address = 'm/k') => ({
     address,
     id,
@@ -13,7 +13,7 @@ describe('Receipts', () => {
   });
 
   it('expire after a day, without changing a frozen view', () => {
-    const receipts = new Receipts();
+    const receipts = new TextReceipts();
     receipts.add(receiptOf('a'));
     const view = receipts.freeze();
     receipts.reserve(keptMsMax - 1);
@@ -24,9 +24,9 @@ describe('Receipts', () => {
   });
 
   it('reject new ids when full, rather than forget one of the last ten minutes', () => {
-    const receipts = new Receipts();
+    const receipts = new TextReceipts();
     const failed = Array.from({ length: 100_000 }, () => ({ error: '' }));
-    const count = Math.ceil(bytesMax / (failed.length * receiptLimits.errorLengthMax));
+    const count = Math.ceil(bytesMax / (failed.length * textReceiptLimits.errorLengthMax));
     for (let id = 0; id < count; id++) receipts.add({ ...receiptOf(`${id}`), outcomes: failed });
     expect(() => receipts.reserve(keptMsMin - 1)).toThrow('too many commands had an id');
     receipts.reserve(keptMsMin);
@@ -36,14 +36,14 @@ describe('Receipts', () => {
 });
 
 it('a view drops the expired receipts that its base would drop, and leaves the base alone', () => {
-  const base = new Receipts();
+  const base = new TextReceipts();
   for (const [id, at] of [
     ['old', 0],
     ['new', 1],
   ] as const)
     base.add({ address: 'm/k', id, at, index: 1, outcomes: [] });
-  const view = new Receipts(base);
-  view.reserve(receiptLimits.keptMsMax);
-  const idsIn = (receipts: Receipts) => ['old', 'new'].filter((id) => receipts.get('m/k', id));
+  const view = new TextReceipts(base);
+  view.reserve(textReceiptLimits.keptMsMax);
+  const idsIn = (receipts: TextReceipts) => ['old', 'new'].filter((id) => receipts.get('m/k', id));
   expect([idsIn(view), idsIn(base)]).toEqual([['new'], ['old', 'new']]);
 });
