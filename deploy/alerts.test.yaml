@@ -613,6 +613,24 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartStepInterrupted",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: RaftchartEventIdsExpireEarly fires
+    interval: 1m
+    input_series:
+      - series: raftchart_event_id_retention_shortened{server="s1",group="main"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartEventIdsExpireEarly",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartEventIdsExpireEarly is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_event_id_retention_shortened{server="s1",group="main"}
+        values: 0x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartEventIdsExpireEarly",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: RaftchartClockOffset fires
     interval: 1m
     input_series:

@@ -234,6 +234,13 @@ groups:
         annotations:
           summary: "Server {{ $labels.server }} has interrupted a step, and needs a restart"
           runbook: docs/2-guides/operations/troubleshooting.md#a-step-was-interrupted
+      - alert: RaftchartEventIdsExpireEarly
+        expr: max by (job, namespace, group) (raftchart_event_id_retention_shortened) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.group }} lacks memory for event ids, so a late retry applies twice"
+          runbook: docs/2-guides/operations/troubleshooting.md#event-ids-expire-early
       - alert: RaftchartClockOffset
         expr: abs(raftchart_clock_offset_seconds) > 5
         for: 10m

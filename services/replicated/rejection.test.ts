@@ -7,8 +7,6 @@ import {
 import { sendToInstance } from './messages/sendToInstance.js';
 import { decodeRejection } from './rejectionCodec.js';
 import { interrupterOption, replicate } from './replicate.js';
-import { InstanceStore } from './state/instanceStore.js';
-import { restoreRecord } from './state/instancesSnapshot.js';
 import { atLevel } from './testSupport/atLevel.fixture.js';
 import { Deployment } from './testSupport/deployment.fixture.js';
 
@@ -119,15 +117,3 @@ it.each([
     expect(await read()).toMatchObject({ status: 'active', context: { count } });
   },
 );
-
-it('a group at level 6 counts a moved receipt as release 0.5.0 does', () => {
-  const bytesWith = (rules: number, fields: object) => {
-    const store = Object.assign(new InstanceStore(), { rules });
-    const outcomes = [{ error: 'no', ...fields }];
-    restoreRecord(store, { receipt: { address: 'm/k', id: 'a', at: 0, outcomes } });
-    return store.receipts.bytes;
-  };
-  const details = { reason: 'threw', cause: { name: 'Closed' } };
-  expect(bytesWith(6, details)).toBe(bytesWith(6, {}));
-  expect(bytesWith(7, details)).toBeGreaterThan(bytesWith(7, {}));
-});

@@ -34,9 +34,10 @@ export function healthHooks({ server, memory, service }: HealthQueryOptions): Gr
     const level = server().lowestFeatureLevel();
     const storesCollections = level === 0 || supports(level, 'collections');
     const storesConsumerGroups = level === 0 || supports(level, 'level5Commands');
+    const storesPackedIds = level === 0 || supports(level, 'packedIds');
     const wallMs = server().wallMs();
     const health = { wallMs, room, silentServers, storesCollections, storesConsumerGroups };
-    return encodeHealth({ ...health, service: service?.() });
+    return encodeHealth({ ...health, storesPackedIds, service: service?.() });
   };
   return {
     answerQuery: (query) => (query[0] === reservedOpcodes.health ? answer(query) : undefined),

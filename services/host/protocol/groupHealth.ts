@@ -14,6 +14,8 @@ export interface GroupHealth extends DestinationReport {
   readonly storesCollections?: boolean;
   /** The same for the consumer groups of streams. */
   readonly storesConsumerGroups?: boolean;
+  /** The same for the packed ids of the events of replicated actors. */
+  readonly storesPackedIds?: boolean;
   /** What the group's service reports about itself; see `GroupStore.health`. */
   readonly service?: unknown;
 }

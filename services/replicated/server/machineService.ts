@@ -130,10 +130,10 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
   return (destination, done) =>
     host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
-      const { room, service } = decodeHealth(outcome.value);
+      const { room, service, storesPackedIds } = decodeHealth(outcome.value);
       const obstacleFor = (shards: Shards): string | undefined => {
         const theirs = service as ChartsInUse | undefined;
-        if (theirs && !theirs.packsIds && instances.prerequisiteOf(shards))
+        if (!storesPackedIds && instances.prerequisiteOf(shards))
           return `${destination} needs feature level 7 for the ids of events; finish the upgrade`;
         const mismatch = describeMismatch(instances.chartsInUse(), theirs);
         return mismatch && `${destination} has ${mismatch}; finish the deploy or the upgrade`;

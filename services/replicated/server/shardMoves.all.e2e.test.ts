@@ -48,6 +48,22 @@ describe('a move of instances', () => {
     expect((await machines.count(first.server, patient)).total).toBe(100);
   });
 
+  it('carries ids only to a group that can store them', async () => {
+    const { first, second, ...cluster } = await twoGroups({ holdLevel: 6 });
+    const key = keys.find((it) => machines.shardOf('cart', it) >= 128)!;
+    const hold = () =>
+      machines.actor(first.server, 'cart', key).execute({ type: 'hold' }, { ...patient, id: 'a' });
+    const { index } = await hold();
+    await cluster.join();
+    await cluster.expectReason('shop/2 needs feature level 7');
+    expect(await hold()).toMatchObject({ index, handled: true });
+
+    await second.server.stop();
+    stoppedLater(await serveMachines(machines, { ...second.options, holdLevel: undefined }));
+    await cluster.expectSlots(128, 128);
+    expect(await hold()).toMatchObject({ index, handled: true });
+  });
+
   it('waits while a deploy has reached only its destination, and fails no instance', async () => {
     const { first, second, ...cluster } = await twoGroups();
     let { server } = second;

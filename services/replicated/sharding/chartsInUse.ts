@@ -2,7 +2,6 @@
  * Delays a shard move while a deploy has reached only one of its groups. A group checks its
  * instances before it switches charts, and instances that arrive later would bypass that check.
  */
-import { supports } from '../../../actors/capabilities.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 
 export interface ChartsInUse {
@@ -10,8 +9,6 @@ export interface ChartsInUse {
   /** The active layout of each machine, by its stored name. */
   readonly layouts: readonly (readonly [machine: string, layout: string])[];
   readonly hasInstances: boolean;
-  /** Whether the group can store packed ids. Earlier releases omit it. */
-  readonly packsIds?: boolean;
 }
 
 /** Returns undefined for a group that has never had shards, or whose log records no charts. */
@@ -19,8 +16,7 @@ export function chartsInUse(store: InstanceStore): ChartsInUse | undefined {
   const { charts, release, instanceCount } = store;
   if (charts === undefined || release === 0) return undefined;
   const layouts = charts.packed.active.charts.map(({ name, layout }) => [name, layout] as const);
-  const packsIds = supports(store.rules, 'packedIds');
-  return { version: release, packsIds, layouts, hasInstances: instanceCount > 0 };
+  return { version: release, layouts, hasInstances: instanceCount > 0 };
 }
 
 /** Describes the destination's charts if instances could fail by the move. */

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ShardMover } from '../../sharding/shards/moves/shardMover.js';
 import type { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
 import { attachSearch } from '../searchHooks.js';
@@ -33,4 +35,37 @@ it('a group that gets its first charts with a shard adapts its own instances', (
   expect([to.charts, to.upgradedFrom]).toEqual([undefined, 0]);
   importShards(to, source!.give({ first: 0, last: 0 }, undefined, 1_000).piece, 5);
   expect(to.upgradedFrom).toBe(1);
+});
+
+it.each([
+  [6, { order: 'end', isTaken: false }],
+  [7, { order: 'decide' }],
+])('a move of packed ids to a group with rules %i goes on with %j', async (rules, expected) => {
+  const [source, target] = [newestRules, rules].map((own) => {
+    const log = new InstancesLog(createMachine({}));
+    log.instances[attachSearch]().store.rules = own;
+    return log;
+  });
+  const receipt = { address: 'm/k', id: 'a', at: 0, index: 1, outcomes: [] };
+  source!.instances[attachSearch]().store.receipts.add(receipt);
+  const [clock, orders] = [new ManualClock(), [] as object[]];
+  const record = (order: object) => orders.push(order);
+  const mover = new ShardMover({
+    leaderContext: { term: 1, clock, propose: record },
+    machine: source!.instances,
+    codec: { order: (order: object) => order },
+    neighbours: {
+      execute: async (_: string, command: object) =>
+        'order' in command ? new Promise(() => record(command)) : target!.apply(command),
+    },
+    destinations: { clockOffset: (_: string, done: (ms: number) => void) => done(0) },
+    table: () => ({ open: [{ move: 1, to: 'b', first: 0, last: 255 }], plan: { groups: {} } }),
+    isLocked: () => false,
+    onDecided: () => {},
+  } as never);
+  clock.settle();
+  await Promise.resolve();
+  clock.settle();
+  mover.stop();
+  expect(orders).toMatchObject([expected]);
 });

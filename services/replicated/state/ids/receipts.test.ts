@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import { mixBits } from '../instance.js';
 import { shardOfAddress } from '../shardMapping.js';
 import { nextExpiry } from './idExpiry.js';
@@ -36,30 +37,34 @@ it('the hash of an id is the start of its SHA-256', () => {
   }
 });
 
-it('a queue stays within the 56 bytes that it counts for an id, as it grows and shrinks', () => {
-  const [queue, record, count] = [new ReceiptQueue(), new Uint8Array(plainRecordBytes), 150_000];
-  const view = viewOf(record);
-  const hashOf = (n: number) => [0, 1, 2, 3].map((word) => mixBits(4 * n + word));
-  const expectWithin = () => expect(queue.allocatedBytes).toBeLessThan(queue.bytes + 400);
-  for (let n = 0; n < count; n++) {
-    hashOf(n).forEach((word, i) => void view.setInt32(4 * i, word));
-    queue.push(record);
-    if (n % 999 === 0) expectWithin();
-  }
-  expect(queue.bytes).toBe(56 * count);
-  for (let n = 0; n < count; n++) {
-    queue.shift();
-    if (n % 999 !== 0) continue;
-    queue.compact();
-    expectWithin();
-    expect([n, n + 1, count - 1].map((it) => !!queue.find(hashOf(it)))).toEqual([
-      false,
-      true,
-      true,
-    ]);
-  }
-  expect(queue.allocatedBytes).toBe(0);
-});
+it(
+  'a queue stays within the 56 bytes that it counts for an id, as it grows and shrinks',
+  slow,
+  () => {
+    const [queue, record, count] = [new ReceiptQueue(), new Uint8Array(plainRecordBytes), 150_000];
+    const view = viewOf(record);
+    const hashOf = (n: number) => [0, 1, 2, 3].map((word) => mixBits(4 * n + word));
+    const expectWithin = () => expect(queue.allocatedBytes).toBeLessThan(queue.bytes + 400);
+    for (let n = 0; n < count; n++) {
+      hashOf(n).forEach((word, i) => void view.setInt32(4 * i, word));
+      queue.push(record);
+      if (n % 999 === 0) expectWithin();
+    }
+    expect(queue.bytes).toBe(56 * count);
+    for (let n = 0; n < count; n++) {
+      queue.shift();
+      if (n % 999 !== 0) continue;
+      queue.compact();
+      expectWithin();
+      expect([n, n + 1, count - 1].map((it) => !!queue.find(hashOf(it)))).toEqual([
+        false,
+        true,
+        true,
+      ]);
+    }
+    expect(queue.allocatedBytes).toBe(0);
+  },
+);
 
 describe('receipts', () => {
   it('match a list, also in views and after restores', () => {
@@ -91,7 +96,7 @@ describe('receipts', () => {
     }
   });
 
-  it('hold outcomes of any size, with any fields', () => {
+  it('hold outcomes of any size, with any fields', slow, () => {
     const outcome = { handled: true, reply: 'x'.repeat(4_300_000) };
     const many = Array.from({ length: 256 }, () => ({ handled: true }));
     const all = [many, [outcome], []].map((outcomes, n) => receiptOf(`${n}`, { outcomes }));
