@@ -17,6 +17,7 @@ import { run as redis } from './redis/redis.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as collections } from './size/collections.js';
+import { run as instancesCapacity } from './size/instanceCapacity.js';
 import { run as instancesSize } from './size/instanceMemory.js';
 import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
@@ -39,6 +40,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   kvSize,
   collections,
   instances,
+  instancesCapacity,
   instancesConnect,
   instancesIdle,
   instancesLarge,

@@ -28,7 +28,7 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     if (error instanceof RaftError) throw new CliError(`${file}: ${error.message}`);
     throw backup === undefined ? error : badInput(`${backup}: ${error.message}`, error);
   });
-  const { version, instanceCount, unfit } = report;
+  const { version, instanceCount, unfit, shortage } = report;
   const lines = unfit
     .slice(0, listedMax)
     .map(
@@ -42,12 +42,14 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     ? `version ${version}`
     : `from version ${version} to ${machines.version}`;
   const total = countText(instanceCount, 'instance');
-  if (unfit.length === 0) lines.push(`${total} can follow ${target}`);
-  else if (isSameVersion) lines.push('to convert them, raise `version` and add `migrate`');
+  if (unfit.length === 0 && shortage === undefined) lines.push(`${total} can follow ${target}`);
+  else if (unfit.length > 0 && isSameVersion)
+    lines.push('to convert them, raise `version` and add `migrate`');
   if (!isSameVersion && definitionOf(machines).options.migratePayloads === undefined) {
     const remedy = 'list those with a new meaning in `migratePayloads`';
     lines.unshift(`older events, messages, inputs and outputs will arrive unchanged; ${remedy}`);
   }
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
+  if (shortage !== undefined) throw new CliError(`${total} cannot follow ${target}: ${shortage}`);
 }

@@ -300,7 +300,31 @@ const interfaceMutants: readonly Mutant[] = [
     'clients-use-reserve',
     'Clients may use the memory that is reserved for work in progress.',
     ['Full Memory Stops Growth'],
-    ['speculation/memoryGuard.ts', '!isFromClient && ', ''],
+    ['speculation/memoryGuard.ts', '!isFromClient && reserveUsed', 'reserveUsed'],
+  ),
+  mutant(
+    'full-refuses-outcome',
+    'Full memory refuses the outcome of an activity.',
+    ['Full Memory Keeps Outcomes'],
+    ['speculation/memoryGuard.ts', 'base.activities.length < stored.activities.length', 'false'],
+  ),
+  mutant(
+    'finishers-keep-places',
+    'An instance that has ended keeps its place beyond the reserve.',
+    ['A Full Cluster Recovers'],
+    ['speculation/memoryGuard.ts', 'growth === 0 && !isBusy', 'false'],
+  ),
+  mutant(
+    'full-starts-activities',
+    'Activities start although the reserve of memory is used up.',
+    ['Data Stays in Its Budget'],
+    ['activities/memoryThrottle.ts', 'waiting.size > 0 && this.isActive', 'false'],
+  ),
+  mutant(
+    'histories-keep-memory',
+    'Histories do not give way to instances.',
+    ['Data Stays in Its Budget'],
+    ['state/memoryBudget.ts', 'Math.max(0, freeBytes)', 'limit.bytes'],
   ),
   mutant(
     'unhandled-message-dropped',

@@ -361,7 +361,7 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       },
       phase: () => phases[this.#state],
       isAwaitingShards: (name) => this.#isAwaitingShards(name),
-      ...(this.#service.backup.service === 'kv' && { keyValue: () => this.#observe() }),
+      keyValue: () => this.#observe(),
       onLog: (listener) => void this.#logListeners.push(listener),
     };
   }
@@ -410,15 +410,15 @@ export class HostProcess implements KvServer, HasMonitoredSource {
   }
 
   #observe(): KvObservation {
-    const { usedBytes, maxBytes, isFull } = this.#port.memory!;
+    const { usedBytes, isFull } = this.#port.memory!;
     const keys = this.#activeGroups.map((group) => [group.name, group.counts().keys] as const);
     return {
       server: this.#options.id,
       group: this.#options.cluster,
       dataBytes: usedBytes,
-      dataBytesMax: maxBytes,
+      dataBytesMax: this.#groups[0]!.memory.limitBytes,
       isFull,
-      keysByGroup: Object.fromEntries(keys),
+      keysByGroup: this.#service.backup.service === 'kv' ? Object.fromEntries(keys) : {},
       redis: this.#redisServer.statistics(),
     };
   }
@@ -432,6 +432,7 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       slowLog: this.#slowLog,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
+      heapBytes: () => this.#groups.reduce((sum, { heapBytes }) => sum + heapBytes, 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),
       redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,

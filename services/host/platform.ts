@@ -34,6 +34,8 @@ export interface HostPlatform extends RedisPlatform {
   readonly onCommandPort?: ((port: CommandPort) => void) | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
+  /** The limit for the part of the data that is on the JavaScript heap. Default: none. */
+  readonly heapBytesMax?: number;
   /** Caps the `wanted` number of Redis clients to what the limit on open files allows. */
   capClients(wanted: number): { readonly clientsMax: number; readonly filesMax?: number };
 }

@@ -1,5 +1,6 @@
 /** Reads the instances of one server, for queries and watchers. */
 
+import type { MemorySize } from '../operations/memory/processMemory.js';
 import { Watchers } from './changes/changeFeed.js';
 import type { InstanceUpdate } from './changes/watchable.js';
 import { MachineCode } from './machineCode.js';
@@ -35,6 +36,8 @@ function withReason(state: PackedState, { reason }: Instance): PackedState {
 }
 
 export class InstanceViews {
+  /** Returns what a migration may add to the memory of the instances, if that is limited. */
+  getRoom: () => MemorySize | undefined = () => undefined;
   code: MachineCode = new MachineCode(this);
   readonly watchers = new Watchers();
   readonly releases: Releases;

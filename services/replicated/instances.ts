@@ -68,7 +68,7 @@ import {
   measureShards,
   prerequisiteOf,
 } from './sharding/shardTransfer.js';
-import type { GroupMemory } from './speculation/memoryGuard.js';
+import { type GroupMemory, MemoryGuard } from './speculation/memoryGuard.js';
 import { type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { idStatistics } from './state/ids/idExpiry.js';
@@ -82,9 +82,11 @@ import {
 } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './state/instancesSnapshot.js';
+import { cacheLengthMax, fitIntoBudget } from './state/memoryBudget.js';
 import { shardCount } from './state/shardMapping.js';
 import type { ChartSet } from './state/storedCharts.js';
 import { Deployment, hasCodeFor } from './upgrades/deployment.js';
+import { roomFor } from './upgrades/migrationGrowth.js';
 import { serverStatus } from './upgrades/rollout.js';
 import { chartSetOf } from './upgrades/skeleton.js';
 import { VersionUse } from './upgrades/versionUse.js';
@@ -139,6 +141,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   assumedCharts: ChartSet | undefined;
   /** Set by a process that limits the memory of its groups. */
   memory: GroupMemory | undefined;
+  readonly #memoryGuard = new MemoryGuard(() => this.memory);
   readonly #interruptions: Interruptions;
   #log: LogAhead<unknown> | undefined;
   #intercept: SearchHooks['intercept'] | undefined;
@@ -156,6 +159,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#digests = new DigestChecks({ getStore: this.#getStore, hasSeals, wallMs });
     const replica = (this.#replica = new Replica(this.#options, this.#digests));
     const context = (this.#context = replica.context);
+    context.getRoom = () => roomFor(context.store, this.memory?.own);
     context.observer = this.#createObserver();
     if (history !== false) context.history = new HistoryRecorder(context, history);
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
@@ -171,6 +175,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const deployment = new Deployment({
       ...host,
       checkInstance: (instance, target) => real.upgrader.checkInstance(instance, target),
+      getOwnMemory: () => this.memory?.own,
       assumedCharts: this.assumedCharts,
       isReplaying: () => this.#isReplaying,
       onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
@@ -182,7 +187,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       real,
       view: new Replica(this.#options),
       hasCodeFor: (store) => hasCodeFor(store, releases),
-      getMemory: () => this.memory,
+      memoryGuard: this.#memoryGuard,
       reserve: (invoked, term) => this.#leaderTasks?.runner.reserve(invoked, term) === true,
       plan: () => deployment.plan(),
       activate: (activation, { stampMs }) => {
@@ -231,8 +236,16 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   #endCall(): void {
+    this.#fitIntoBudget();
     this.#versionUse.update(this.#context.store, this.#lastIndex);
     this.#reconcile();
+  }
+
+  #fitIntoBudget(store = this.#context.store): void {
+    const memory = this.memory?.own;
+    if (memory === undefined) return;
+    fitIntoBudget(store, memory, this.#context.store);
+    this.#context.watchers.recent.lengthMax = cacheLengthMax(memory);
   }
 
   #reconcile(): void {
@@ -289,7 +302,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   beginRestore(): IncrementalRestore {
-    return new InstancesSnapshotReader(this.#options.releases, (store) => {
+    const install = (store: InstanceStore): void => {
       this.#digests.onRestore();
       this.#gates?.onOtherChange();
       this.#versionUse.reset(store);
@@ -299,7 +312,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       dropDisabledHistories(store, this.#options.history);
       this.#deployment?.onEntry(0);
       this.#deployment?.reconcile();
-    });
+    };
+    return new InstancesSnapshotReader(this.#options.releases, install, (store) =>
+      this.#fitIntoBudget(store),
+    );
   }
 
   replay() {
@@ -407,6 +423,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     );
     const tasks = new LeaderTasks(leaderContext, {
       replica: this.#replica,
+      memoryGuard: this.#memoryGuard,
       diagnostics: this.#diagnostics,
       workerFeed: this.#workerFeed,
       deployment: this.#deployment,
@@ -492,6 +509,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { release } = store;
     const arrival = importShards(store, chunk, index);
     this.#versionUse.update(store, index);
+    this.#fitIntoBudget();
     this.#replica.upgrader.rescan();
     if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
     watchers.recent.addArrival({ ...arrival, version: store.version });
@@ -533,9 +551,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return formatDigest(this.#context.store.digest);
   }
 
-  /** An estimate of the memory that the instances take, in bytes. */
-  get bytes(): number {
-    return this.#context.store.bytes;
+  /** The memory that the instances take. */
+  get usage(): Pick<InstanceStore, 'bytes' | 'heldBytes' | 'heapBytes'> {
+    return this.#context.store;
   }
 
   get size(): { readonly instances: number; readonly timers: number; readonly activities: number } {

@@ -9,6 +9,7 @@ import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import type { Replica } from './replica.js';
 import type { SearchHooks } from './searchHooks.js';
 import { adoptNewestRules } from './semanticsVersions.js';
+import type { MemoryGuard } from './speculation/memoryGuard.js';
 import { IdExpiry, type IdExpiryOptions } from './state/ids/idExpiry.js';
 import type { Delivery, Draft, LeaderAction } from './stepResult.js';
 import type { Deployment } from './upgrades/deployment.js';
@@ -21,6 +22,7 @@ export interface LeaderOptions
     Pick<IdExpiryOptions, 'idKeptMs' | 'getMemory'> {
   readonly replica: Replica;
   readonly diagnostics: Diagnostics;
+  readonly memoryGuard: MemoryGuard;
   readonly workerFeed: WorkerFeed;
   readonly deployment: Deployment | undefined;
   /** Sends a command to the group that owns its shards. Undefined without shards. */
@@ -60,6 +62,7 @@ export class LeaderTasks {
       intercept: options.intercept,
       knownWorkers: options.workerFeed.workers,
       replacesWorkers: releases.isDevelopment || views.isSimulated,
+      memoryGuard: options.memoryGuard,
       isDraining: options.isDraining,
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
       hasCode: () => deployment?.lacksCode !== true,

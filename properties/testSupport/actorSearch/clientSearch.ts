@@ -11,6 +11,7 @@
  * - `accountPrograms.ts`: random calls, messages, repairs and queries beside a model.
  * - `limitPrograms.ts`: each limit at its boundary, and full memory.
  * - `idPrograms.ts`: the retention of ids, on servers with different options and memory.
+ * - `memoryPrograms.ts`: workflows that must end although they have filled the memory.
  * - `activityPrograms.ts`: the options of activities, on leaders and on workers.
  * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
  * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.

@@ -27,9 +27,11 @@ import {
 } from './clientWorld.js';
 import { idScenario } from './idPrograms.js';
 import type { LimitOverrides } from './limitOverrides.js';
+import { memoryScenario } from './memoryPrograms.js';
 import { timeoutScenario } from './timeoutPrograms.js';
 
 const hourMs = 3_600_000;
+const ampleBytes = 2 ** 30;
 const actors = {
   hang: activity(() => new Promise(() => {}), { interruptionsMax: Infinity }),
   child: createMachine({}),
@@ -246,7 +248,7 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
   const { messages } = (await actorAdmin(world.connection).describe({ machine: 'jar', key: 'b' }))!;
   checkEqual('the number of waiting messages', messages.length, mustWait ? 2 : 0);
   if (mustWait) await expect(postponed, 'c', fill(0));
-  memory.leastFreeBytes = 0;
+  memory.leastFreeBytes = ampleBytes;
   await until(world, async () => (await lengths()) === '7,900', 'the waiting steps run');
   await expect('applied', 'a', fill(6), 'x');
   checkEqual('the text', (await contextOf('a')).text, 'xxxxxx');
@@ -265,7 +267,7 @@ async function fillOutbox(world: World, memory: { leastFreeBytes: number }): Pro
   for (const n of [1, 2]) await expect('applied', 'a', { type: 'tell', n, text: 'x'.repeat(600) });
   await expect(postponed, 'a', { type: 'tell', n: 3 }, 'x');
   await expect('applied', 'a', { type: 'use', limit: 'keyLengthMax', n: 1 });
-  memory.leastFreeBytes = 0;
+  memory.leastFreeBytes = ampleBytes;
   await until(world, async () => (await contextOf('b')).text === 'xx', 'the messages arrive');
   await expect('applied', 'a', { type: 'tell', n: 3 }, 'x');
 }
@@ -296,7 +298,8 @@ async function gatherCrowd(world: World): Promise<void> {
 export function limitScenario(dice: Dice): ClientScenario {
   if (dice.oneIn(6)) return timeoutScenario();
   if (dice.oneIn(5)) return idScenario(dice);
-  const memory = { usedBytes: 1_000, leastFreeBytes: 0 };
+  if (dice.oneIn(4)) return memoryScenario(dice);
+  const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
   const stepLimits: LimitOverrides = Object.fromEntries(
     Object.entries(uses).map(([name, [n]]) => [name, n]),
   );
@@ -321,10 +324,13 @@ export function limitScenario(dice: Dice): ClientScenario {
         programs: { 'Queries Match the Model': gatherCrowd },
       },
       {
-        limits: { outboxLengthMax: 1_000, reservedLengthPerShard: 1 },
+        limits: { outboxLengthMax: 1_000, reservedLengthPerShard: 1, finishersMax: 0 },
         programs: { 'Limits Refuse Without Effect': (world) => fillOutbox(world, memory) },
       },
-      { programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) } },
+      {
+        limits: { finishersMax: 0 },
+        programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) },
+      },
     ]),
   };
 }

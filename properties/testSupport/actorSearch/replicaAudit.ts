@@ -75,6 +75,8 @@ export class ReplicaAudit {
       const summary = summaryOf(store);
       if (summary === lastSummary) return;
       lastSummary = summary;
+      // A run is too short to fill the usual queue, after which instances become idle.
+      store.idle.lengthMax = (lastIndex % 3) * 500;
       this.#report('Snapshots Hold All Instances', finishSnapshotCheck?.());
       finishSnapshotCheck = undefined;
       if (!dice.oneIn(this.#interval)) return;

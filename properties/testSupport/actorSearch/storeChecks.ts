@@ -22,6 +22,11 @@ import {
   type Instance,
   parseAddress,
 } from '../../../services/replicated/state/instance.js';
+import {
+  bytesOf,
+  bytesPerCharacter,
+  roughBytesOf,
+} from '../../../services/replicated/state/instanceBytes.js';
 import { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
 import { InstancesSnapshotReader } from '../../../services/replicated/state/instancesSnapshot.js';
 import { shardCount } from '../../../services/replicated/state/shardMapping.js';
@@ -152,7 +157,11 @@ export function beginSnapshotCheck(
     ...dataOf(it),
     idShortage: it.receipts.shortage,
     counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
-    bytes: it.bytes - (it.fieldIndex?.bytes ?? 0),
+    // The two stores differ in which instances are idle, and so are counted exactly.
+    bytes: instancesOf(it).reduce(
+      (sum, instance) => sum + bytesOf(instance) - roughBytesOf(instance),
+      it.bytes - (it.fieldIndex?.bytes ?? 0),
+    ),
   });
   const expected = stateOf(store);
   return () => {
@@ -188,7 +197,7 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
   );
   const size = {
     keys: twin.instanceCount,
-    bytes: twin.bytes - twin.receipts.texts.bytes - twin.outbox.length,
+    bytes: twin.bytes - twin.receipts.texts.bytes - bytesPerCharacter * twin.outbox.length,
   };
   const problem =
     differenceOf('a moved store', actual, expected) ??

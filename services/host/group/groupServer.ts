@@ -53,6 +53,7 @@ export interface GroupHost extends Pick<GroupStoreHost, 'slowLog'> {
   /** The memory limit for the data of all hosted groups. `heldBytes` returns the current usage. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
+  readonly heapBytes: () => number;
   readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
   readonly neighbours: GroupStoreHost['neighbours'];
@@ -221,6 +222,10 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return this.#store.heldBytes();
   }
 
+  get heapBytes(): number {
+    return this.#store.heapBytes?.() ?? 0;
+  }
+
   runningScript(): RunningScript | undefined {
     return this.#store.runningScript?.();
   }
@@ -296,7 +301,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       snapshotError,
       ...(isSnapshotPending && { isSnapshotPending }),
       dataBytes: this.memory.usedBytes,
-      dataBytesMax: this.memory.maxBytes,
+      dataBytesMax: this.memory.limitBytes,
       fullServers: this.memory.fullServers,
       ...this.counts(),
     };
@@ -334,6 +339,9 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       id,
       maxBytes,
       usedBytes: heldBytes,
+      heapBytesMax: platform.heapBytesMax,
+      heapBytes: host.heapBytes,
+      whenFull: host.service.whenFull,
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,
       clock: platform.clock,

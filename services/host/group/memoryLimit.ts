@@ -21,6 +21,7 @@
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { ServerId } from '../../../machines/entry.js';
+import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { CommandReader, commandFromFields, reservedOpcodes } from '../protocol/commandEncoding.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
@@ -46,6 +47,11 @@ export interface MemoryLimitOptions {
   readonly usedBytes: () => number;
   /** Returns the part of `usedBytes` that belongs to this server's group. Default: all. */
   readonly groupBytes?: () => number;
+  /** A second limit, for the part of `usedBytes` that `heapBytes` returns. Default: none. */
+  readonly heapBytesMax?: number | undefined;
+  readonly heapBytes?: () => number;
+  /** See `GroupService.whenFull`. */
+  readonly whenFull?: string | undefined;
   /** Returns the groups that share this process's memory. */
   readonly hostedGroups?: () => readonly string[];
   readonly clock: Clock;
@@ -97,6 +103,29 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     return this.#maxBytes;
   }
 
+  /** The limit in force: `maxBytes`, or less if more data of the same kind fills the heap first. */
+  get limitBytes(): number {
+    const { heapBytesMax, heapBytes } = this.#options;
+    const onHeap = heapBytesMax === undefined ? 0 : heapBytes!();
+    if (onHeap === 0) return this.#maxBytes;
+    return Math.min(this.#maxBytes, Math.floor((this.usedBytes / onHeap) * heapBytesMax!));
+  }
+
+  /** Both limits of this process, and what its groups use of them. Undefined without a limit. */
+  get own(): ProcessMemory | undefined {
+    if (this.#maxBytes === 0) return undefined;
+    const { heapBytesMax = Number.POSITIVE_INFINITY, heapBytes } = this.#options;
+    return {
+      limit: { bytes: this.#maxBytes, heapBytes: heapBytesMax },
+      used: { bytes: this.usedBytes, heapBytes: heapBytes?.() ?? 0 },
+      groupCount: this.#groupCount,
+    };
+  }
+
+  get #groupCount(): number {
+    return (this.#ownGroupCount ??= Math.max(1, this.#options.hostedGroups?.().length ?? 1));
+  }
+
   get startupMaxBytes(): number {
     return this.#options.maxBytes;
   }
@@ -130,7 +159,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
   get leastFreeBytes(): number {
     const { usedBytes: readUsedBytes, groupBytes = readUsedBytes } = this.#options;
     const usedBytes = readUsedBytes();
-    let leastBytes = this.maxBytes === 0 ? Number.POSITIVE_INFINITY : this.maxBytes - usedBytes;
+    let leastBytes = this.maxBytes === 0 ? Number.POSITIVE_INFINITY : this.limitBytes - usedBytes;
     const ownGroupBytes = groupBytes();
     for (const report of this.#limitReports) {
       // Assume that the follower's data has changed as much as the leader's since its report.
@@ -142,8 +171,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
 
   /** On the leader: the most groups that share the memory of any of this group's servers. */
   get groupCountMax(): number {
-    this.#ownGroupCount ??= Math.max(1, this.#options.hostedGroups?.().length ?? 1);
-    let count = this.#ownGroupCount;
+    let count = this.#groupCount;
     for (const { room } of this.#limitReports) count = Math.max(count, room!.groups.length);
     return count;
   }
@@ -232,22 +260,27 @@ export class MemoryLimit implements DataMemory, GroupHooks {
 
   get #ownFreeMemory(): FreeMemory | undefined {
     if (this.maxBytes === 0) return undefined;
-    const bytes = Math.max(0, Math.floor(this.maxBytes * moveFillFraction) - this.usedBytes);
+    const bytes = Math.max(0, Math.floor(this.limitBytes * moveFillFraction) - this.usedBytes);
     const groups = this.#options.hostedGroups?.() ?? [];
-    return { bytes, groups, belowLimitBytes: Math.floor(this.maxBytes - this.usedBytes) };
+    return { bytes, groups, belowLimitBytes: Math.floor(this.limitBytes - this.usedBytes) };
   }
 
   get #isSelfFull(): boolean {
-    return this.maxBytes > 0 && this.usedBytes > this.maxBytes;
+    return this.maxBytes > 0 && this.usedBytes > this.limitBytes;
   }
 
   logIfNewlyFull(): void {
-    const { maxBytes, usedBytes } = this;
+    const { maxBytes, limitBytes, usedBytes } = this;
     if (this.#isSelfFull && !this.#hasLoggedFull) {
-      const usage = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
-      this.#options.report(`${usage}: writes that add data are refused; delete keys, or raise it`);
+      const { report, whenFull = 'writes that add data are refused; delete keys' } = this.#options;
+      const [limit, setting] =
+        limitBytes < maxBytes
+          ? [`Node's heap lowers maxmemory to ${limitBytes}`, '--max-old-space-size']
+          : [`maxmemory is ${maxBytes}`, 'it'];
+      const usage = `the data takes ${usedBytes} bytes of memory, and ${limit}`;
+      report(`${usage}: ${whenFull}, or raise ${setting}`);
       this.#hasLoggedFull = true;
-    } else if (usedBytes < maxBytes * (1 - logHysteresis)) {
+    } else if (usedBytes < limitBytes * (1 - logHysteresis)) {
       this.#hasLoggedFull = false;
     }
   }

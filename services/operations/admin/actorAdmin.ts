@@ -222,6 +222,8 @@ export interface InstanceDump {
   readonly rules: number;
   /** @internal The structure of the charts that the instances follow. */
   readonly charts?: unknown;
+  /** @internal On the last page of a group: what a migration may add to its memory. */
+  readonly room?: { readonly bytes: number; readonly heapBytes: number };
   readonly lastNumber: number;
   readonly atMs: number;
   readonly cursor?: string;

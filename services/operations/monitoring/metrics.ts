@@ -233,7 +233,7 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
   ],
   [
     'instance_bytes',
-    'The estimated memory of the instances, which counts against `--maxmemory`.',
+    'The memory of the instances, with their histories, indexes, event ids and messages.',
     (s) => s.instances?.bytes,
   ],
   ['event_ids', 'Remembered ids of events.', (s) => s.instances?.ids?.count],
@@ -268,8 +268,16 @@ const commandMetrics: readonly Metric<CommandObservation>[] = [
 
 const kvMetrics: readonly Metric<KvObservation>[] = [
   ['keys', 'Keys in the group.', (kv) => byLabel('group', kv.keysByGroup)],
-  ['data_memory_bytes', 'Memory that the data of all groups takes.', (kv) => kv.dataBytes],
-  ['data_memory_limit_bytes', 'The value of maxmemory; 0 is no limit.', (kv) => kv.dataBytesMax],
+  [
+    'data_memory_bytes',
+    'Memory that the data of all groups takes, without the histories of instances.',
+    (kv) => kv.dataBytes,
+  ],
+  [
+    'data_memory_limit_bytes',
+    "The value of maxmemory, or less if instances fill Node's heap first; 0 is no limit.",
+    (kv) => kv.dataBytesMax,
+  ],
   [
     'memory_full',
     'Whether writes are rejected because this or another server is over maxmemory.',

@@ -97,7 +97,8 @@ export class ActivityRun {
   /** `logic` is undefined if this version of the machine lacks the activity. */
   constructor(options: RunOptions, pending: InvokedActivity, logic: AnyActorLogic | undefined) {
     this.#options = options;
-    this.#pending = pending;
+    // The whole instance would keep its state on the heap for as long as the activity runs.
+    this.#pending = { ...pending, instance: { address: pending.instance.address } };
     this.#logic = logic;
     this.#definition = activityDefinitionOf(logic);
     this.token = pending.activity.claim!.token;

@@ -13,6 +13,7 @@ import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
+import type { MemoryGuard } from '../speculation/memoryGuard.js';
 import { parseAddress } from '../state/instance.js';
 import { activityDefinitionOf } from './activity.js';
 import {
@@ -22,6 +23,7 @@ import {
   type PendingActivity,
 } from './activityClaims.js';
 import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
+import { MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 import type { SettleCommand } from './systemCommand.js';
 import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
@@ -39,6 +41,7 @@ export interface RunnerOptions
   readonly replacesWorkers: boolean;
   /** Whether this server is about to stop, and so starts no further attempt itself. */
   readonly isDraining: () => boolean;
+  readonly memoryGuard?: MemoryGuard;
 }
 
 interface Lane {
@@ -71,6 +74,7 @@ export class ActivityRunner {
   readonly #outcomes: OutcomeBatcher;
   readonly #lanes = new Map<string | AnyActorLogic, Lane>();
   readonly #tasks = new Map<number, Task>();
+  readonly #throttle: MemoryThrottle<Task>;
   #isClaiming = false;
   #isStopped = false;
 
@@ -87,6 +91,13 @@ export class ActivityRunner {
       getRules: () => options.getStore().rules,
       findActivity: (number) => findPendingActivity(options.getStore(), number)?.activity,
     };
+    this.#throttle = new MemoryThrottle({
+      guard: options.memoryGuard,
+      clock: options.leaderContext.clock,
+      tasks: this.#tasks,
+      getStore: options.getStore,
+      retry: () => this.#proposeClaims(),
+    });
     this.workers = new WorkerDispatcher(options, () => this.#takeBackFromWorkers());
     options.getStore().activities.trackChanges();
     this.reconcile();
@@ -125,7 +136,7 @@ export class ActivityRunner {
    */
   reserve(invoked: InvokedActivity, term: number): boolean {
     const { leaderContext, hasCode, getStore } = this.#options;
-    if (term !== leaderContext.term || !hasCode()) return false;
+    if (term !== leaderContext.term || !hasCode() || this.#throttle.isActive) return false;
     if (this.#options.isDraining() || this.#needsWorker(invoked)) return false;
     const { waiting, active, reserved, concurrency } = this.#laneOf(invoked);
     for (const number of reserved) {
@@ -293,9 +304,9 @@ export class ActivityRunner {
   #proposeClaims(): void {
     if (this.#isClaiming || this.#isStopped) return;
     const tasks: Task[] = [];
-    for (const { waiting, active, concurrency } of this.#lanes.values()) {
+    for (const { waiting, active, concurrency, isPromise } of this.#lanes.values()) {
       const activeMax = Math.min(concurrency, active.size + claimsPerCommandMax);
-      for (const task of waiting) {
+      for (const task of isPromise ? this.#throttle.startable(waiting) : waiting) {
         if (active.size + 1 > activeMax) break;
         const pending = findPendingActivity(this.#options.getStore(), task.number);
         if (pending !== undefined && this.#needsWorker(pending) && !this.#isClaimed(pending)) {

@@ -79,7 +79,7 @@ export function inspect(
   return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
 }
 
-function dump({ store, logTimeMs: atMs }: InstanceViews, firstPage: number): InstanceDump {
+function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: number): InstanceDump {
   const lines: string[] = [];
   let page: number | undefined = firstPage;
   for (let length = 0; page !== undefined && length < dumpLengthMax; ) {
@@ -90,8 +90,19 @@ function dump({ store, logTimeMs: atMs }: InstanceViews, firstPage: number): Ins
   }
   const { release, upgradedFrom, rules, lastNumber } = store;
   const charts = store.charts && { charts: store.charts.packed };
+  const room = page === undefined && getRoom();
   const cursor = page === undefined ? {} : { cursor: String(page) };
-  return { lines, release, upgradedFrom, rules, lastNumber, atMs, ...charts, ...cursor };
+  return {
+    lines,
+    release,
+    upgradedFrom,
+    rules,
+    lastNumber,
+    atMs,
+    ...(room && { room }),
+    ...charts,
+    ...cursor,
+  };
 }
 
 function describe(

@@ -1,4 +1,5 @@
 /** Fires the timers of instances: once each, by log time, and in the order of their deadlines. */
+import { supports } from '../../../actors/capabilities.js';
 import { invariant } from '../../../machines/invariant.js';
 import { removeTimer } from '../evaluation/instanceDraft.js';
 import { parseState } from '../packing/packedState.js';
@@ -78,6 +79,13 @@ export class Timers {
     writer.update({ ...instance, text: JSON.stringify(state), timers: [], failure, reason });
   }
 
+  /** Backs off, because each try writes to the log. */
+  #holdMsOf({ dueMs }: Timer): number {
+    const { store, logTimeMs } = this.parts.context;
+    const delayMs = supports(store.rules, 'rejectionReasons') ? logTimeMs - dueMs : 0;
+    return Math.max(limits.timerHoldMs, Math.min(Math.floor(delayMs / 8), limits.timerHoldMsMax));
+  }
+
   /** Fires a timer. Under backpressure, holds the instance's timers back and returns false. */
   #fire(instance: Instance, timer: Timer): boolean {
     const { context, steps, writer } = this.parts;
@@ -96,7 +104,7 @@ export class Timers {
     steps.setCause(trace, isFromClient);
     if (isApplied) return true;
     // Hold the later timers too, so that they keep their order.
-    const heldUntilMs = context.logTimeMs + limits.timerHoldMs;
+    const heldUntilMs = context.logTimeMs + this.#holdMsOf(timer);
     const heldTimers = instance.timers.map((other) =>
       other.dueMs > heldUntilMs ? other : { ...other, heldUntilMs },
     );

@@ -13,6 +13,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
     position: context.sweep,
     nowMs: () => context.nowMs(),
     getStore: () => context.store,
+    getRoom: () => context.getRoom(),
     // Use seed 0, so that an upgrade migrates a state exactly as a read of that state does.
     draftOptions: () => context.code.draftOptions(0, context.store.lastNumber),
     store: (draft) => {

@@ -52,6 +52,8 @@ export interface ShardArrival {
 }
 
 export class ChangeRing {
+  /** Lowers `limits.changesLengthMax` for a small heap. */
+  lengthMax = Number.POSITIVE_INFINITY;
   /** The migrations into this group, oldest first. They expire with the buffered changes. */
   #arrivals: ShardArrival[] = [];
   #changes: StoredChange[] = [];
@@ -88,7 +90,8 @@ export class ChangeRing {
     if (length > limits.changeLengthMax) return this.reset(version);
     this.#changes.push({ address, version, previous, text, eventsJson, length });
     this.#totalLength += length;
-    const { changesMax, changesLengthMax } = limits;
+    const { changesMax } = limits;
+    const changesLengthMax = Math.min(limits.changesLengthMax, this.lengthMax);
     while (this.size.changes > changesMax || this.#totalLength > changesLengthMax)
       this.#dropOldest();
   }

@@ -49,7 +49,7 @@ describe('a filter on the context', () => {
         else log.send(event, 0, key);
       }
       for (const other of logs.slice(1)) other.instances.restore(log.instances.snapshot());
-      expect(logs[1]!.instances.bytes).toBe(log.instances.bytes);
+      expect(logs[1]!.instances.usage.bytes).toBe(log.instances.usage.bytes);
       const all = await keysOf(log, {});
       for (const customer of values) {
         const expected = all.filter((key) => Object(log.state(key)!.context).customer === customer);

@@ -9,7 +9,7 @@ import type {
 import type { Packed } from '../packing/pack.js';
 import { type PackedState, unpackError } from '../packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
-import { labelOf } from '../state/instanceIndex.js';
+import { labelOfInstance } from '../state/instanceIndex.js';
 
 /** Error messages in summaries, histories and activities are cut to this many characters. */
 export const errorLengthMax = 500;
@@ -21,8 +21,8 @@ export function shortMessageOf({ message }: { readonly message: unknown }): stri
 
 type StatusAndValue = Pick<PackedState, 'status' | 'value'>;
 
-export function statusAndValueOf({ text }: Instance): StatusAndValue {
-  return JSON.parse(`${labelOf(text)}}`) as StatusAndValue;
+export function statusAndValueOf(instance: Instance): StatusAndValue {
+  return JSON.parse(`${labelOfInstance(instance)}}`) as StatusAndValue;
 }
 
 /** `state` is given if the stored state needs a migration. */

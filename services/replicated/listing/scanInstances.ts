@@ -13,7 +13,7 @@ import type { PackedState } from '../packing/packedState.js';
 import { contextOf, matchesContext } from '../state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
-import { labelOf, type StateBucket } from '../state/instanceIndex.js';
+import { labelOfInstance, type StateBucket } from '../state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 import { summaryOf } from './instanceSummary.js';
 
@@ -206,7 +206,7 @@ class Scan {
     }
     for (const instance of excludedInstances) {
       const { machine } = parseAddress(instance.address);
-      this.count(machine, labelOf(instance.text), conditionOf(instance), -1);
+      this.count(machine, labelOfInstance(instance), conditionOf(instance), -1);
     }
     return true;
   }
@@ -251,7 +251,7 @@ class Scan {
       if (!address.startsWith(prefix, slash + 1)) continue;
       if (!this.#shards.has(shardOfAddress(address))) continue;
       const instance = source.store.get(address)!;
-      const label = labelOf(instance.text);
+      const label = labelOfInstance(instance);
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
       if (match === undefined) continue;

@@ -41,6 +41,10 @@ export const limits = {
   workPerItem: 200,
   /** How long a timer waits if its step found the outbox full, in ms of log time. */
   timerHoldMs: 500,
+  /** From feature level 7 on, it waits for an eighth of its delay so far, up to this many ms. */
+  timerHoldMsMax: 30_000,
+  /** How many instances of a group go on beyond the reserve of memory; see `memoryGuard.ts`. */
+  finishersMax: 32,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
    * that needs older changes receives the current state instead. A step is not rejected for

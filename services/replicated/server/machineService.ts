@@ -77,6 +77,7 @@ const adminCodec: AdminCodec = {
 export function machineService(createInstances: (serverId: ServerId) => Instances): GroupService {
   return {
     backup: { service: 'program', hasMachines: true },
+    whenFull: 'new instances and events that add data are refused; end or forget instances',
     codec: adminCodec,
     stampOpcode: opcodes.stamp,
     frontEnd: adminFrontEnd(
@@ -120,7 +121,8 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     hooks: [hooks],
     health: () => instances.chartsInUse(),
     peek: (query) => codec.encode(stateMachine.query!(query)),
-    heldBytes: () => instances.bytes,
+    heldBytes: () => instances.usage.heldBytes,
+    heapBytes: () => instances.usage.heapBytes,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
 }

@@ -3,10 +3,21 @@ import { getHeapStatistics } from 'node:v8';
 import { nodePlatform } from '../../host/nodePlatform.js';
 import type { HostPlatform } from '../../host/platform.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
+import { reserveFraction } from '../speculation/memoryGuard.js';
 
-/** Unlike keys, instances live on the JavaScript heap, whose limit may be far below the memory. */
+/** The part of the heap's limit that the young generation, the code and requests take. */
+const heapOverheadBytes = 128 * 1024 * 1024;
+
+/**
+ * A server that installs a snapshot holds its data twice. Both limits leave room for that, also
+ * when the reserve for accepted work is in use.
+ */
 export function machinePlatform(options: KvServerOptions): HostPlatform {
   const platform = nodePlatform(options);
-  const heapShareBytes = Math.floor(getHeapStatistics().heap_size_limit / 3);
-  return { ...platform, dataBytesMax: () => Math.min(platform.dataBytesMax(), heapShareBytes) };
+  const heapBytes = getHeapStatistics().heap_size_limit;
+  return {
+    ...platform,
+    dataBytesMax: () => Math.floor(platform.dataBytesMax() / (1 + reserveFraction)),
+    heapBytesMax: Math.floor(Math.max((3 / 8) * (heapBytes - heapOverheadBytes), heapBytes / 8)),
+  };
 }

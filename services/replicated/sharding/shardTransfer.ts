@@ -18,7 +18,7 @@ import type { SystemCommand } from '../activities/systemCommand.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import { type Stored, toStored } from '../state/commandCodec.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
-import { bytesOf } from '../state/instanceBytes.js';
+import { bytesPerCharacter, roughBytesOf } from '../state/instanceBytes.js';
 import { earlierReleaseReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../state/instancesSnapshot.js';
@@ -169,9 +169,9 @@ export function measureShards(store: InstanceStore, { first, last }: Shards) {
   for (let shard = first; shard <= last; shard++) {
     for (const instance of store.table.instancesOfShard(shard)) {
       keys++;
-      bytes += bytesOf(instance);
+      bytes += roughBytesOf(instance);
     }
-    bytes += store.histories.lengthOfShard(shard);
+    bytes += bytesPerCharacter * store.histories.lengthOfShard(shard);
   }
   return { keys, bytes };
 }

@@ -28,14 +28,13 @@ import {
   timeoutOf,
   upgradeEvent,
 } from '../stepRunner.js';
-import { assertMemoryFor, type GroupMemory } from './memoryGuard.js';
+import type { MemoryGuard } from './memoryGuard.js';
 import { type SpeculatedEntry, Speculation, type SpeculationHost } from './speculation.js';
 
 export interface EvaluatorHost extends SpeculationHost {
   /** Whether this server has the code of the charts that are active in `store`. */
   hasCodeFor(store: InstanceStore): boolean;
-  /** Returns the memory of the group's servers, if that is limited. */
-  getMemory(): GroupMemory | undefined;
+  readonly memoryGuard: MemoryGuard;
   /** Whether this leader will run an activity that an entry of `term` has invoked. */
   reserve(invoked: InvokedActivity, term: number): boolean;
 }
@@ -146,11 +145,14 @@ export class Evaluator implements StepRunner {
 
   /** Adds the leader's decisions to a result: the limit on memory, and claims of new activities. */
   #admit(result: unknown, { event, base, lastNumber }: Step, upcoming: UpcomingEntry): unknown {
-    if (base === undefined || event === upgradeEvent) return result;
+    if (base === undefined) return result;
     const [host, draft] = [this.#host, result as Draft];
-    const { store, isFromClient } = host.view.context;
-    const memory = host.getMemory();
-    if (memory !== undefined) assertMemoryFor(draft, base, memory, isFromClient);
+    if (event === upgradeEvent) {
+      host.memoryGuard.onAdapted(draft, base, host.getStore());
+      return draft;
+    }
+    const { store } = host.view.context;
+    host.memoryGuard.assertFits(draft, base, host.view.context);
     if (draft.lastNumber === lastNumber) return draft;
     const entry = { index: upcoming.index, term: upcoming.term, at: upcoming.stampMs };
     const activities = draft.activities.map((activity) => {

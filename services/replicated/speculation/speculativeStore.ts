@@ -11,6 +11,7 @@ import {
   subtractDigests,
   type Timer,
 } from '../state/instance.js';
+import { roughBytesOf } from '../state/instanceBytes.js';
 import {
   InstanceStore,
   type InstanceTableView,
@@ -101,6 +102,7 @@ export class SpeculativeStore extends InstanceStore {
     const before = this.get(address);
     this.#timers.change(this.#changed.get(address), after);
     this.activities.change(before, after);
+    this.uncommittedBytes += roughBytesOf(after) - roughBytesOf(before);
     this.#addedInstanceCount += Number(after !== undefined) - Number(before !== undefined);
     this.#addedTimerCount += liveTimersOf(after).length - liveTimersOf(before).length;
     if (before !== undefined) this.#digest = subtractDigests(this.#digest, before.digest);

@@ -10,7 +10,7 @@
 import type { ContextFilter, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import { fieldsOf } from '../packing/pack.js';
 import { conditionOf, type Instance, parseAddress } from './instance.js';
-import { labelOf, SortedAddresses } from './instanceIndex.js';
+import { labelOfInstance, SortedAddresses } from './instanceIndex.js';
 
 /** The indexed fields as dotted paths, by the stored name of their machine. */
 export type IndexedFields = ReadonlyMap<string, readonly string[]>;
@@ -119,7 +119,7 @@ function entriesOf(
   paths: readonly string[],
 ): (IndexEntry | undefined)[] {
   const context = contextOf(instance);
-  const state = { machine, condition: conditionOf(instance), label: labelOf(instance.text) };
+  const state = { machine, condition: conditionOf(instance), label: labelOfInstance(instance) };
   return paths.map((path) => {
     const value = fieldTextOf(context, path);
     // `join` returns a flat string, which takes less memory than a concatenation.

@@ -33,6 +33,8 @@ export class Histories {
   /** Marks the pages that no snapshot can be reading. Any other page is copied before a write. */
   readonly #isOwnPage = new Uint8Array(pageCount);
   #length = 0;
+  #lengthMax = historyLimits.totalLengthMax;
+  #nextTrimmedPage = 0;
 
   /** The approximate memory of all histories, in bytes. */
   get length(): number {
@@ -45,6 +47,7 @@ export class Histories {
   }
 
   set(address: string, lines: string): void {
+    if (this.#lengthMax === 0) return this.delete(address);
     const page = this.#writablePage(address);
     this.#delete(page, address);
     this.#add(page, address, lines, lengthOf(lines));
@@ -52,11 +55,12 @@ export class Histories {
 
   /** Appends a line that ends in a line feed, and keeps the last `countMax` lines. */
   append(address: string, line: string, countMax: number): void {
+    if (this.#lengthMax === 0) return this.delete(address);
     const page = this.#writablePage(address);
     const before = page.get(address);
     const isFull = typeof before === 'object' && before.length === countMax;
     // The order of the last change matters only near the limit, and is expensive to keep.
-    if (isFull && 2 * this.#length < historyLimits.totalLengthMax) {
+    if (isFull && 2 * this.#length < this.#lengthMax) {
       this.#length += line.length - before.shift()!.length;
       before.push(line);
       return;
@@ -72,6 +76,16 @@ export class Histories {
   delete(address: string): void {
     if (this.#length > 0 && this.#pages[pageIndexOf(address)]?.has(address))
       this.#delete(this.#writablePage(address), address);
+  }
+
+  /** Sets the limit on `length`. One call drops at most a history per page. */
+  limitTo(lengthMax: number): void {
+    this.#lengthMax = Math.min(lengthMax, historyLimits.totalLengthMax);
+    for (let count = 0; count < pageCount && this.#length > this.#lengthMax; count++) {
+      const page = this.#pages[this.#nextTrimmedPage];
+      if (page !== undefined && page.size > 0) this.delete(page.keys().next().value!);
+      this.#nextTrimmedPage = (this.#nextTrimmedPage + 1) % pageCount;
+    }
   }
 
   ofShard(shard: number): Iterable<StoredHistory> {
@@ -100,10 +114,10 @@ export class Histories {
   #add(page: Page, address: string, lines: Lines, addedLength: number): void {
     page.set(address, lines);
     this.#length += addedLength;
-    if (this.#length <= historyLimits.totalLengthMax) return;
+    if (this.#length <= this.#lengthMax) return;
     // A page is a random sample, so its oldest history is among the oldest of all.
     for (const oldest of page.keys()) {
-      if (oldest === address || this.#length <= historyLimits.totalLengthMax) return;
+      if (oldest === address || this.#length <= this.#lengthMax) return;
       this.#delete(page, oldest);
     }
   }

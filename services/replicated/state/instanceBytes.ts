@@ -5,12 +5,6 @@ import type { Activity, Instance, Timer } from './instance.js';
 
 export type SizedInstance = Omit<Instance, 'version' | 'digest'>;
 
-/** An amount of memory, and the part of it that is on the JavaScript heap. */
-export interface MemorySize {
-  readonly bytes: number;
-  readonly heapBytes: number;
-}
-
 /** One character beyond Latin-1 makes V8 use two bytes for each character of a string. */
 export const bytesPerCharacter = 2;
 

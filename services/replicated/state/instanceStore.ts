@@ -315,6 +315,8 @@ export class InstanceStore {
   fieldIndex: FieldIndex | undefined;
   #idle: IdleInstances | undefined;
   #instanceHeapBytes = 0;
+  /** In a throwaway view: the memory that its changes will add. */
+  uncommittedBytes = 0;
   readonly histories: Histories;
   readonly receipts: Receipts;
   readonly outbox: Outbox;

@@ -127,6 +127,7 @@ export class UnreadableSnapshot extends Error {
 export class InstancesSnapshotReader implements IncrementalRestore {
   readonly #releases: Releases | undefined;
   readonly #onRestored: (store: InstanceStore) => void;
+  readonly #onChunk: ((store: InstanceStore) => void) | undefined;
   readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));
   #header: SnapshotHeader | undefined;
   #store = new InstanceStore();
@@ -135,15 +136,21 @@ export class InstancesSnapshotReader implements IncrementalRestore {
 
   /**
    * `onRestored` receives the instances once the whole snapshot is verified. Without `releases`,
-   * they may belong to any machine.
+   * they may belong to any machine. `onChunk` receives the incomplete store after each chunk.
    */
-  constructor(releases: Releases | undefined, onRestored: (store: InstanceStore) => void) {
+  constructor(
+    releases: Releases | undefined,
+    onRestored: (store: InstanceStore) => void,
+    onChunk?: (store: InstanceStore) => void,
+  ) {
     this.#releases = releases;
+    this.#onChunk = onChunk;
     this.#onRestored = onRestored;
   }
 
   push(chunk: Uint8Array): void {
     this.#withStickyError(() => this.#lines.push(chunk));
+    this.#onChunk?.(this.#store);
   }
 
   finish(): void {

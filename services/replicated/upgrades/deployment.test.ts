@@ -33,6 +33,7 @@ function setUp(release: number, peer: object | undefined) {
     releases,
     getStore: () => store,
     onUnfit: () => {},
+    getOwnMemory: () => undefined,
   } as never);
   const plans = [deployment.plan()];
   clock.advance(4_000);
@@ -53,6 +54,7 @@ it('a check of the instances ends at the first timeout, and does not pass', () =
   const instances = ['m/a', 'm/b'].map((address) => ({ address, version: 1 }));
   const store = {
     version: 1,
+    receipts: {},
     get: () => ({}),
     table: { pagesFrom: () => ({ instances }) },
   } as never;
@@ -64,6 +66,7 @@ it('a check of the instances ends at the first timeout, and does not pass', () =
     clock,
     store,
     tryInstance,
+    shortageOf: () => undefined,
     isNeeded: () => true,
     onPassEnded: () => {},
   });

@@ -13,6 +13,7 @@
  *
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
+
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import { supports } from '../../../actors/capabilities.js';
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -21,11 +22,14 @@ import type {
   VersionStatus,
   VersionsByServer,
 } from '../../../actors/versionStatus.js';
+import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
+import { reserveFraction } from '../speculation/memoryGuard.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
 import { FitCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
+import { describeShortage, roomFor } from './migrationGrowth.js';
 import { payloadLevelProblem } from './payloadVersions.js';
 import { chartSetOf } from './skeleton.js';
 import { describeObstacles, type Upgrader } from './upgrader.js';
@@ -37,6 +41,7 @@ export interface DeploymentHost {
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
   getStore(): InstanceStore;
+  getOwnMemory(): ProcessMemory | undefined;
   /** Whether the server is applying the entries that it had at its start. */
   isReplaying(): boolean;
   onUnfit(reason: string): void;
@@ -176,7 +181,7 @@ export class Deployment {
       2 * members.filter(([, versions]) => versions && test(versions)).length > members.length;
     const hasMajority = isMajority(({ chartSets }) => chartSets?.includes(set.id));
     const activation = this.#activationOf(set, set.version);
-    const fits = fit?.hasResult === true && fit.unfit.size === 0;
+    const fits = fit?.hasResult === true && fit.unfit.size === 0 && fit.shortage === undefined;
     if (hasMajority && fits) return fit.isCurrent ? activation : 'wait';
     const holders = members.filter(([, versions]) => versions && this.#hasActiveCode(versions));
     const holder = holders[search.handOverCount % holders.length];
@@ -186,6 +191,9 @@ export class Deployment {
     if (isHolding && (holder !== undefined || !isInformed)) return 'wait';
     if (fit === undefined || !isInformed) return undefined;
     if (!fit.hasResult) return 'wait';
+    // No member may have the active code, so a migration that has fitted before gets the reserve.
+    const room = roomFor(store, this.#host.getOwnMemory(), reserveFraction);
+    if (describeShortage(fit.growth, room) !== undefined) return undefined;
     const isSafe = (hasMajority || set.version === store.release) && (fits || !holder);
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
     if (fits && !hasPassed) return 'wait';
@@ -276,13 +284,17 @@ export class Deployment {
     const fit: FitCheck = new FitCheck({
       clock: log.clock,
       store,
-      tryInstance: oncePerShape(store, chartSetOf(this.#code), (instance) =>
-        checkInstance(instance, this.#code),
+      tryInstance: oncePerShape(
+        store,
+        chartSetOf(this.#code),
+        (instance) => checkInstance(instance, this.#code),
+        (growth) => fit.addGrowth(growth),
       ),
+      shortageOf: (growth) => describeShortage(growth, roomFor(store, this.#host.getOwnMemory())),
       isNeeded: () => this.#check?.fit === fit && this.#host.getStore() === store,
       onPassEnded: () => {
         const problem = describeObstacles(fit.unfit.values()).describe(this.#code.version);
-        this.#obstacle = problem?.replaceAll('\n', ' ');
+        this.#obstacle = problem?.replaceAll('\n', ' ') ?? fit.shortage;
         this.#warn();
       },
     });

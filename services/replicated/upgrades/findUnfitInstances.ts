@@ -16,6 +16,7 @@ import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSn
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { upgradeDraft } from './adaptInstance.js';
+import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
 import { previousReleaseOf } from './skeleton.js';
 import { isLeftBehind, reasonOf } from './upgrader.js';
 
@@ -35,6 +36,8 @@ export interface FitReport {
   readonly instanceCount: number;
   /** The instances that could not follow, ordered by machine and key. */
   readonly unfit: readonly UnfitInstance[];
+  /** Why the adapted instances would not fit into the memory of a running cluster, if so. */
+  readonly shortage?: string;
 }
 
 /**
@@ -95,6 +98,9 @@ class FitCheck {
   readonly #unfit = new Map<string, UnfitInstance>();
   #version: number;
   #timeoutCount = 0;
+  /** The growth of the group whose instances are being added. */
+  #growth = noGrowth;
+  #shortage: string | undefined;
 
   constructor(releases: Releases) {
     this.#releases = releases;
@@ -114,11 +120,15 @@ class FitCheck {
       const previous = previousReleaseOf(instance, group, this.#releases);
       this.#tryAdapting(instance, previous, group);
     }
+    if (group.room === undefined) return;
+    this.#shortage ??= describeShortage(this.#growth, group.room);
+    this.#growth = noGrowth;
   }
 
   report(): FitReport {
     const unfit = [...this.#unfit.keys()].sort().map((address) => this.#unfit.get(address)!);
-    return { version: this.#version, instanceCount: this.#addresses.size, unfit };
+    const shortage = this.#shortage !== undefined && { shortage: this.#shortage };
+    return { version: this.#version, instanceCount: this.#addresses.size, unfit, ...shortage };
   }
 
   #assertHasVersion(version: number): void {
@@ -141,9 +151,10 @@ class FitCheck {
       finalKeptMs,
     };
     try {
-      withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
+      const adapted = withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
         upgradeDraft({ previous, release }, instance, options),
       );
+      this.#growth = addGrowth(this.#growth, growthOf(instance, adapted));
     } catch (error) {
       if (error instanceof MigrationTimeout) this.#timeoutCount++;
       this.#unfit.set(instance.address, describeUnfit(release, instance, error));

@@ -11,7 +11,7 @@ import type { StateValue } from 'xstate';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { inlineSitesIn } from '../state/codeIdentity.js';
 import type { Instance } from '../state/instance.js';
-import { labelOf } from '../state/instanceIndex.js';
+import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
 
@@ -27,8 +27,8 @@ interface State {
 /** The skeleton that instances follow, and the one that they must fit. */
 type Edit = readonly [old: ChartSkeleton, next: ChartSkeleton];
 
-/** For each shape that has been tried and fits, whether that holds for all its instances. */
-type Shapes = Map<string, boolean>;
+/** For each shape that has been tried and fits, the result if it holds for all its instances. */
+type Shapes<T> = Map<string, { readonly result: T } | false>;
 
 const shapesMax = 10_000;
 
@@ -37,8 +37,9 @@ export function oncePerShape<T>(
   store: Pick<InstanceStore, 'charts'>,
   target: ChartSet,
   tryInstance: (instance: Instance) => T,
+  onSkipped?: (resultOfShape: T) => void,
 ): (instance: Instance) => T | false {
-  const shapesByChart = new Map<StoredChart, Shapes | 'all'>();
+  const shapesByChart = new Map<StoredChart, Shapes<T> | 'all'>();
   const targetOf = ({ name }: StoredChart) => target.charts.find((chart) => chart.name === name);
   return (instance) => {
     const isPlain = instance.release === target.version && instance.failure === undefined;
@@ -51,16 +52,23 @@ export function oncePerShape<T>(
     const shapes = shapesByChart.get(stored)!;
     if (shapes === 'all') return false;
     const shape = shapeOf(instance, stored);
-    if (shapes.get(shape) === true) return false;
+    const known = shapes.get(shape);
+    if (known) {
+      onSkipped?.(known.result);
+      return false;
+    }
     const result = tryInstance(instance);
     if (!shapes.has(shape) && shapes.size < shapesMax)
-      shapes.set(shape, isDecidedByShape(edit, statusAndValueOf(instance).value as StateValue));
+      shapes.set(
+        shape,
+        isDecidedByShape(edit, statusAndValueOf(instance).value as StateValue) && { result },
+      );
     return result;
   };
 }
 
 function shapeOf(instance: Instance, { skeleton }: StoredChart): string {
-  let shape = labelOf(instance.text);
+  let shape = labelOfInstance(instance);
   for (const { event, to } of instance.timers)
     shape += `\n${to ? 'child ' : ''}${Object(event).type}`;
   // Only inline logic is recognized by its id. Other ids may differ in each instance.

@@ -4,10 +4,12 @@
  */
 
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import type { MemorySize } from '../../operations/memory/processMemory.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import { decodeRejection } from '../rejectionCodec.js';
 import { rejectionTextOf, sendRequest } from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';
+import { addGrowth, describeShortage, noGrowth } from './migrationGrowth.js';
 
 /** A query that scans one batch of the instance table for instances that block an upgrade. */
 export interface UpgradeQuery {
@@ -23,6 +25,9 @@ export interface UpgradeCheckResult extends Incompatibilities {
   readonly next?: number;
   /** Set if the log is already at the new version, but some instances are not yet upgraded. */
   readonly isAdapting?: true;
+  /** What the upgrade adds to the memory of this batch, and what it may add to the whole group. */
+  readonly growth?: MemorySize;
+  readonly room?: MemorySize | undefined;
 }
 
 /**
@@ -86,13 +91,21 @@ function rethrowUpgradeError(cause: unknown): never {
 export class IncompatibilityList implements Incompatibilities {
   readonly unfit: Record<string, number> = {};
   readonly keys: Record<string, readonly string[]> = {};
+  /** The growth of the group whose batches are being added. */
+  #growth = noGrowth;
+  #shortage: string | undefined;
 
   add(label: string, count: number, keys: readonly string[]): void {
     this.unfit[label] = (this.unfit[label] ?? 0) + count;
     this.keys[label] = (this.keys[label] ?? []).concat(keys).slice(0, keysMax);
   }
 
-  addAll({ unfit, keys }: Incompatibilities): void {
+  addAll({ unfit, keys, growth = noGrowth, room, next }: UpgradeCheckResult): void {
+    this.#growth = addGrowth(this.#growth, growth);
+    if (next === undefined) {
+      this.#shortage ??= describeShortage(this.#growth, room);
+      this.#growth = noGrowth;
+    }
     for (const [label, count] of Object.entries(unfit)) this.add(label, count, keys?.[label] ?? []);
   }
 
@@ -109,7 +122,7 @@ export class IncompatibilityList implements Incompatibilities {
       otherLabels.length > 0 &&
         `version ${version} cannot take over ${this.#list(otherLabels, '\n- ', '\n- ')}`,
     ];
-    return labels.length === 0 ? undefined : lines.filter((line) => line !== false).join('\n');
+    return labels.length === 0 ? this.#shortage : lines.filter((line) => line !== false).join('\n');
   }
 
   #list(labels: readonly string[], opening: string, separator: string): string {

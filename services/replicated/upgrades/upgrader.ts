@@ -8,6 +8,7 @@
  */
 
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import type { MemorySize } from '../../operations/memory/processMemory.js';
 import type { DraftOptions } from '../evaluation/instanceDraft.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { type MachineRelease, type Releases, versionedStateOf } from '../machineVersions.js';
@@ -28,6 +29,7 @@ import {
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
 import { sliceMsMax } from './fitCheck.js';
+import { addGrowth, growthOf, noGrowth } from './migrationGrowth.js';
 import {
   IncompatibilityList,
   type UpgradeCheckResult,
@@ -74,6 +76,8 @@ export interface UpgraderHost {
   /** See `InstanceViews.nowMs`. */
   readonly nowMs: () => number;
   getStore(): InstanceStore;
+  /** Returns what a migration may add to the memory of the instances. */
+  getRoom(): MemorySize | undefined;
   draftOptions(): DraftOptions;
   store(draft: Draft): void;
   forget(instance: Instance): void;
@@ -120,15 +124,23 @@ export class Upgrader {
         if (nowMs() > endMs) return;
       }
     }
-    const { obstacles, hasTimedOut } = findIncompatibilities(batch(), (instance) =>
-      this.host.runCheck(target, instance, () => this.tryAdapting(instance, target)),
-    );
+    let growth = noGrowth;
+    const { obstacles, hasTimedOut } = findIncompatibilities(batch(), (instance) => {
+      growth = addGrowth(growth, this.#growthOf(instance, target));
+    });
     const { unfit, keys } = obstacles;
-    return { unfit, keys, version, ...(next === undefined || hasTimedOut ? {} : { next }) };
+    return {
+      unfit,
+      keys,
+      version,
+      growth,
+      room: this.host.getRoom(),
+      ...(next === undefined || hasTimedOut ? {} : { next }),
+    };
   }
 
-  /** Throws if an instance does not fit `target`. Returns false if its chart is the same there. */
-  checkInstance(instance: Instance, target: MachineRelease): boolean {
+  /** Throws if an instance does not fit `target`. Returns its growth, or false if not tried. */
+  checkInstance(instance: Instance, target: MachineRelease): MemorySize | false {
     const stored = this.host.getStore().charts!.chartOf(instance);
     const own = chartSetOf(target).charts.find(({ name }) => name === stored?.name);
     if (instance.release === target.version && own !== undefined && own.layout === stored!.layout) {
@@ -137,8 +149,13 @@ export class Upgrader {
     }
     // An instance that the active charts could not adapt either is no reason to keep those.
     if (instance.failure?.refusedBy !== undefined) return false;
-    this.host.runCheck(target, instance, () => this.tryAdapting(instance, target));
-    return true;
+    return this.#growthOf(instance, target);
+  }
+
+  #growthOf(instance: Instance, target: MachineRelease): MemorySize {
+    let adapted: Draft | undefined;
+    this.host.runCheck(target, instance, () => (adapted = this.tryAdapting(instance, target)));
+    return growthOf(instance, adapted);
   }
 
   protected targetOf(version: number): MachineRelease {

@@ -79,7 +79,7 @@ export function findObstacle(report: ShardsReport): Obstacle | undefined {
     .flatMap(({ leaving }) => leaving)
     .find((move) => move.paused)?.paused;
   if (paused !== undefined) {
-    const remedy = 'raise --maxmemory, delete keys, or run "raftchart shards cancel"';
+    const remedy = 'raise --maxmemory, delete data, or run "raftchart shards cancel"';
     return { type: 'paused', text: `${paused}; ${remedy}` };
   }
   const silent = report.groups.filter(({ error }) => error !== null);

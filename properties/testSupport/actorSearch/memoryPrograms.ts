@@ -1,0 +1,129 @@
+/** Workflows that fill a small memory, and need several times as much before they can end. */
+import { assign, createMachine } from 'xstate';
+import { activity } from '../../../services/replicated/activities/activity.js';
+import type { Instances } from '../../../services/replicated/instances.js';
+import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import type { GroupMemory } from '../../../services/replicated/speculation/memoryGuard.js';
+import type { Dice } from '../runs/dice.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  outcomeOf,
+  postponed,
+  until,
+  Violated,
+  type World,
+} from './clientWorld.js';
+
+const limitBytes = 20_000;
+const [concurrency, finishersMax] = [4, 2];
+/** An order takes at most this much more than at its start. */
+const growthBytes = 3_500;
+/** The reserve, the attempts that were running when it ended, and the finishers. */
+const peakBytes = 1.25 * limitBytes + (concurrency + finishersMax) * growthBytes;
+
+function memoryOf(instances: Instances): GroupMemory {
+  return {
+    groupCountMax: 1,
+    get usedBytes() {
+      return instances.usage.heldBytes;
+    },
+    get leastFreeBytes() {
+      return limitBytes - this.usedBytes;
+    },
+    get own() {
+      const used = { bytes: this.usedBytes, heapBytes: instances.usage.heapBytes };
+      return { limit: { bytes: limitBytes, heapBytes: limitBytes }, used, groupCount: 1 };
+    },
+  };
+}
+
+export function memoryScenario(dice: Dice): ClientScenario {
+  const receipt = dice.pick(['x'.repeat(3_000), '€'.repeat(1_000), '😀\ud800'.repeat(300)]);
+  let world: World;
+  let openBank: () => void;
+  const bank = new Promise<void>((resolve) => (openBank = resolve));
+  const shipped = new Map<string, string>();
+  const options = { concurrency, interruptionsMax: Infinity };
+  const charge = activity<any, any>(async ({ input: { key } }) => {
+    await bank;
+    void checkOutcome(key).catch(() => {});
+    return receipt;
+  }, options);
+  const ship = activity<any, any>(async ({ input }) => {
+    await world.sleep(60);
+    shipped.set(input.key, input.end);
+    return 'label';
+  }, options);
+  const invoke = (src: string, target: string) => ({
+    invoke: {
+      src,
+      input: ({ context }: any) => ({ key: context.key, end: context.charge?.slice(-6) }),
+      onDone: { target, actions: assign({ [src]: ({ event }: any) => event.output }) },
+    },
+  });
+  const order = createMachine(
+    {
+      context: ({ input }: any) => input,
+      initial: 'charging',
+      states: {
+        charging: invoke('charge', 'shipping'),
+        shipping: invoke('ship', 'sent'),
+        sent: { after: { 150: 'closed' } },
+        closed: { type: 'final' },
+      },
+    } as never,
+    { actors: { charge, ship } } as never,
+  );
+  const machines: Replicated<any> = replicate({ order }, { finalKeptMs: 1 });
+  const logicOf = (key: string) => machines.actor(world.connection, 'order', key);
+  const start = (key: string) => outcomeOf(logicOf(key).start({ input: { key } }));
+
+  async function checkOutcome(key: string): Promise<void> {
+    await world.sleep(100);
+    if (!world.hasFaults && (await logicOf(key).read()).value === 'charging')
+      world.fail(new Violated('Full Memory Keeps Outcomes', `${key} was charged in vain`));
+  }
+
+  /** Each leader has attempts and finishers of its own, so only one leader's peak is bounded. */
+  function checkBudget(): void {
+    for (const { usage } of world.servers.values()) {
+      const { bytes, heldBytes } = usage;
+      if (bytes > Math.max(heldBytes, limitBytes) || (!world.hasFaults && bytes > peakBytes))
+        throw new Violated('Data Stays in Its Budget', `${bytes} bytes, ${heldBytes} of them held`);
+    }
+  }
+
+  async function fillAndDrain(given: World): Promise<void> {
+    world = given;
+    const keys = Array.from({ length: 40 }, (_, n) => `o${n}`);
+    const outcomes = await Promise.all(keys.map(start));
+    const accepted = keys.filter((_, n) => outcomes[n] === 'applied');
+    checkEqual(
+      'the outcomes',
+      new Set(outcomes),
+      new Set(['applied', postponed]),
+      'Full Memory Stops Growth',
+    );
+    openBank();
+    for (let polls = 0; (await machines.count(world.connection)).total > 0; polls++) {
+      check(polls < 400, 'the accepted orders do not end');
+      checkBudget();
+      await world.sleep(50);
+    }
+    const ends = Object.fromEntries(accepted.map((key) => [key, receipt.slice(-6)]));
+    checkEqual('the shipped orders', Object.fromEntries(shipped), ends);
+    await until(world, async () => (await start('new')) === 'applied', 'a new order starts');
+  }
+
+  return {
+    stateMachine(id, surroundings) {
+      const machine = machines(id, surroundings);
+      return Object.assign(machine, { memory: memoryOf(machine as unknown as Instances) });
+    },
+    // A small budget for each entry would delay outcomes too.
+    limits: { finishersMax, workPerEntryMax: 2 ** 21 },
+    programs: { 'A Full Cluster Recovers': fillAndDrain },
+  };
+}

@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { readText, type StoredText, TextSegments } from './textSegments.js';
+
+it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('keeps %j', (text) => {
+  expect(readText(new TextSegments().add(text))).toBe(text);
+});
+
+it('counts bytes exactly, bounds its gaps, and never changes a text, even a released one', () => {
+  const [dice, segments] = [new Dice(1), new TextSegments()];
+  const all = new Map<StoredText, string>();
+  const live: StoredText[] = [];
+  for (let n = 0; n < 1_000; n++) {
+    const text = `${n}`.padEnd(dice.pick([200, 2_000, 65_536, 65_537]), `${n % 10}`);
+    const slot = n < 200 ? n : dice.between(0, 199);
+    if (n >= 200) segments.release(live[slot]!, dice.oneIn(2));
+    all.set((live[slot] = segments.add(text)), text);
+    expect(segments.gapBytes).toBeLessThan(segments.liveBytes / 8 + 1.1 * 2 ** 20);
+  }
+  expect(segments.liveBytes).toBe(live.reduce((sum, it) => sum + all.get(it)!.length, 0));
+  expect([...all].filter(([stored, text]) => readText(stored) !== text).length).toBe(0);
+});
