@@ -78,6 +78,8 @@ export const capabilities = {
   codeIdentity: 7,
   /** The ids of events are stored as hashes, and expire by entries of the leader. */
   packedIds: 7,
+  /** A worker accepts a claim before its attempt begins and counts. */
+  workerOffers: 7,
 } as const;
 
 export type Capability = keyof typeof capabilities;

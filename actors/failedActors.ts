@@ -30,6 +30,8 @@ export type InstanceWarning =
   | { readonly type: 'machinesUnfit'; readonly reason: string }
   /** Memory is short, so the ids of events expire after `ms` instead of `idKeptMs`. */
   | { readonly type: 'idsExpireEarly'; readonly ms: number }
+  /** A worker lacks activities of the active charts, or in development has outdated code. */
+  | { readonly type: 'workerDiffers'; readonly worker: string; readonly reason: string }
   /** Timers wait to fire, and the earliest was due `ms` ago. */
   | { readonly type: 'timersLate'; readonly ms: number }
   /** `count` messages between instances wait for delivery, the oldest for `ms`. */

@@ -577,6 +577,28 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartEndlessRetries",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: RaftchartActivitiesNotTaken fires
+    interval: 1m
+    input_series:
+      - series: raftchart_activity_wait_seconds{server="s1",group="main"}
+        values: 0+60x30
+      - series: raftchart_activity_wait_seconds{server="s2",group="main"}
+        values: 0x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartActivitiesNotTaken",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartActivitiesNotTaken is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_activity_wait_seconds{server="s1",group="main"}
+        values: 3x30
+      - series: raftchart_activity_wait_seconds{server="s2",group="main"}
+        values: 0x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartActivitiesNotTaken",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: RaftchartTimersLate fires
     interval: 1m
     input_series:

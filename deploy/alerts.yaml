@@ -220,6 +220,13 @@ groups:
         annotations:
           summary: "An activity of {{ $labels.group }} keeps failing"
           runbook: docs/2-guides/operations/troubleshooting.md#an-activity-keeps-failing
+      - alert: RaftchartActivitiesNotTaken
+        expr: max by (job, namespace, group) (raftchart_activity_wait_seconds) > 30
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Activities of {{ $labels.group }} wait for a worker"
+          runbook: docs/2-guides/operations/troubleshooting.md#no-worker-takes-an-activity
       - alert: RaftchartTimersLate
         expr: min by (job, namespace, group) (raftchart_timer_lag_seconds) > 30
         for: 5m

@@ -1,4 +1,5 @@
 /** Implements `raftchart actors list`, `show` and `history`. */
+import { waitTexts } from '../../services/operations/admin/activityWaits.js';
 import type {
   ActivityDescription,
   AdminEvent,
@@ -139,12 +140,13 @@ function descriptionLines(instance: InstanceDescription): string[] {
 }
 
 function activityLines(activity: ActivityDescription): string[] {
-  const { source, phase, attempt, nextRetryAtMs, lastError, worker } = activity;
+  const { source, phase, attempt, nextRetryAtMs, lastError, worker, waitsFor } = activity;
   const place = worker === undefined ? '' : ` on ${worker}`;
   const next = nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`;
   const errors = lastError === undefined ? [] : errorLines(lastError);
   return [
     `${source}: ${phase}${place}, attempt ${attempt}${next}`,
+    ...(waitsFor === undefined ? [] : [`  waits for ${waitTexts[waitsFor]}`]),
     ...errors.map((line) => `  ${line}`),
   ];
 }

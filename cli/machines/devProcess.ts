@@ -1,10 +1,12 @@
 /** The process of `raftchart dev` that runs one edition of the user's module. */
+import { statSync } from 'node:fs';
 import { Session } from 'node:inspector';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
 import { modulePath } from '../../services/loading/nodeErrorLocation.js';
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
+import { definitionOf } from '../../services/replicated/replicate.js';
 import { UnfitInstances, unfitText } from '../../services/replicated/server/dev/devStore.js';
 import { resetFolder } from '../../services/replicated/server/dev/nodeDevFolder.js';
 import { type DevServer, devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
@@ -32,7 +34,9 @@ export async function runDevModule(file: string, options: DevOptions): Promise<v
     process.on('message', (order: DevOrder) => {
       serving = serving.then((server) => serve(module, options, order, server));
     });
-    report({ type: 'loaded', files: loadedFiles() });
+    const files = loadedFiles();
+    definitionOf(module.machines).releases.editedAtMs = lastSavedMs(files);
+    report({ type: 'loaded', files });
   } catch (error) {
     const { message, cause } = error as Error;
     const named = `${message} ${(cause as Error)?.stack}`.match(
@@ -40,6 +44,13 @@ export async function runDevModule(file: string, options: DevOptions): Promise<v
     );
     report({ type: 'loaded', files: loadedFiles(named ?? []), error: message });
   }
+}
+
+/** Ignores times in the future, which would make every worker look outdated. */
+function lastSavedMs(files: readonly string[]): number {
+  return files
+    .map((file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0)
+    .reduce((latest, ms) => (ms > latest && ms <= performance.timeOrigin ? ms : latest), 0);
 }
 
 function report(message: DevReport): void {

@@ -1,6 +1,7 @@
 /** `raftchart worker`: runs a module's activities until the process gets a signal. */
 import { once } from 'node:events';
 import { RaftError } from '../../actors/raftError.js';
+import { systemClock } from '../../actors/time/clock.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
@@ -11,6 +12,7 @@ import {
 } from '../../services/replicated/server/client/nodeWorker.js';
 import { badInput, throwAsCliError } from '../cliError.js';
 import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
+import { HttpPort } from '../cluster/serve/httpPort.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import type { WorkerFlags } from './workerCommand.js';
@@ -22,11 +24,20 @@ export async function runWorker(file: string, flags: WorkerFlags): Promise<void>
     throw badInput(`--${(error as Error).message.replace('Ms:', '-ms:')}`, error);
   }
   logStrayRejections(console.error);
+  const http = new HttpPort('worker');
+  if (flags.http !== undefined) await http.listen(flags.http);
+  await work(file, flags, http).finally(() => http.close());
+}
+
+async function work(file: string, flags: WorkerFlags, http: HttpPort): Promise<void> {
+  const startedAtMs = systemClock().wallMs();
   const { machines } = await loadMachinesModule(file);
+  http.setWaiting('waits for its cluster');
   const signalled = once(new StopSignals().signal, 'abort').then(() => undefined);
   const client = await Promise.race([signalled, connectWhenUp(flags).catch(throwAsCliError)]);
   if (client === undefined) return;
-  const worker = startWorker(machines, client, flags);
+  const worker = startWorker(machines, client, { ...flags, startedAtMs });
+  http.handler = { ...worker.monitoring, close: () => {} };
   void worker.ready.then(() => console.log(`worker ${worker.id} runs the activities of ${file}`));
   await signalled;
   await worker.stop();

@@ -1,12 +1,13 @@
 /** Defines `raftchart worker`. */
 import type { Command } from 'commander';
+import type { Address } from '../../actors/transport/address.js';
 import type { Actions } from '../actions.js';
 import {
   addClientProtection,
   assertClientTls,
   type ProtectionOptions,
 } from '../cluster/config/securityOptions.js';
-import { countValue, drainMsValue } from '../optionValues.js';
+import { countValue, drainMsValue, listenAddressValue } from '../optionValues.js';
 
 export interface WorkerFlags extends ProtectionOptions {
   readonly servers: string;
@@ -14,6 +15,7 @@ export interface WorkerFlags extends ProtectionOptions {
   readonly concurrency?: number;
   readonly leaseMs?: number;
   readonly drainMs: number;
+  readonly http?: Address;
 }
 
 export function addWorker(raftchart: Command, actions: Actions): void {
@@ -42,6 +44,11 @@ export function addWorker(raftchart: Command, actions: Actions): void {
       'when stopping, wait up to this long for activities',
       drainMsValue,
       5_000,
+    )
+    .option(
+      '--http <address>',
+      'address for /metrics, /live and /ready; default: none',
+      listenAddressValue,
     );
   addClientProtection(worker).action((module: string, options: WorkerFlags, command: Command) => {
     assertClientTls(options, command);

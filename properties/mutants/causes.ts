@@ -35,8 +35,8 @@ export const causeMutants: readonly Mutant[] = [
     breaks: ['Repeats Have Causes'],
     searchSpace: 'actors',
     text: replaceIn(
-      'services/replicated/activities/workerDispatcher.ts',
-      'this.#leases.get(id)?.cancelExpiry();',
+      'services/replicated/activities/workerLeases.ts',
+      'this.#timeouts.get(id)?.();',
       '',
     ),
   },

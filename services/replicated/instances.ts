@@ -163,7 +163,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     context.observer = this.#createObserver();
     if (history !== false) context.history = new HistoryRecorder(context, history);
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
-    this.#queries = new Queries({ replica, workerFeed, diagnostics, wallMs });
+    const appliedUntilMs = (): number =>
+      Math.max(context.logTimeMs, this.#log?.entryAt(this.#lastIndex + 1)?.stampMs ?? wallMs());
+    this.#queries = new Queries({ replica, workerFeed, diagnostics, appliedUntilMs });
   }
 
   // ---- entries
@@ -267,7 +269,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onOutcome: (outcome) => this.#leaderTasks?.runner.onOutcome(outcome),
       onHeartbeat: (heartbeat) => {
         this.#workerFeed.onHeartbeat(heartbeat, this.#context.logTimeMs);
-        this.#leaderTasks?.runner.workers.onHeartbeat(heartbeat);
+        this.#leaderTasks?.onHeartbeat(heartbeat);
       },
       onSeal: () => {
         if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
@@ -396,7 +398,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const runningCount = this.#leaderTasks?.runner.runningCount ?? 0;
     const statistics = this.#diagnostics.statistics(this.#context.store, nowMs, runningCount);
     const ids = idStatistics(this.#context.store.receipts, this.#options.idKeptMs, nowMs);
-    return { ...statistics, ids, interruptedSteps: this.#interruptions.count };
+    const activityWaitMs = this.#leaderTasks?.runner.workers.longestWaitMs ?? 0;
+    return { ...statistics, ids, activityWaitMs, interruptedSteps: this.#interruptions.count };
   }
 
   // ---- leadership

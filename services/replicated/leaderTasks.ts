@@ -4,6 +4,7 @@ import { ActivityRunner } from './activities/activityRunner.js';
 import { runDetached } from './activities/nodeActivityScope.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
+import { type Heartbeat, workerLimits } from './activities/workerProtocol.js';
 import type { Diagnostics } from './admin/diagnostics.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import type { Replica } from './replica.js';
@@ -13,6 +14,7 @@ import type { MemoryGuard } from './speculation/memoryGuard.js';
 import { IdExpiry, type IdExpiryOptions } from './state/ids/idExpiry.js';
 import type { Delivery, Draft, LeaderAction } from './stepResult.js';
 import type { Deployment } from './upgrades/deployment.js';
+import { describeOutdated } from './upgrades/outdatedWorkers.js';
 import { Rollout } from './upgrades/rollout.js';
 
 export type ActionErrorListener = (error: unknown, address: string) => void;
@@ -40,6 +42,8 @@ export class LeaderTasks {
   readonly #options: LeaderOptions;
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
+  /** The active code with which each worker was last compared. */
+  readonly #comparedWorkers = new Map<string, string>();
   readonly #stopAdopting: () => void;
   readonly #stopDeploying: (() => void) | undefined;
 
@@ -99,6 +103,18 @@ export class LeaderTasks {
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
+  }
+
+  onHeartbeat(heartbeat: Heartbeat): void {
+    const { replica, diagnostics } = this.#options;
+    const [{ store, releases }, { worker }] = [replica.context, heartbeat];
+    const active = `${store.rules} ${store.release} ${store.charts?.hash}`;
+    this.runner.workers.onHeartbeat(heartbeat);
+    if (heartbeat.hasLeft || this.#comparedWorkers.get(worker) === active) return;
+    if (this.#comparedWorkers.size >= workerLimits.workersMax) this.#comparedWorkers.clear();
+    this.#comparedWorkers.set(worker, active);
+    const reason = describeOutdated(heartbeat, store, releases);
+    if (reason !== undefined) diagnostics.onWarning({ type: 'workerDiffers', worker, reason });
   }
 
   runSideEffects({ address, activities, activityEvents, effects }: Draft): void {

@@ -125,6 +125,8 @@ export function migrationsFrom(
 export class Releases {
   /** Set by the development server, which runs its newest machines at any version of the log. */
   isDevelopment = false;
+  /** Set by `raftchart dev`: the wall time at which a file of the machines was last saved. */
+  editedAtMs = 0;
   readonly newest: MachineRelease;
   readonly #byVersion: ReadonlyMap<number, MachineRelease>;
 

@@ -1,6 +1,7 @@
 /** Serves the reads and watches of one server. */
 import type { WorkerFeed } from './activities/workerFeed.js';
 import type { ClaimsQuery } from './activities/workerProtocol.js';
+import { WorkerReport } from './activities/workerReport.js';
 import type { Diagnostics } from './admin/diagnostics.js';
 import { type InspectQuery, inspect } from './admin/inspectQueries.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
@@ -44,7 +45,8 @@ export interface QuerySources {
   readonly replica: Replica;
   readonly workerFeed: WorkerFeed;
   readonly diagnostics: Diagnostics;
-  wallMs(): number;
+  /** The time up to which this server has applied the heartbeats of workers. */
+  appliedUntilMs(): number;
 }
 
 export class Queries {
@@ -91,11 +93,16 @@ export class Queries {
       case 'upgrade':
         return replica.upgrader.check(query.request);
       case 'inspect':
-        return withoutBareTags(inspect(views, diagnostics, query.request));
-      default:
-        return {
-          inspected: workerFeed.summaries(Math.max(views.logTimeMs, this.#sources.wallMs())),
-        };
+        return withoutBareTags(inspect(views, diagnostics, query.request, this.#workerReport()));
+      default: {
+        const report = this.#workerReport();
+        return { inspected: report.workers(), waiting: report.waiting() };
+      }
     }
+  }
+
+  #workerReport(): WorkerReport {
+    const { replica, workerFeed } = this.#sources;
+    return new WorkerReport(replica.context, workerFeed.workers, this.#sources.appliedUntilMs());
   }
 }

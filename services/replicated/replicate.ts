@@ -78,9 +78,10 @@ import { receiptLimits } from './state/ids/receipts.js';
 import { parseAddress } from './state/instance.js';
 import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
+import { activityTextsOf } from './upgrades/outdatedWorkers.js';
 import type { PayloadMigrations } from './upgrades/payloadVersions.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
-import { activitiesByKey } from './upgrades/skeleton.js';
+import { activitiesByKey, chartSetOf } from './upgrades/skeleton.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { validateMachine } from './validation/validateMachine.js';
 import { validatePayloads } from './validation/validatePayloads.js';
@@ -228,7 +229,11 @@ export interface Replicated<Ms extends MachinesByName> {
   /** @internal Returns the name that commands use for a machine; see `storedAs`. */
   storedNameOf(machine: string): string;
   /** @internal Starts a worker in the copy of raftchart that has defined the activities. */
-  createWorker(options: WorkerSettings, onWarning?: Diagnostics['onWarning']): GroupWorker;
+  createWorker(
+    options: WorkerSettings,
+    onWarning?: Diagnostics['onWarning'],
+    diagnostics?: Diagnostics,
+  ): GroupWorker;
   /** Returns the shards of a command or query, for `ShardedClient`. */
   shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
   /** Returns a page of the instances that match, ordered by machine and key. */
@@ -354,11 +359,17 @@ export function replicate<Ms extends MachinesByName>(
     access.actor(connection, name, key, connection?.isTolerant);
   const upgrade: Replicated<Ms>['upgrade'] = (connection, callOptions) =>
     upgradeLog(connection, newest.version, callOptions);
-  const createWorker: Replicated<Ms>['createWorker'] = (settings, onWarning = () => {}) => {
-    const diagnostics = Object.assign(new Diagnostics(), { onWarning });
+  const createWorker: Replicated<Ms>['createWorker'] = (
+    settings,
+    onWarning = () => {},
+    diagnostics = new Diagnostics(),
+  ) => {
+    diagnostics.onWarning = onWarning;
     return new GroupWorker({
       ...settings,
       logicByKey: activitiesByKey(releases),
+      charts: chartSetOf(newest).id,
+      texts: activityTextsOf(newest),
       releases,
       onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
     });

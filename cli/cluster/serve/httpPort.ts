@@ -12,13 +12,19 @@ const requestTimeoutMs = 10_000;
 
 export class HttpPort {
   /** Serves the requests once the server exists. */
-  handler: MonitoringHandler | undefined;
+  handler: Pick<MonitoringHandler, 'node' | 'close'> | undefined;
   /** Describes what the process is doing, for responses that are sent before `handler` is set. */
   #activity = 'is starting';
   readonly #listener = new HttpListener((request, response) => this.#respond(request, response), {
     connectionsMax,
     requestTimeoutMs,
   });
+
+  readonly #subject: string;
+
+  constructor(subject: 'server' | 'worker' = 'server') {
+    this.#subject = subject;
+  }
 
   /** Starts listening. Rejects with a `CliError` if the port cannot be opened. */
   async listen(address: Address): Promise<void> {
@@ -43,6 +49,6 @@ export class HttpPort {
     if (this.handler !== undefined) return this.handler.node(request, response);
     const status = request.url?.split('?', 1)[0] === '/live' ? 200 : 503;
     response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
-    response.end(`the server ${this.#activity}\n`);
+    response.end(`the ${this.#subject} ${this.#activity}\n`);
   }
 }

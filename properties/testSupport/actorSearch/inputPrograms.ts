@@ -123,6 +123,7 @@ const systemKinds = [
   'settle',
   'settleAll',
   'assign',
+  'begin',
   'heartbeat',
   'stable',
   'report',

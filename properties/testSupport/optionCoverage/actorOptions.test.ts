@@ -87,6 +87,7 @@ const workers: CoverageTable<ActivityWorkerOptions> = {
   concurrency: worker((it) => it.concurrency),
   leaseMs: worker((it) => it.leaseMs),
   drainMs: worker((it) => it.drainMs),
+  startedAtMs: notDrawn('It only causes a warning in development. Test: cli/worker.'),
   log: notDrawn('It only observes. Test: listeners.'),
 };
 

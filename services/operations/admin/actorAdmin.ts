@@ -69,6 +69,22 @@ export interface WorkerSummary {
   readonly running: number;
   /** Whether its lease has ended. Its attempts then wait for another worker. */
   readonly isLost: boolean;
+  /** The version of its newest machines, and the id of their charts, as far as they are known. */
+  readonly version?: number;
+  readonly charts?: string;
+  /** The activities of the active charts that it cannot run, as `machine/activity`. */
+  readonly lacks?: readonly string[];
+}
+
+/** What an attempt waits for before it begins. */
+export type ActivityWait = 'turn' | 'worker' | 'code' | 'slot' | 'isolation' | 'acceptance';
+
+/** The invocations of one activity that wait for the same thing. */
+export interface WaitingActivities {
+  readonly machine: string;
+  readonly activity: string;
+  readonly waitsFor: ActivityWait;
+  readonly count: number;
 }
 
 export interface InstanceSummary extends InstanceName {
@@ -113,6 +129,8 @@ export interface ActivityDescription {
   readonly input?: unknown;
   /** `waiting`: for a leader, a worker or a slot. `suspended`: the instance is paused or failed. */
   readonly phase: 'waiting' | 'running' | 'backoff' | 'suspended';
+  /** In the phase `waiting`: the reason. */
+  readonly waitsFor?: ActivityWait;
   /** The worker that runs the attempt. Absent if the leader does. */
   readonly worker?: string;
   /** The number of attempts that have started, and how many of them failed and were retried. */

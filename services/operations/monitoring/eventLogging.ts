@@ -182,6 +182,8 @@ function logLineOf(event: RaftEvent): string | undefined {
       const summary = `memory is short: event ids expire after ${Math.round(event.ms / 1_000)} s`;
       return `${summary}, and a later repetition applies again; raise --maxmemory`;
     }
+    case 'workerDiffers':
+      return oneLine(`worker ${event.worker} ${event.reason}`, 2_000);
     case 'timersLate':
       return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
     case 'messagesWaiting': {

@@ -31,6 +31,8 @@ export interface InstanceStatistics {
   readonly activities: Readonly<Record<'running' | 'waiting', number>>;
   readonly attempts: Readonly<Record<'succeeded' | 'retried' | 'failed', number>>;
   readonly attemptDurations: HistogramData;
+  /** On a leader: the longest time for which an activity has been waiting for a worker. */
+  readonly activityWaitMs?: number;
   /** The most failed attempts of one pending activity. */
   readonly failuresMax: number;
   readonly bytes: number;

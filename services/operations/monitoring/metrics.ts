@@ -5,6 +5,7 @@
 import { maxOf } from '../../../machines/arrays.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { HistogramData } from './histogram.js';
+import type { InstanceStatistics } from './machineOverview.js';
 import type {
   CommandObservation,
   KvObservation,
@@ -22,6 +23,15 @@ export interface ProcessObservation {
   readonly memoryBytesMax: number;
   readonly heapBytes: number;
   readonly heapBytesMax: number;
+}
+
+/** The state of a process that runs activities, summed over its groups. */
+export interface WorkerObservation
+  extends Pick<InstanceStatistics, 'attempts' | 'attemptDurations'> {
+  /** Why the worker takes no work from some group. */
+  readonly notReady: string | undefined;
+  readonly slots: number;
+  readonly running: number;
 }
 
 /** The value of a metric. If it is undefined, the sample is omitted. */
@@ -212,6 +222,11 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     'The most failed attempts of a pending activity, among up to 1,000 retrying instances.',
     (s) => s.instances?.failuresMax,
   ],
+  [
+    'activity_wait_seconds',
+    'How long the oldest activity that no worker has taken has waited under this leader, or 0.',
+    (s) => s.instances && (s.instances.activityWaitMs ?? 0) / 1_000,
+  ],
   ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],
   ['timers', 'Pending timers of instances.', (s) => s.instances?.timers],
   [
@@ -316,6 +331,18 @@ const portMetrics: readonly Metric<PortStatistics>[] = [
   ],
 ];
 
+const workerMetrics: readonly Metric<WorkerObservation>[] = [
+  ['worker_ready', 'Whether the worker takes work from every group.', (w) => !w.notReady],
+  ['worker_slots', "The worker's concurrency times the number of groups.", (w) => w.slots],
+  ['worker_slots_used', 'The attempts that the worker holds.', (w) => w.running],
+  [
+    'worker_attempts_total',
+    'Attempts that ended on this worker, by `outcome`: succeeded, retried or failed.',
+    (w) => byLabel('outcome', w.attempts),
+  ],
+  ['worker_attempt_duration_seconds', 'The time of such an attempt.', (w) => w.attemptDurations],
+];
+
 const processMetrics: readonly Metric<ProcessObservation>[] = [
   ['process_start_time_seconds', 'The start, in seconds since 1970.', (p) => p.startedMs / 1_000],
   ['process_cpu_seconds_total', 'User and system processor time.', (p) => p.cpuMs / 1_000],
@@ -329,6 +356,7 @@ const processMetrics: readonly Metric<ProcessObservation>[] = [
 export function metricFamilies(
   { servers, commands, services }: Observation,
   processes: readonly ProcessObservation[],
+  workers: readonly WorkerObservation[] = [],
 ): readonly MetricFamily[] {
   const serverMetrics = [...raftMetrics, ...storageMetrics, ...shardMetrics, ...instanceMetrics];
   const ports = [...servers.flatMap(raftPortOf), ...services.map(redisPortOf)];
@@ -337,6 +365,7 @@ export function metricFamilies(
     ...collect(commandMetrics, commands, ({ server, group }) => ({ server, group })),
     ...collect(kvMetrics, services, ({ server, group }) => ({ server, group })),
     ...collect(portMetrics, ports, ({ labels }) => labels),
+    ...collect(workerMetrics, workers, () => ({})),
     ...collect(processMetrics, processes, () => ({})),
   ];
 }

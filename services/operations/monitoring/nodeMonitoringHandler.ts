@@ -8,10 +8,16 @@ import { fetchExchange } from '../http/fetchExchange.js';
 import { type NodeRequest, type NodeResponse, nodeExchange } from '../http/nodeExchange.js';
 import { memoryBytes } from '../memory/nodeMemory.js';
 import { type LiveViewOptions, liveView } from './live/nodeLiveRoutes.js';
-import { metricFamilies, type ProcessObservation } from './metrics.js';
+import { metricFamilies, type ProcessObservation, type WorkerObservation } from './metrics.js';
 import { Monitor } from './monitor.js';
 import { prometheusText } from './prometheusText.js';
-import { monitoringRoutes, type RouteRequest, type Routes, serveRoute } from './routes.js';
+import {
+  monitoringRoutes,
+  type RouteRequest,
+  type Routes,
+  serveRoute,
+  workerRoutes,
+} from './routes.js';
 import type { Monitorable } from './source.js';
 
 export interface MonitoringOptions {
@@ -89,6 +95,17 @@ export function createMonitoringHandler(
       monitor.stop();
     },
   };
+}
+
+/** Creates the handler for the probes and metrics of a worker. */
+export function workerMonitoring(
+  observe: () => WorkerObservation,
+): Omit<MonitoringHandler, 'drain' | 'close'> {
+  const noServers = { atMs: 0, servers: [], commands: [], services: [] };
+  const metrics = async (): Promise<string> =>
+    prometheusText(metricFamilies(noServers, [observeProcess(memoryBytes())], [observe()]));
+  const routes = workerRoutes(() => observe().notReady, metrics);
+  return { ...adapters(routes, '', () => {}), metrics };
 }
 
 function adapters(

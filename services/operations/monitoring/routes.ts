@@ -29,13 +29,33 @@ export interface Route {
 /** Routes by their path, such as `/metrics`. */
 export type Routes = ReadonlyMap<string, Route>;
 
-export function monitoringRoutes(monitor: Monitor, metrics: () => Promise<string>): Routes {
-  const headers = { 'content-type': prometheusContentType };
+/** A worker is live while its event loop responds. */
+export function workerRoutes(
+  notReady: () => string | undefined,
+  metrics: () => Promise<string>,
+): Routes {
+  const readiness = (problem: string | undefined): RouteResponse => ({
+    status: problem === undefined ? 200 : 503,
+    body: `the worker ${problem ?? 'is ready'}\n`,
+  });
   return new Map<string, Route>([
-    ['/metrics', async () => ({ status: 200, headers, body: await metrics() })],
+    ['/metrics', metricsRoute(metrics)],
+    ['/live', () => ({ status: 200, body: 'the worker is live\n' })],
+    ['/ready', () => readiness(notReady())],
+  ]);
+}
+
+export function monitoringRoutes(monitor: Monitor, metrics: () => Promise<string>): Routes {
+  return new Map<string, Route>([
+    ['/metrics', metricsRoute(metrics)],
     ['/live', ({ query }) => probe(monitor.observe(), 'notLive', query.get('group'))],
     ['/ready', ({ query }) => probe(monitor.observe(), 'notReady', query.get('group'))],
   ]);
+}
+
+function metricsRoute(metrics: () => Promise<string>): Route {
+  const headers = { 'content-type': prometheusContentType };
+  return async () => ({ status: 200, headers, body: await metrics() });
 }
 
 /**

@@ -9,8 +9,10 @@ import { systemRandom } from '../../../actors/random.js';
 export interface ActivityCall<I = unknown> {
   readonly input: I;
   /**
-   * Aborts when the invoking state is exited, the attempt times out, the instance moves to another
-   * group, or another process takes the activity over. The outcome of this call is then ignored.
+   * Aborts once the outcome of this call will be ignored. `signal.reason.code` says why:
+   * `ACTIVITY_CANCELLED` (the state was exited, and no attempt follows), `ACTIVITY_REASSIGNED`
+   * (another process may go on), `ACTIVITY_SUSPENDED` (the instance is paused or has failed),
+   * `ACTIVITY_TIMEOUT`, or `ACTIVITY_OUTPUT` (an event that it has sent cannot be stored).
    */
   readonly signal: AbortSignal;
   /**

@@ -4,6 +4,7 @@
  */
 
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
 import { activityKeyOf } from '../state/codeIdentity.js';
 import {
   type Activity,
@@ -104,21 +105,37 @@ export function assignActivity(
   assignment: Assignment,
   entry: ClaimEntry,
 ): void {
-  const { number, replaces, worker, leaseMs, key, wasLost } = assignment;
+  const { number, replaces, worker, leaseMs, key, wasLost, isOffer, replacesOffer } = assignment;
   const pending = findPendingActivity(store, number);
   if (pending === undefined || !store.isServed(pending.instance.address)) return;
   const { activity, instance } = pending;
   if ((activity.claim?.token ?? 0) !== replaces) return;
+  if (replacesOffer && !activity.claim?.isOffer) return;
   if (worker === undefined)
     return void replaceActivity(store, pending, withoutClaim(activity, instance));
+  // A deploy may have come between the leader's choice and this entry.
+  if (key && key !== keyOfActivity(store, pending)) return;
   const claimed = withClaim(store, pending, entry, wasLost === true);
   const claim = {
     ...claimed.claim!,
     worker,
     ...(leaseMs !== undefined && { leaseMs }),
     ...(key && { key }),
+    ...(isOffer && { isOffer }),
   };
-  replaceActivity(store, pending, { ...claimed, claim });
+  const attempt = claimed.attempt! - (isOffer ? 1 : 0);
+  replaceActivity(store, pending, { ...claimed, claim, attempt });
+}
+
+/** Turns an offer into an attempt, unless a deploy has outdated it. Returns whether it may run. */
+export function beginAttempt(store: InstanceStore, pending: PendingActivity): boolean {
+  const { activity, instance } = pending;
+  const { isOffer, ...claim } = activity.claim!;
+  if (!isOffer) return true;
+  const isCurrent = claim.key === keyOfActivity(store, pending);
+  const begun = { ...activity, claim, attempt: activity.attempt! + 1 };
+  replaceActivity(store, pending, isCurrent ? begun : withoutClaim(activity, instance));
+  return isCurrent;
 }
 
 /** An activity that a step has invoked. Its instance may not be stored yet. */
@@ -138,6 +155,14 @@ export function keyOfActivity(
   const chart =
     (isStored && store.charts?.chartOf(instance)) || store.charts?.machines.get(machine);
   return chart && activityKeyOf(chart, store.release, activity.source);
+}
+
+/** Whether a claim was made for other code than the active one, which must not start under it. */
+export function isClaimOutdated(store: InstanceStore, pending: PendingActivity): boolean {
+  const { instance, activity } = pending;
+  if (activity.claim!.release !== undefined) return true;
+  if (store.upgradedFrom === 0 || !supports(store.rules, 'codeIdentity')) return false;
+  return instance.release < store.release || store.charts?.hasActiveLayout(instance) === false;
 }
 
 /** Returns the activity with a claim by the leader that has appended the entry. */

@@ -36,7 +36,7 @@ const retried = activity(async () => {}, { retry: { attempts: 2, delayMs: 10 } }
 
 it('an attempt that is stopped before it begins does not run', () => {
   const { run, clock, attempts } = start(retried);
-  run.stop('cancelled');
+  run.stop('ACTIVITY_CANCELLED');
   clock.settle();
   expect(attempts).toEqual([]);
 });

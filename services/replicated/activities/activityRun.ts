@@ -18,6 +18,7 @@ import { limits } from '../sandbox/limits.js';
 import { type Activity, parseAddress } from '../state/instance.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
 import { isTracing, type OpenSpan, startSpan } from '../tracing.js';
+import { type AbortCode, abortMessages } from './abortReason.js';
 import {
   type ActivityCall,
   type ActivityDefinition,
@@ -112,14 +113,20 @@ export class ActivityRun {
     );
   }
 
-  stop(reason: string): void {
+  /** The activity as it was when the run began. */
+  get invoked(): InvokedActivity {
+    return this.#pending;
+  }
+
+  stop(code: AbortCode, message: string = abortMessages[code]): void {
     const controller = this.#abortController;
     this.#isStopped = true;
     this.#abortController = undefined;
     this.#cancelTimer?.();
-    this.#endSpan(reason);
-    if (controller)
-      this.#options.clock.defer(() => this.#runUserCode(() => controller.abort(new Error(reason))));
+    this.#endSpan(message);
+    if (controller === undefined) return;
+    const reason = Object.assign(new Error(message), { code });
+    this.#options.clock.defer(() => this.#runUserCode(() => controller.abort(reason)));
   }
 
   /**
@@ -224,10 +231,10 @@ export class ActivityRun {
   }
 
   /** Fails the current attempt, although the activity's function is still running. */
-  #failAttempt(error: unknown): void {
+  #failAttempt(error: unknown, reason: unknown = error): void {
     const controller = this.#abortController;
     this.#finish({ error });
-    this.#runUserCode(() => controller?.abort(error));
+    this.#runUserCode(() => controller?.abort(reason));
   }
 
   #report(kind: ActivityReport['kind'], value: unknown): void {
@@ -245,7 +252,8 @@ export class ActivityRun {
           : packWithSizeLimit(value, path, withErrors);
       this.#reports.push({ kind, value: packed });
     } catch (error) {
-      return this.#failAttempt(error);
+      const reason = new Error(describeThrown(error).message, { cause: error });
+      return this.#failAttempt(error, Object.assign(reason, { code: 'ACTIVITY_OUTPUT' }));
     }
     this.#proposeNext();
   }

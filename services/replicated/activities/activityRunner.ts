@@ -15,11 +15,13 @@ import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import type { MemoryGuard } from '../speculation/memoryGuard.js';
 import { parseAddress } from '../state/instance.js';
+import { abortCodeOf } from './abortReason.js';
 import { activityDefinitionOf } from './activity.js';
 import {
   findClaimedActivity,
   findPendingActivity,
   type InvokedActivity,
+  isClaimOutdated,
   type PendingActivity,
 } from './activityClaims.js';
 import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
@@ -98,7 +100,12 @@ export class ActivityRunner {
       getStore: options.getStore,
       retry: () => this.#proposeClaims(),
     });
-    this.workers = new WorkerDispatcher(options, () => this.#takeBackFromWorkers());
+    this.workers = new WorkerDispatcher(options, {
+      onWorkersChanged: () => this.#takeBackFromWorkers(),
+      interruptionsMaxOf: (pending) =>
+        activityDefinitionOf(options.hasCode() && this.#logicOf(pending))?.interruptionsMax ??
+        limits.interruptionsMax,
+    });
     options.getStore().activities.trackChanges();
     this.reconcile();
   }
@@ -113,7 +120,7 @@ export class ActivityRunner {
       const pending = findPendingActivity(store, number);
       const task = this.#tasks.get(number);
       if (pending?.activity.claim?.worker !== undefined) {
-        if (task?.run !== undefined) this.#remove(task, 'a worker has taken the activity over');
+        if (task?.run !== undefined) this.#remove(task);
         this.#leaveToWorkers(this.#tasks.get(number) ?? this.#add(pending), pending);
         continue;
       }
@@ -121,7 +128,7 @@ export class ActivityRunner {
         const isClaimCurrent =
           task.run === undefined || task.run.token === pending?.activity.claim?.token;
         if (pending !== undefined && isClaimCurrent && !task.remote) continue;
-        this.#remove(task, 'the activity was cancelled or has moved to another group');
+        this.#remove(task);
       }
       if (pending === undefined) continue;
       const { active, concurrency } = this.#add(pending).lane;
@@ -168,11 +175,12 @@ export class ActivityRunner {
 
   /** Queues the activities again that have waited in vain for a worker. */
   #takeBackFromWorkers(): void {
+    if (!this.#options.hasCode()) return;
     for (const task of this.#tasks.values()) {
       const pending = task.remote && findPendingActivity(this.#options.getStore(), task.number);
       if (!pending || pending.activity.claim?.worker !== undefined || this.#needsWorker(pending))
         continue;
-      this.#remove(task, 'its workers are gone');
+      this.#remove(task);
       this.#add(pending);
     }
     this.#proposeClaims();
@@ -220,8 +228,23 @@ export class ActivityRunner {
     task.lane.active.add(task);
     if (task.remote) this.workers.remove(task.number);
     task.remote = undefined;
+    if (isClaimOutdated(this.#options.getStore(), pending)) return this.#claimAgain(task, pending);
     task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending));
     for (const event of task.inbox?.splice(0) ?? []) task.run.send(event);
+  }
+
+  /** Releases this leader's claim, which is no interruption, and queues the activity again. */
+  #claimAgain(task: Task, { activity: { number, claim } }: PendingActivity): void {
+    const assignments = [{ number, replaces: claim!.token }];
+    this.#options.leaderContext.propose({ kind: 'assign', assignments }, () => this.#retry(task));
+  }
+
+  /** Queues a task again after a delay, unless it has started or ended. */
+  #retry(task: Task): void {
+    if (task.run !== undefined || task.remote || this.#tasks.get(task.number) !== task) return;
+    task.cancelDelay?.();
+    task.lane.active.delete(task);
+    this.#enqueueAfter(task, backoffMs('proposal'));
   }
 
   /** Passes an event to an activity, at most once. Call `reconcile` first. */
@@ -236,7 +259,7 @@ export class ActivityRunner {
   /** The number of activities that have an attempt in progress. */
   get runningCount(): number {
     const activeCount = [...this.#lanes.values()].reduce((sum, { active }) => sum + active.size, 0);
-    return activeCount - this.workers.waitingCount;
+    return Math.max(0, activeCount - this.workers.waitingCount);
   }
 
   /** Aborts all running activities. Called when this server loses leadership. */
@@ -245,7 +268,12 @@ export class ActivityRunner {
     this.#outcomes.clear();
     this.workers.stop();
     this.#options.getStore().activities.stopTracking();
-    for (const task of this.#tasks.values()) this.#remove(task, 'this server lost leadership');
+    for (const task of this.#tasks.values()) {
+      task.cancelDelay?.();
+      task.run?.stop('ACTIVITY_REASSIGNED', 'this server lost leadership');
+    }
+    this.#tasks.clear();
+    this.#lanes.clear();
   }
 
   #add(pending: PendingActivity): Task {
@@ -266,12 +294,15 @@ export class ActivityRunner {
     });
   }
 
-  #remove(task: Task, reason: string): void {
+  #remove(task: Task): void {
     this.#tasks.delete(task.number);
     task.lane.waiting.delete(task);
     task.lane.active.delete(task);
     task.cancelDelay?.();
-    task.run?.stop(reason);
+    if (task.run !== undefined) {
+      const { instance, activity } = task.run.invoked;
+      task.run.stop(abortCodeOf(this.#options.getStore(), instance.address, activity));
+    }
     if (task.remote) this.workers.remove(task.number);
   }
 
@@ -327,13 +358,8 @@ export class ActivityRunner {
     const transfer = leaderContext.isTransferred === true && ({ isTransferred: true } as const);
     leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
       this.#isClaiming = false;
-      for (const task of tasks) {
-        if (task.run !== undefined || task.remote || this.#tasks.get(task.number) !== task)
-          continue;
-        // The claim was not applied: the proposal was lost, or the activity's shard is moving.
-        task.lane.active.delete(task);
-        this.#enqueueAfter(task, backoffMs('proposal'));
-      }
+      // A claim is not applied if the proposal was lost, or the activity's shard is moving.
+      for (const task of tasks) this.#retry(task);
       this.#proposeClaims();
     });
   }

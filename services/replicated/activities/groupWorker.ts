@@ -16,33 +16,48 @@ import {
   type ClaimsQuery,
   type Heartbeat,
   heartbeatMsOf,
+  workerLimits,
 } from './workerProtocol.js';
+
+interface CommandResult {
+  readonly version?: number;
+  readonly begun?: readonly number[];
+}
 
 /** The connection to a group. A callback gets undefined if its request has failed. */
 export interface WorkerPort {
-  execute(command: object, done: (result: { readonly version?: number } | undefined) => void): void;
+  execute(command: object, done: (result: CommandResult | undefined) => void): void;
   /** Does not call `done` after it is cancelled. */
   watch(query: ClaimsQuery, done: (changes: ClaimChanges | undefined) => void): Cancel;
 }
 
 export interface GroupWorkerOptions
   extends Pick<RunOptions, 'clock' | 'onAttemptEnded' | 'intercept'>,
-    Pick<Heartbeat, 'worker' | 'concurrency' | 'leaseMs'> {
+    Pick<Heartbeat, 'worker' | 'concurrency' | 'leaseMs' | 'charts' | 'texts' | 'startedAtMs'> {
   readonly releases: Releases;
   /** The logic of the activities of all those versions, by their keys. */
   readonly logicByKey: ReadonlyMap<string, AnyActorLogic>;
   readonly port: WorkerPort;
 }
 
+interface Attempt {
+  readonly address: string;
+  readonly logic: AnyActorLogic | undefined;
+  activity: Activity;
+  /** Undefined while the claim is an offer. */
+  run?: ActivityRun;
+}
+
 export class GroupWorker {
   readonly #options: GroupWorkerOptions;
   readonly #runOptions: RunOptions;
-  readonly #attempts = new Map<number, { activity: Activity; readonly run: ActivityRun }>();
+  readonly #attempts = new Map<number, Attempt>();
   #heartbeat: Heartbeat;
   #version = 0;
   #cancelHeartbeat: Cancel | undefined;
   #cancelWatch: Cancel | undefined;
   #onDrained: (() => void) | undefined;
+  #isAccepting = false;
   #isStopped = false;
 
   constructor(options: GroupWorkerOptions) {
@@ -59,6 +74,10 @@ export class GroupWorker {
       release,
       activities,
       keys,
+      takesOffers: true,
+      charts: options.charts,
+      texts: options.texts,
+      startedAtMs: options.startedAtMs ?? clock.wallMs(),
       concurrency,
       leaseMs,
     };
@@ -70,6 +89,11 @@ export class GroupWorker {
         command.kind === 'settle' ? outcomes.propose(command, done) : propose(command, done),
     };
     this.#sendHeartbeats();
+  }
+
+  /** The number of slots in use. */
+  get attemptCount(): number {
+    return this.#attempts.size;
   }
 
   /** Asks for no more work. Calls `done` once the outcomes of all attempts are in the log. */
@@ -98,7 +122,7 @@ export class GroupWorker {
   }
 
   #abortAll(reason: string): void {
-    for (const { run } of this.#attempts.values()) run.stop(reason);
+    for (const { run } of this.#attempts.values()) run?.stop('ACTIVITY_REASSIGNED', reason);
     this.#attempts.clear();
   }
 
@@ -138,24 +162,58 @@ export class GroupWorker {
     });
   }
 
-  #apply({ version, release, changed, ended }: ClaimChanges): void {
-    const reason = 'the activity was cancelled, or another process has taken it over';
-    this.#version = version;
-    for (const number of ended) {
-      this.#attempts.get(number)?.run.stop(reason);
+  #apply({ version, release, changed, ended, codes }: ClaimChanges): void {
+    const abort = (number: number): void => {
+      this.#attempts.get(number)?.run?.stop(codes?.[number] ?? 'ACTIVITY_REASSIGNED');
       this.#attempts.delete(number);
-    }
+    };
+    this.#version = version;
+    for (const number of ended) abort(number);
     for (const { address, activity } of changed) {
-      const attempt = this.#attempts.get(activity.number);
-      if (attempt?.run.token === activity.claim!.token) {
-        attempt.activity = activity;
+      const known = this.#attempts.get(activity.number);
+      if (known?.activity.claim!.token === activity.claim!.token) {
+        known.activity = activity;
         continue;
       }
-      attempt?.run.stop(reason);
-      const logic = this.#logicOf(address, activity, release);
-      const run = new ActivityRun(this.#runOptions, { instance: { address }, activity }, logic);
-      this.#attempts.set(activity.number, { activity, run });
+      abort(activity.number);
+      const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
+      this.#attempts.set(activity.number, attempt);
+      if (!activity.claim!.isOffer) this.#run(attempt, activity);
     }
+    this.#acceptOffers();
+  }
+
+  #run(attempt: Attempt, activity: Activity): void {
+    const { address, logic } = attempt;
+    attempt.run = new ActivityRun(this.#runOptions, { instance: { address }, activity }, logic);
+  }
+
+  /** Accepts offers in batches, with one command in flight at a time. */
+  #acceptOffers(): void {
+    if (this.#isAccepting) return;
+    const offers = [...this.#attempts.values()]
+      .filter(({ run }) => run === undefined)
+      .slice(0, workerLimits.assignmentsMax);
+    if (offers.length === 0) return;
+    const claims = offers.map(({ activity: { number, claim } }) => ({
+      number,
+      token: claim!.token,
+    }));
+    const next = (): void => {
+      this.#isAccepting = false;
+      this.#acceptOffers();
+    };
+    this.#isAccepting = true;
+    this.#execute({ kind: 'begin', claims }, (result) => {
+      const begun = new Set(result?.begun);
+      for (const offer of offers) {
+        const { activity } = offer;
+        if (begun.has(activity.number) && this.#attempts.get(activity.number) === offer)
+          this.#run(offer, { ...activity, attempt: activity.attempt! + 1 });
+      }
+      if (begun.size > 0 || this.#isStopped) next();
+      else scheduleRetry(this.#options.clock, 'proposal', next);
+    });
   }
 
   /** Below feature level 7, a claim has no key. */

@@ -25,6 +25,7 @@ import type { Activation } from '../state/storedCharts.js';
 import type { Delivery } from '../stepResult.js';
 import {
   type AssignCommand,
+  type BeginCommand,
   type Heartbeat,
   isAssignment,
   isHeartbeat,
@@ -34,6 +35,7 @@ import {
 export type SystemCommand =
   | ClaimCommand
   | AssignCommand
+  | BeginCommand
   | Heartbeat
   /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
   | { readonly kind: 'stable'; readonly number: number; readonly token: number }
@@ -218,6 +220,12 @@ const parsers: {
     Array.isArray(command.assignments) &&
     command.assignments.length <= workerLimits.assignmentsMax &&
     command.assignments.every(isAssignment)
+      ? command
+      : undefined,
+  begin: (command) =>
+    Array.isArray(command.claims) &&
+    command.claims.length <= workerLimits.assignmentsMax &&
+    command.claims.every((claim) => isCount(claim?.number) && isCount(claim.token))
       ? command
       : undefined,
   heartbeat: (command) => (isHeartbeat(command) ? command : undefined),

@@ -5,14 +5,18 @@ import { createActivityLog } from '../testSupport/activityLog.fixture.js';
 import { assignActivity, findPendingActivity, replaceActivity } from './activityClaims.js';
 import { WorkerDispatcher } from './workerDispatcher.js';
 
+const host = { onWorkersChanged: () => {}, interruptionsMaxOf: () => 5 };
+
 /** Starts a leader's dispatcher on the state of `log`. Its assignments apply at once. */
 function lead({ instances }: ReturnType<typeof createActivityLog>['log'], leaseMs: number) {
   const [{ store }, clock] = [instances[attachSearch](), new ManualClock()];
-  const propose = ({ assignments }: any) =>
-    assignActivity(store, assignments[0], { term: 1, index: 9, at: 0 });
+  const propose = ({ assignments }: any, done?: (isApplied: boolean) => void) => {
+    for (const each of assignments) assignActivity(store, each, { term: 1, index: 9, at: 0 });
+    done!(true);
+  };
   const leaderContext = { term: 1, clock, propose };
   const options = { leaderContext, getStore: () => store, getLogTimeMs: () => 0 };
-  const dispatcher = new WorkerDispatcher({ ...options, knownWorkers: new Map() }, () => {});
+  const dispatcher = new WorkerDispatcher({ ...options, knownWorkers: new Map() }, host);
   dispatcher.add(findPendingActivity(store, 1)!);
   const heartbeat = (worker: string) => {
     const settings = { release: 1, activities: { m: ['charge'] }, concurrency: 1, leaseMs };
@@ -51,7 +55,7 @@ function leadInVain(interruptions = 0) {
     getLogTimeMs: () => 0,
     knownWorkers: new Map(),
   };
-  const dispatcher = new WorkerDispatcher(options, () => {});
+  const dispatcher = new WorkerDispatcher(options, host);
   for (const number of [1, 2]) {
     log.send({ type: 'pay' }, 0, `${number}`);
     const pending = findPendingActivity(store, number)!;

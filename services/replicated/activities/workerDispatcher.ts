@@ -1,21 +1,21 @@
-/** The leader's side of workers: it keeps their leases, and assigns activities to them. */
+/** The leader's side of workers: it assigns activities to those that have a lease. */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { supports } from '../../../actors/capabilities.js';
-import type { Cancel } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import { parseAddress } from '../state/instance.js';
+import type { Activity } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { logicNameOf } from './activity.js';
 import {
   findPendingActivity,
   type InvokedActivity,
-  keyOfActivity,
   type PendingActivity,
 } from './activityClaims.js';
 import type { SystemCommand } from './systemCommand.js';
+import { canRun, isResponsible, neededCodeOf } from './workerCode.js';
 import type { KnownWorker } from './workerFeed.js';
-import { type Assignment, type Heartbeat, heartbeatMsOf, workerLimits } from './workerProtocol.js';
+import { WorkerLeases } from './workerLeases.js';
+import { bySuspicion, isSuspect, lossesOf, Probations } from './workerProbation.js';
+import { type Assignment, type Heartbeat, silenceMsOf, workerLimits } from './workerProtocol.js';
 import { inFairOrder, kindOf, WorkerSlots } from './workerSlots.js';
 
 export interface DispatcherOptions {
@@ -26,84 +26,77 @@ export interface DispatcherOptions {
   readonly knownWorkers: ReadonlyMap<string, KnownWorker>;
 }
 
-interface Lease {
-  /** Undefined for a worker of which this server knows only the claims. */
-  readonly heartbeat: Heartbeat | undefined;
-  readonly heardMs: number;
-  readonly cancelExpiry: Cancel;
+/** What the dispatcher needs of `activityRunner.ts`. */
+export interface DispatcherHost {
+  /** Called when activities that wait may no longer have a responsible worker. */
+  onWorkersChanged(): void;
+  interruptionsMaxOf(pending: PendingActivity): number;
 }
 
 interface Candidate {
   readonly heartbeat: Heartbeat;
   readonly slots: WorkerSlots;
-  hasSuspect?: boolean;
+  /** Which suspects the worker can start. Computed on demand. */
+  suspects?: 'any' | 'notLastAttempts' | 'none';
 }
-
-/** A worker that has missed this many heartbeats is busy or dead, and gets no new work. */
-const missedHeartbeatsMax = 3;
-/**
- * An activity with this many interruptions may be what kills its workers. A worker gets one such
- * activity at a time, so that the others do not use up their `interruptionsMax` along with it.
- */
-const suspectInterruptions = 2;
 
 export class WorkerDispatcher {
   readonly #options: DispatcherOptions;
-  readonly #onWorkerGone: () => void;
-  readonly #leases = new Map<string, Lease>();
+  readonly #host: DispatcherHost;
+  readonly #leases: WorkerLeases;
+  readonly #probations: Probations;
   /** The kind of each activity that waits for a worker or has one. */
   readonly #kinds = new Map<number, string>();
   /** The activities that need a worker, by kind and oldest first. No queue is empty. */
   readonly #waiting = new Map<string, Set<number>>();
+  /** The suspects that need a worker. They are in none of those queues. */
+  readonly #suspects = new Set<number>();
+  /** Since when each activity has been queued or on offer, oldest first. */
+  readonly #waitingSinceMs = new Map<number, number>();
+  #charts: InstanceStore['charts'];
   #isBusy = false;
   #isStopped = false;
 
-  constructor(options: DispatcherOptions, onWorkerGone: () => void) {
+  constructor(options: DispatcherOptions, host: DispatcherHost) {
+    const { leaderContext, knownWorkers } = options;
     this.#options = options;
-    this.#onWorkerGone = onWorkerGone;
+    this.#host = host;
+    this.#leases = new WorkerLeases(leaderContext, (id) => this.#reclaim(id));
+    this.#probations = new Probations(leaderContext.clock, () => this.#dispatchSoon());
     // No worker could renew its lease during the election, so each starts afresh.
     const { byWorker } = options.getStore().activities;
-    for (const id of byWorker.keys()) this.#renew(id, undefined, 0);
-    for (const [id, { heartbeat, atMs }] of options.knownWorkers) {
+    for (const id of byWorker.keys()) this.#renew(id, undefined, true);
+    for (const [id, { heartbeat, atMs }] of knownWorkers) {
       const ageMs = options.getLogTimeMs() - atMs;
-      if (ageMs < heartbeat.leaseMs || byWorker.has(id)) this.#renew(id, heartbeat, ageMs);
+      if (ageMs < heartbeat.leaseMs || byWorker.has(id))
+        this.#renew(id, heartbeat, ageMs > silenceMsOf(heartbeat));
     }
   }
 
-  /**
-   * Whether a worker with a lease can run an activity, or will after its deploy of this version.
-   */
   hasWorkerFor(invoked: InvokedActivity): boolean {
-    if (this.#leases.size === 0) return false;
-    const [{ machine }, key] = [parseAddress(invoked.instance.address), this.#keyOf(invoked)];
-    for (const { heartbeat } of this.#leases.values()) {
-      if (!heartbeat || heartbeat.hasLeft || !Object.hasOwn(heartbeat.activities, machine))
-        continue;
-      const isBehind = heartbeat.release < this.#options.getStore().release;
-      if (isBehind || key === undefined || heartbeat.keys?.includes(key) !== false) return true;
-    }
+    if (this.#leases.byWorker.size === 0) return false;
+    const needed = neededCodeOf(this.#options.getStore(), invoked);
+    for (const { heartbeat } of this.#leases.byWorker.values())
+      if (heartbeat && isResponsible(heartbeat, needed)) return true;
     return false;
-  }
-
-  #keyOf(invoked: InvokedActivity): string | undefined {
-    const store = this.#options.getStore();
-    return supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined;
   }
 
   onHeartbeat(heartbeat: Heartbeat): void {
     // A delayed heartbeat must not bring back a worker that has left.
-    if (this.#leases.get(heartbeat.worker)?.heartbeat?.hasLeft) return;
-    this.#renew(heartbeat.worker, heartbeat, 0);
-    if (heartbeat.hasLeft) this.#reclaim(heartbeat.worker);
-    else this.#dispatchSoon();
+    if (this.#leases.byWorker.get(heartbeat.worker)?.heartbeat?.hasLeft) return;
+    this.#renew(heartbeat.worker, heartbeat, false);
+    if (heartbeat.hasLeft) return this.#reclaim(heartbeat.worker);
+    const { charts } = this.#options.getStore();
+    if (charts !== this.#charts) this.#host.onWorkersChanged();
+    this.#charts = charts;
+    this.#dispatchSoon();
   }
 
-  /** Finds a worker for an activity, unless one with a lease holds it. */
+  /** Finds a worker for an activity, unless one holds it. Call it again when the claim changes. */
   add(pending: PendingActivity): void {
-    const { number, claim } = pending.activity;
-    if (!this.#kinds.has(number)) this.#kinds.set(number, kindOf(pending));
-    if (this.#isAlive(claim?.worker)) return this.#dequeue(number);
-    this.#enqueue(number);
+    const { activity } = pending;
+    if (!this.#kinds.has(activity.number)) this.#kinds.set(activity.number, kindOf(pending));
+    this.#requeue(activity);
     this.#dispatchSoon();
   }
 
@@ -111,70 +104,82 @@ export class WorkerDispatcher {
   remove(number: number): void {
     this.#dequeue(number);
     this.#kinds.delete(number);
+    this.#waitingSinceMs.delete(number);
+    this.#probations.remove(number);
     this.#dispatchSoon();
   }
 
   get waitingCount(): number {
-    return [...this.#waiting.values()].reduce((sum, { size }) => sum + size, 0);
+    return this.#waitingSinceMs.size;
+  }
+
+  /** The longest time for which an activity has been waiting for a worker under this leader. */
+  get longestWaitMs(): number {
+    const [sinceMs] = this.#waitingSinceMs.values();
+    return sinceMs === undefined ? 0 : this.#options.leaderContext.clock.monotonicMs() - sinceMs;
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const { cancelExpiry } of this.#leases.values()) cancelExpiry();
+    this.#leases.stop();
+    for (const number of this.#kinds.keys()) this.#probations.remove(number);
   }
 
-  /** A leader without the machines' code adds no activity, but still reclaims those of workers. */
-  #kindOf(number: number): string {
-    return (
-      this.#kinds.get(number) ?? kindOf(findPendingActivity(this.#options.getStore(), number)!)
-    );
+  /** Queues an activity or takes it out, according to its claim. */
+  #requeue(activity: Activity): void {
+    const { number, claim } = activity;
+    const [kind, isHeld] = [this.#kinds.get(number)!, this.#isHeld(activity)];
+    if (isHeld && !claim!.isOffer) {
+      this.#waitingSinceMs.delete(number);
+      this.#probations.start(activity);
+    } else if (!this.#waitingSinceMs.has(number))
+      this.#waitingSinceMs.set(number, this.#options.leaderContext.clock.monotonicMs());
+    if (isHeld) this.#dequeue(number);
+    else if (isSuspect(lossesOf(activity))) {
+      this.#dequeue(number);
+      this.#suspects.add(number);
+    } else this.#waiting.set(kind, (this.#waiting.get(kind) ?? new Set<number>()).add(number));
   }
 
-  #enqueue(number: number): void {
-    const kind = this.#kindOf(number);
-    this.#waiting.set(kind, (this.#waiting.get(kind) ?? new Set<number>()).add(number));
+  #dequeue(number: number): void {
+    const kind = this.#kinds.get(number)!;
+    const queue = this.#waiting.get(kind);
+    if (queue?.delete(number) && queue.size === 0) this.#waiting.delete(kind);
+    this.#suspects.delete(number);
   }
 
-  #dequeue(number: number, kind = this.#kinds.get(number)): void {
-    const queue = kind === undefined ? undefined : this.#waiting.get(kind);
-    if (queue?.delete(number) && queue.size === 0) this.#waiting.delete(kind!);
+  /** A worker keeps an attempt for its whole lease, but an offer only until it is silent. */
+  #isHeld({ claim }: Activity): boolean {
+    const lease = this.#leases.byWorker.get(claim?.worker as string);
+    return lease !== undefined && !lease.heartbeat?.hasLeft && !(lease.isSilent && claim!.isOffer);
   }
 
-  #isAlive(id: string | undefined): boolean {
-    const lease = id === undefined ? undefined : this.#leases.get(id);
-    return lease !== undefined && lease.heartbeat?.hasLeft !== true;
-  }
-
-  #renew(id: string, heartbeat: Heartbeat | undefined, ageMs: number): void {
-    const { clock } = this.#options.leaderContext;
-    this.#leases.get(id)?.cancelExpiry();
-    const cancelExpiry = clock.schedule(heartbeat?.leaseMs ?? this.#claimedLeaseMs(id), () => {
-      this.#leases.delete(id);
-      this.#reclaim(id);
-    });
-    this.#leases.set(id, { heartbeat, heardMs: clock.monotonicMs() - ageMs, cancelExpiry });
+  #renew(id: string, heartbeat: Heartbeat | undefined, isSilent: boolean): void {
+    const leaseMs = heartbeat?.leaseMs ?? this.#claimedLeaseMs(id);
+    this.#leases.renew(id, { heartbeat, leaseMs, isSilent });
   }
 
   /** A snapshot has no heartbeats, so the claims also record the length of a worker's lease. */
   #claimedLeaseMs(id: string): number {
-    const [number] = this.#heldBy(id);
-    const { activity } = findPendingActivity(this.#options.getStore(), number!)!;
-    return activity.claim!.leaseMs ?? workerLimits.leaseMsDefault;
+    return this.#heldBy(id)[0]!.activity.claim!.leaseMs ?? workerLimits.leaseMsDefault;
   }
 
+  /** A leader without the machines' code adds no activity, but still reclaims those of workers. */
   #reclaim(id: string): void {
-    for (const number of this.#heldBy(id)) this.#enqueue(number);
-    this.#onWorkerGone();
+    for (const pending of this.#heldBy(id)) this.add(pending);
+    this.#host.onWorkersChanged();
     this.#dispatchSoon();
   }
 
-  #heldBy(id: string): ReadonlySet<number> {
-    return this.#options.getStore().activities.byWorker.get(id) ?? new Set();
+  #heldBy(id: string): readonly PendingActivity[] {
+    const store = this.#options.getStore();
+    const numbers = store.activities.byWorker.get(id) ?? [];
+    return Array.from(numbers, (number) => findPendingActivity(store, number)!);
   }
 
   /** Proposes assignments in batches, with one command in flight at a time. */
   #dispatchSoon(): void {
-    if (this.#isBusy || this.#isStopped || this.#waiting.size === 0) return;
+    if (this.#isBusy || this.#isStopped || this.#waiting.size + this.#suspects.size === 0) return;
     const { leaderContext } = this.#options;
     const next = (): void => {
       this.#isBusy = false;
@@ -193,77 +198,101 @@ export class WorkerDispatcher {
   }
 
   #plan(): readonly Assignment[] {
-    const { getStore, leaderContext } = this.#options;
-    const store = getStore();
-    const assignments: Assignment[] = [];
-    const candidates: Candidate[] = [];
-    for (const [id, { heartbeat, heardMs }] of this.#leases) {
-      if (heartbeat === undefined) continue;
-      const silentMs = leaderContext.clock.monotonicMs() - heardMs;
-      if (heartbeat.hasLeft) {
-        for (const number of this.#heldBy(id)) {
-          const { instance, activity } = findPendingActivity(store, number)!;
-          if (store.isServed(instance.address))
-            assignments.push({ number, replaces: activity.claim!.token });
-        }
-      } else if (
-        silentMs <= missedHeartbeatsMax * heartbeatMsOf(heartbeat) &&
-        heartbeat.release >= store.release
-      ) {
-        const slots = new WorkerSlots(heartbeat);
-        for (const number of this.#heldBy(id)) slots.take(this.#kindOf(number));
-        candidates.push({ heartbeat, slots });
-      }
-    }
-    const allSlots = candidates.map(({ slots }) => slots);
-    for (const [kind, number] of inFairOrder(this.#waiting, allSlots)) {
-      if (assignments.length >= workerLimits.assignmentsMax) break;
+    const store = this.#options.getStore();
+    const assignments = new Map(this.#planReleases().map((it) => [it.number, it]));
+    const candidates = this.#candidates();
+    for (const number of this.#inOrder(candidates)) {
+      if (assignments.size >= workerLimits.assignmentsMax) break;
       const pending = findPendingActivity(store, number);
-      const holder = pending?.activity.claim?.worker;
-      if (pending === undefined || this.#isAlive(holder)) this.#dequeue(number, kind);
-      else if (store.isServed(pending.instance.address) && !this.#leases.has(holder!)) {
-        const assignment = this.#assign(pending, kind, candidates);
-        if (assignment !== undefined) assignments.push(assignment);
+      if (pending === undefined) this.remove(number);
+      else if (this.#isHeld(pending.activity)) this.#requeue(pending.activity);
+      else if (store.isServed(pending.instance.address) && !assignments.has(number)) {
+        const assignment = this.#assign(pending, candidates);
+        if (assignment !== undefined) assignments.set(number, assignment);
       }
     }
-    return assignments.slice(0, workerLimits.assignmentsMax);
+    return [...assignments.values()].slice(0, workerLimits.assignmentsMax);
+  }
+
+  /** Releases the claims of workers that have left, and harmless offers to those that are lost. */
+  #planReleases(): readonly Assignment[] {
+    const store = this.#options.getStore();
+    return [...store.activities.byWorker.keys()].flatMap((id) => {
+      const lease = this.#leases.byWorker.get(id);
+      if (lease !== undefined && !lease.heartbeat?.hasLeft) return [];
+      return this.#heldBy(id)
+        .filter(({ instance }) => store.isServed(instance.address))
+        .filter(({ activity }) => lease !== undefined || lossesOf(activity) === 0)
+        .map(({ activity }) => replacementOf(activity));
+    });
+  }
+
+  #candidates(): readonly Candidate[] {
+    const store = this.#options.getStore();
+    return [...this.#leases.byWorker].flatMap(([id, { heartbeat, isSilent }]) => {
+      if (!heartbeat || heartbeat.hasLeft || isSilent || heartbeat.release < store.release)
+        return [];
+      const slots = new WorkerSlots(heartbeat);
+      for (const number of store.activities.byWorker.get(id) ?? [])
+        slots.take(this.#kinds.get(number) ?? kindOf(findPendingActivity(store, number)!));
+      return { heartbeat, slots };
+    });
+  }
+
+  *#inOrder(candidates: readonly Candidate[]): Generator<number> {
+    const store = this.#options.getStore();
+    const suspects = [...this.#suspects].flatMap(
+      (number) => findPendingActivity(store, number)?.activity ?? [],
+    );
+    for (const { number } of suspects.sort(bySuspicion)) yield number;
+    const allSlots = candidates.map(({ slots }) => slots);
+    for (const [, number] of inFairOrder(this.#waiting, allSlots)) yield number;
   }
 
   /** Picks the least loaded of the workers that can run an activity. */
-  #assign(
-    { instance, activity }: PendingActivity,
-    kind: string,
-    candidates: readonly Candidate[],
-  ): Assignment | undefined {
+  #assign(pending: PendingActivity, candidates: readonly Candidate[]): Assignment | undefined {
     const { term, isTransferred } = this.#options.leaderContext;
-    const { number, claim, source, interruptions = 0 } = activity;
+    const store = this.#options.getStore();
+    const { number, claim, interruptions = 0 } = pending.activity;
     const isHandedOver =
       isTransferred === true && claim?.term === term - 1 && claim.worker === undefined;
-    const wasLost = claim !== undefined && !isHandedOver;
-    const isSuspect = interruptions + Number(wasLost) >= suspectInterruptions;
-    const [{ machine }, name] = [parseAddress(instance.address), logicNameOf(source)];
-    const key = this.#keyOf({ instance, activity });
+    const wasLost = claim !== undefined && !claim.isOffer && !isHandedOver;
+    const losses = interruptions + Number(wasLost);
+    const [kind, needed] = [this.#kinds.get(number)!, neededCodeOf(store, pending)];
     let best: Candidate | undefined;
     for (const candidate of candidates) {
-      const { activities, keys } = candidate.heartbeat;
-      if (!Object.hasOwn(activities, machine) || !candidate.slots.hasRoomFor(kind)) continue;
-      if (!(key && keys ? keys.includes(key) : activities[machine]!.includes(name))) continue;
-      if (isSuspect && this.#hasSuspect(candidate)) continue;
+      if (!candidate.slots.hasRoomFor(kind) || !canRun(candidate.heartbeat, needed)) continue;
+      if (isSuspect(losses) && !this.#takesSuspect(candidate, pending, losses)) continue;
       if (best === undefined || candidate.slots.load < best.slots.load) best = candidate;
     }
     if (best === undefined) return undefined;
     best.slots.take(kind);
-    if (isSuspect) best.hasSuspect = true;
-    const { worker, leaseMs } = best.heartbeat;
-    return { number, replaces: claim?.token ?? 0, worker, leaseMs, wasLost, ...(key && { key }) };
+    if (isSuspect(losses)) best.suspects = 'none';
+    const [{ worker, leaseMs, takesOffers }, { key }] = [best.heartbeat, needed];
+    const isOffer = takesOffers === true && supports(store.rules, 'workerOffers');
+    const optional = { ...(key && { key }), ...(isOffer && { isOffer }) };
+    return { ...replacementOf(pending.activity), worker, leaseMs, wasLost, ...optional };
   }
 
-  #hasSuspect(candidate: Candidate): boolean {
-    const store = this.#options.getStore();
-    candidate.hasSuspect ??= [...this.#heldBy(candidate.heartbeat.worker)].some(
-      (number) =>
-        (findPendingActivity(store, number)!.activity.interruptions ?? 0) >= suspectInterruptions,
-    );
-    return candidate.hasSuspect;
+  /** Applies the rules of `workerProbation.ts`. */
+  #takesSuspect(candidate: Candidate, pending: PendingActivity, losses: number): boolean {
+    if (candidate.suspects === undefined) {
+      const held = this.#heldBy(candidate.heartbeat.worker);
+      const hasLast = held.some((it) => this.#isLastAttempt(it, it.activity.interruptions ?? 0));
+      const isOnProbation = held.some(({ activity }) => this.#probations.isPending(activity));
+      if (isOnProbation) candidate.suspects = 'none';
+      else candidate.suspects = hasLast ? 'notLastAttempts' : 'any';
+    }
+    if (candidate.suspects === 'notLastAttempts') return !this.#isLastAttempt(pending, losses);
+    return candidate.suspects === 'any';
   }
+
+  #isLastAttempt(pending: PendingActivity, losses: number): boolean {
+    return isSuspect(losses) && losses + 1 === Math.ceil(this.#host.interruptionsMaxOf(pending));
+  }
+}
+
+/** Returns an assignment that releases the current claim of an activity, and no later one. */
+function replacementOf({ number, claim }: Activity): Assignment {
+  return { number, replaces: claim?.token ?? 0, ...(claim?.isOffer && { replacesOffer: true }) };
 }

@@ -1,7 +1,7 @@
 /** What every server does for workers: it notes their heartbeats, and serves their claims. */
 import type { Cancel } from '../../../actors/time/clock.js';
-import type { WorkerSummary } from '../../operations/admin/actorAdmin.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { type AbortCode, abortCodeOf } from './abortReason.js';
 import { findPendingActivity } from './activityClaims.js';
 import {
   type ClaimChanges,
@@ -25,12 +25,17 @@ interface Watch {
 
 /** A response takes no further claim once it has this many characters. */
 const responseLengthMax = 1024 * 1024;
+/** A server remembers the codes of at least this many ended claims. */
+const codesMin = 2 * workerLimits.concurrencyMax;
 
 export class WorkerFeed {
   /** The latest heartbeat of each worker, oldest first. Snapshots omit them. */
   readonly workers = new Map<string, KnownWorker>();
   readonly #getStore: () => InstanceStore;
   readonly #watches = new Set<Watch>();
+  /** Why claims have ended, by number and token, in two generations. */
+  #codes = new Map<string, AbortCode>();
+  #olderCodes = new Map<string, AbortCode>();
 
   constructor(getStore: () => InstanceStore) {
     this.#getStore = getStore;
@@ -43,24 +48,12 @@ export class WorkerFeed {
     if (workers.size > workerLimits.workersMax) workers.delete(workers.keys().next().value!);
   }
 
-  /** Lists the workers that have a lease or a claim. */
-  summaries(nowMs: number): WorkerSummary[] {
-    const { byWorker } = this.#getStore().activities;
-    return [...new Set([...this.workers.keys(), ...byWorker.keys()])].flatMap((id) => {
-      const { heartbeat, atMs = 0 } = this.workers.get(id) ?? {};
-      const isLost =
-        heartbeat === undefined || heartbeat.hasLeft === true || nowMs > atMs + heartbeat.leaseMs;
-      const running = byWorker.get(id)?.size ?? 0;
-      return isLost && running === 0 ? [] : { id, running, isLost };
-    });
-  }
-
   read({ claimsOf, after, known }: ClaimsQuery): ClaimChanges {
     const store = this.#getStore();
     const { version, release } = store;
     // This comes first, so that a malformed query throws at once, and never during an entry.
     const knownClaims = new Map(
-      known.map(([number, token, reports]) => [number, { token, reports }]),
+      known.map(([number, token, reports]) => [Number(number), { token: Number(token), reports }]),
     );
     if (version < after) return { version: after, release, changed: [], ended: [] };
     const held = store.activities.byWorker.get(claimsOf) ?? new Set();
@@ -70,12 +63,23 @@ export class WorkerFeed {
       const { instance, activity } = findPendingActivity(store, number)!;
       const [{ token, reports = 0 }, before] = [activity.claim!, knownClaims.get(number)];
       if (before?.token === token && before.reports === reports) continue;
-      changed.push({ address: instance.address, activity });
+      // After a migration, an attempt goes on with the input of its own version.
+      const { input } = activity.claim!;
+      changed.push({
+        address: instance.address,
+        activity: input === undefined ? activity : { ...activity, input },
+      });
       length += JSON.stringify(activity).length;
       if (length >= responseLengthMax) break;
     }
     const ended = [...knownClaims.keys()].filter((number) => !held.has(number));
-    return { version, release, changed, ended };
+    const codes: Record<number, AbortCode> = {};
+    for (const number of [...ended, ...changed.map(({ activity }) => activity.number)]) {
+      const key = `${number} ${knownClaims.get(number)?.token}`;
+      const code = this.#codes.get(key) ?? this.#olderCodes.get(key);
+      if (code !== undefined) codes[number] = code;
+    }
+    return { version, release, changed, ended, codes };
   }
 
   /** Like `read`, but waits for a difference. Calls `respond` at most once. */
@@ -88,10 +92,21 @@ export class WorkerFeed {
   /** Call it whenever the state may have changed. */
   reconcile(): void {
     const store = this.#getStore();
-    const { changedWorkers } = store.activities;
+    const { changedWorkers, formerlyHeld } = store.activities;
+    if (formerlyHeld.size > 0) this.#recordCodes(store);
     for (const watch of this.#watches)
       if (watch.checkedIn !== store || changedWorkers.has(watch.query.claimsOf)) this.#check(watch);
     if (changedWorkers.size > 0) changedWorkers.clear();
+  }
+
+  /** A worker may ask much later, when the state no longer tells why its claim has ended. */
+  #recordCodes(store: InstanceStore): void {
+    if (this.#codes.size >= codesMin) [this.#olderCodes, this.#codes] = [this.#codes, new Map()];
+    for (const [activity, address] of store.activities.formerlyHeld) {
+      const code = abortCodeOf(store, address, activity);
+      this.#codes.set(`${activity.number} ${activity.claim!.token}`, code);
+    }
+    store.activities.formerlyHeld.clear();
   }
 
   #check(watch: Watch): void {

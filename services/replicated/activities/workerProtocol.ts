@@ -3,9 +3,13 @@
  *
  * A worker is a client of each group (`groupWorker.ts`). Its heartbeats go through the log, so
  * every server knows it (`workerFeed.ts`), and they renew a lease that the leader keeps
- * (`workerDispatcher.ts`). The leader assigns an activity by a claim that names the worker. The
- * worker watches its claims on any server, aborts an attempt whose claim has gone, and sends the
- * same outcome as a leader would. Workers need feature level 6.
+ * (`workerLeases.ts`). The leader assigns an activity by a claim that names the worker
+ * (`workerDispatcher.ts`). The worker watches its claims on any server, aborts an attempt whose
+ * claim has gone, and sends the same outcome as a leader would. Workers need feature level 6.
+ *
+ * From level 7 on, a claim starts as an *offer*. The worker accepts it with the command `begin`,
+ * and calls the function only once that is applied. So an offer to a dead worker has run nothing:
+ * the leader passes it on without waiting for the lease, and it does not count as an attempt.
  *
  * Invariants:
  * - Only the claims are replicated state. Leases decide when work moves; the fencing token decides
@@ -17,6 +21,7 @@
  * Limits: callbacks, observables and plain actions stay on the leader.
  */
 import { type Activity, isCount } from '../state/instance.js';
+import type { AbortCode } from './abortReason.js';
 
 export const workerLimits = {
   leaseMsDefault: 15_000,
@@ -39,6 +44,13 @@ export interface Heartbeat {
   readonly activities: Readonly<Record<string, readonly string[]>>;
   /** The keys of its activities in all its versions. A worker of release 0.5.0 sends none. */
   readonly keys?: readonly string[];
+  readonly takesOffers?: true;
+  /** The id of its newest charts. Like the next two fields, it serves only for reports. */
+  readonly charts?: string | undefined;
+  /** For each machine, a hash of the text of its activities. */
+  readonly texts?: Readonly<Record<string, string>> | undefined;
+  /** The worker's wall time when it got its code. */
+  readonly startedAtMs?: number | undefined;
   /** How many attempts of this group the worker takes at a time. It is 0 during a drain. */
   readonly concurrency: number;
   readonly leaseMs: number;
@@ -55,6 +67,10 @@ export interface Assignment {
   readonly number: number;
   /** The token of the claim to replace, or 0 for none. Any other claim stays. */
   readonly replaces: number;
+  /** If set, that claim also stays if its worker has accepted it meanwhile. */
+  readonly replacesOffer?: true;
+  /** Whether the new claim is an offer. */
+  readonly isOffer?: true;
   /** Without a worker, the claim is only released. */
   readonly worker?: string;
   readonly leaseMs?: number;
@@ -62,6 +78,12 @@ export interface Assignment {
   readonly key?: string;
   /** Whether the attempt under the replaced claim counts as interrupted. */
   readonly wasLost?: boolean;
+}
+
+/** Accepts offers. It is idempotent, and its result lists the attempts that may run as `begun`. */
+export interface BeginCommand {
+  readonly kind: 'begin';
+  readonly claims: readonly { readonly number: number; readonly token: number }[];
 }
 
 /** Asks how the claims of a worker differ from those that it knows. It can be watched. */
@@ -78,11 +100,18 @@ export interface ClaimChanges {
   readonly release: number;
   readonly changed: readonly { readonly address: string; readonly activity: Activity }[];
   readonly ended: readonly number[];
+  /** By number, why known claims have ended, as far as the server remembers. */
+  readonly codes?: Readonly<Record<number, AbortCode>>;
 }
 
 /** Returns the interval between two heartbeats, in ms. */
 export function heartbeatMsOf({ leaseMs }: Pick<Heartbeat, 'leaseMs'>): number {
   return Math.min(1_000, Math.floor(leaseMs / 5));
+}
+
+/** Returns the time after which a worker counts as busy or dead, and gets no new work, in ms. */
+export function silenceMsOf(lease: Pick<Heartbeat, 'leaseMs'>): number {
+  return 3 * heartbeatMsOf(lease);
 }
 
 function isWorkerId(id: unknown): boolean {
@@ -94,6 +123,8 @@ export function isHeartbeat({
   release,
   activities,
   keys = [],
+  charts = '',
+  startedAtMs = 0,
   concurrency,
   leaseMs,
 }: Heartbeat): boolean {
@@ -104,6 +135,9 @@ export function isHeartbeat({
     isWorkerId(worker) &&
     hasNames &&
     Array.isArray(keys) &&
+    keys.every((key) => typeof key === 'string') &&
+    typeof charts === 'string' &&
+    typeof startedAtMs === 'number' &&
     hasCounts &&
     leaseMs <= workerLimits.leaseMsMax
   );

@@ -91,6 +91,10 @@ export class Diagnostics {
     if (ms >= backlogWarningMs) this.onWarning({ type: 'messagesWaiting', count, ms });
   }
 
+  attemptStatistics(): Pick<InstanceStatistics, 'attempts' | 'attemptDurations'> {
+    return { attempts: { ...this.#attempts }, attemptDurations: this.#attemptDurations.data() };
+  }
+
   statistics(store: InstanceStore, nowMs: number, runningCount: number): InstanceStatistics {
     const byCondition = Object.fromEntries(instanceConditions.map((name) => [name, 0]));
     for (const { condition, count } of store.index.buckets()) byCondition[condition]! += count;
@@ -98,8 +102,7 @@ export class Diagnostics {
     return {
       byCondition,
       activities: { running: runningCount, waiting: store.activities.size - runningCount },
-      attempts: { ...this.#attempts },
-      attemptDurations: this.#attemptDurations.data(),
+      ...this.attemptStatistics(),
       failuresMax: failuresMaxOf(store),
       bytes: store.bytes,
       timers: store.timerCount,

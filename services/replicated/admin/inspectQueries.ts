@@ -1,6 +1,7 @@
 /** Serves an operator's queries in one group: charts, descriptions, histories and messages. */
 import type {
   ActivityDescription,
+  ActivityWait,
   ChildDescription,
   ErrorDescription,
   HistoryEntry,
@@ -10,6 +11,7 @@ import type {
   WaitingMessage,
 } from '../../operations/admin/actorAdmin.js';
 import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
+import type { WorkerReport } from '../activities/workerReport.js';
 import type { InstanceViews } from '../instanceViews.js';
 import { outlineOf } from '../listing/describeMachines.js';
 import { clipEvent, summaryOf } from '../listing/instanceSummary.js';
@@ -56,6 +58,7 @@ export function inspect(
   source: InstanceViews,
   diagnostics: Diagnostics,
   query: InspectQuery,
+  workers: WorkerReport,
 ): { readonly inspected: InspectReplies[InspectQuery['inspect']] } {
   const { store } = source;
   if (query.inspect === 'charts') {
@@ -75,7 +78,8 @@ export function inspect(
   }
   const instance = store.get(addressOf(query.machine, query.key));
   if (instance === undefined) return { inspected: null };
-  if (query.inspect === 'describe') return { inspected: describe(source, diagnostics, instance) };
+  if (query.inspect === 'describe')
+    return { inspected: describe(source, diagnostics, instance, workers) };
   return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
 }
 
@@ -109,6 +113,7 @@ function describe(
   source: InstanceViews,
   diagnostics: Diagnostics,
   instance: Instance,
+  workers: WorkerReport,
 ): InstanceDescription {
   const { address, failure, reason, pause } = instance;
   const state = source.stateOf(instance);
@@ -147,7 +152,7 @@ function describe(
         ...(to !== undefined && { to: pathOf(to) }),
       })),
     activities: activities.map((activity) => ({
-      ...describeActivity(activity, isSuspended),
+      ...describeActivity(activity, isSuspended, workers.waitOf({ instance, activity })),
       ...(activity.lastError && { lastError: withStack(activity.lastError) }),
     })),
     messages: (pause?.inbox ?? [])
@@ -167,16 +172,21 @@ function describeChild({ src, state, snapshot }: PackedActor, path: string): Chi
   };
 }
 
-function describeActivity(activity: Activity, isSuspended: boolean): ActivityDescription {
+function describeActivity(
+  activity: Activity,
+  isSuspended: boolean,
+  waitsFor: ActivityWait | undefined,
+): ActivityDescription {
   const { id, source, input, claim, uid, attempt = 0, failures = 0, notBeforeMs } = activity;
-  const unclaimedPhase = notBeforeMs === undefined ? 'waiting' : 'backoff';
-  const phase = claim === undefined ? unclaimedPhase : 'running';
+  const ownPhase = claim === undefined ? 'backoff' : 'running';
+  const phase = waitsFor === undefined ? ownPhase : 'waiting';
   return {
     id,
     source,
     ...(input !== undefined && JSON.stringify(input).length <= payloadLengthMax && { input }),
     phase: isSuspended ? 'suspended' : phase,
-    ...(claim?.worker !== undefined && !isSuspended && { worker: claim.worker }),
+    ...(waitsFor && !isSuspended && { waitsFor }),
+    ...(claim?.worker !== undefined && !isSuspended && !waitsFor && { worker: claim.worker }),
     attempt,
     failures,
     ...(uid !== undefined && { idempotencyKey: uid }),

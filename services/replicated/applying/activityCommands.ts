@@ -3,6 +3,7 @@ import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { invariant } from '../../../machines/invariant.js';
 import {
   assignActivity,
+  beginAttempt,
   claimActivities,
   findClaimedActivity,
   type PendingActivity,
@@ -17,7 +18,7 @@ import type {
   ReportCommand,
   SettleCommand,
 } from '../activities/systemCommand.js';
-import type { AssignCommand } from '../activities/workerProtocol.js';
+import type { AssignCommand, BeginCommand } from '../activities/workerProtocol.js';
 import { holdDelivery } from '../admin/pausing.js';
 import { unstorableResult } from '../failure.js';
 import { parseState } from '../packing/packedState.js';
@@ -47,6 +48,19 @@ export class ActivityCommands {
       this.#adaptOwnerOf(assignment.number);
       assignActivity(store, assignment, entry);
     }
+  }
+
+  /** Accepts offers within the entry's budget. The worker sends the others again. */
+  begin({ claims }: BeginCommand): { readonly begun: readonly number[] } {
+    const { store } = this.parts.context;
+    const begun: number[] = [];
+    for (const claim of claims) {
+      if (store.isOverBudget) break;
+      this.#adaptOwnerOf(claim.number);
+      const pending = findClaimedActivity(store, claim);
+      if (pending !== undefined && beginAttempt(store, pending)) begun.push(claim.number);
+    }
+    return { begun };
   }
 
   markStable(claim: Pick<SettleCommand, 'number' | 'token'>): void {

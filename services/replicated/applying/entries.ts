@@ -122,6 +122,8 @@ export class Entries {
         return activities.claim(command, entry);
       case 'assign':
         return activities.assign(command, entry);
+      case 'begin':
+        return activities.begin(command);
       case 'heartbeat':
         observer?.onHeartbeat(command);
         return { version: store.version };

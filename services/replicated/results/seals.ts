@@ -26,6 +26,7 @@ export interface EntryStatus {
 /** The system commands that run none of the machines' code, apart from due timers and upgrades. */
 const kindsWithoutSteps = new Set<unknown>([
   'assign',
+  'begin',
   'heartbeat',
   'check',
   'claim',

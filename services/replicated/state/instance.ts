@@ -51,6 +51,8 @@ export interface Activity {
     readonly token: number;
     readonly reports?: number;
     readonly worker?: string;
+    /** Set until the worker accepts the claim. `attempt` does not include an offer. */
+    readonly isOffer?: true;
     /** The length of the worker's lease, for a leader that has seen none of its heartbeats. */
     readonly leaseMs?: number;
     /** The function that the worker must run; see `codeIdentity.ts`. */

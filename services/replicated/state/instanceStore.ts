@@ -597,6 +597,8 @@ export class ActivityIndex {
   readonly byWorker = new Map<string, Set<number>>();
   /** The workers whose activities have changed. The reader clears the set. */
   readonly changedWorkers = new Set<string>();
+  /** The former records of those activities, with their addresses. The reader clears the map. */
+  readonly formerlyHeld = new Map<Activity, string>();
 
   readonly #fallback: ((number: number) => string | undefined) | undefined;
 
@@ -608,6 +610,10 @@ export class ActivityIndex {
   /** Starts to record changes. All pending activities count as changed. */
   trackChanges(): void {
     this.#changedNumbers = [...this.#addresses.keys()];
+  }
+
+  numbers(): Iterable<number> {
+    return this.#addresses.keys();
   }
 
   stopTracking(): void {
@@ -639,6 +645,7 @@ export class ActivityIndex {
     for (const activity of missingFrom(newActivities, oldActivities)) {
       this.#addresses.delete(activity.number);
       this.#setHeld(activity, false);
+      if (activity.claim?.worker !== undefined) this.formerlyHeld.set(activity, before!.address);
       this.#changedNumbers?.push(activity.number);
     }
     for (const activity of missingFrom(oldActivities, newActivities)) {

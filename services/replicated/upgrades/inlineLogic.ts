@@ -22,14 +22,14 @@ export function inlineSitesOf(machine: AnyStateMachine): Sites {
   if (!sitesByMachine.has(machine)) {
     const sites = [...inlinePlacesOf(machine)].map(
       ([src, place]) =>
-        [src, { ...place, code: hashOf(childLogicsOf(machine).get(src)!) }] as const,
+        [src, { ...place, code: hashOfLogic(childLogicsOf(machine).get(src)!) }] as const,
     );
     sitesByMachine.set(machine, new Map(sites));
   }
   return sitesByMachine.get(machine)!;
 }
 
-function hashOf(logic: AnyActorLogic): string {
+export function hashOfLogic(logic: AnyActorLogic): string {
   const text = isMachine(logic)
     ? JSON.stringify([logic.id, Object.keys(logic.states).sort()])
     : String((activityDefinitionOf(logic)?.work ?? logic?.config) as unknown);

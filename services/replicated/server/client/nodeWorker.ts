@@ -7,8 +7,13 @@ import { oneLine } from '../../../../actors/sanitizeText.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
+import {
+  type MonitoringHandler,
+  workerMonitoring,
+} from '../../../operations/monitoring/nodeMonitoringHandler.js';
 import type { GroupWorker, WorkerPort } from '../../activities/groupWorker.js';
 import { type ClaimChanges, workerLimits } from '../../activities/workerProtocol.js';
+import { Diagnostics } from '../../admin/diagnostics.js';
 import { callListener } from '../../callListener.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import type { Replicated } from '../../replicate.js';
@@ -26,6 +31,8 @@ export interface ActivityWorkerOptions {
   readonly drainMs?: number | undefined;
   /** Receives a line about failed attempts or requests. Default: `console.error`. */
   readonly log?: ((line: string) => void) | undefined;
+  /** @internal The wall time at which the machines were loaded. Default: that of the call. */
+  readonly startedAtMs?: number | undefined;
 }
 
 /** A running worker. */
@@ -34,6 +41,8 @@ export interface ActivityWorker extends AsyncDisposable {
   readonly id: string;
   /** Resolves once every group knows the worker. */
   readonly ready: Promise<void>;
+  /** Serves the worker's `/live`, `/ready` and `/metrics` in your HTTP server. */
+  readonly monitoring: Omit<MonitoringHandler, 'drain' | 'close'>;
   /** Gives running attempts `drainMs` to end, and hands the others back. Idempotent. */
   stop(): Promise<void>;
 }
@@ -80,19 +89,35 @@ export function startWorker(
   const id = `${hostname().slice(0, 64)}-${process.pid}-${randomUUID().slice(0, 8)}`;
   const logger = new EventLogger(() => clock.monotonicMs(), log);
   const workers = new Map<ActorConnection, GroupWorker>();
-  const responsive = new WeakSet<ActorConnection>();
+  const [diagnostics, { startedAtMs = clock.wallMs() }] = [new Diagnostics(), options];
+  const respondedMs = new WeakMap<ActorConnection, number>();
   const stopping = new AbortController();
   let onReady = (): void => {};
   const ready = new Promise<void>((resolve) => (onReady = resolve));
   const join = (group: ActorConnection): GroupWorker => {
     const port = portOf(group, log, () => {
-      responsive.add(group);
-      if ([...workers.keys()].every((other) => responsive.has(other))) onReady();
+      respondedMs.set(group, clock.monotonicMs());
+      if ([...workers.keys()].every((other) => respondedMs.has(other))) onReady();
     });
-    return machines.createWorker({ worker: id, concurrency, leaseMs, clock, port }, (warning) =>
-      logger.onEvent(warning),
-    );
+    const settings = { worker: id, concurrency, leaseMs, startedAtMs, clock, port };
+    return machines.createWorker(settings, (warning) => logger.onEvent(warning), diagnostics);
   };
+  const notReady = (): string | undefined => {
+    if (stopping.signal.aborted) return 'is stopping';
+    if (workers.size === 0) return 'is starting';
+    const oldestMs = clock.monotonicMs() - leaseMs;
+    const silent = [...workers.keys()].filter(
+      (it) => (respondedMs.get(it) ?? oldestMs) <= oldestMs,
+    );
+    if (silent.length === 0) return undefined;
+    return `has no response from ${silent.length} of ${workers.size} groups`;
+  };
+  const monitoring = workerMonitoring(() => ({
+    ...diagnostics.attemptStatistics(),
+    notReady: notReady(),
+    slots: concurrency * workers.size,
+    running: [...workers.values()].reduce((sum, { attemptCount }) => sum + attemptCount, 0),
+  }));
   const run = async (): Promise<void> => {
     while (!stopping.signal.aborted) {
       const groups = ((await connection.connections?.()) ?? [connection]) as ActorConnection[];
@@ -108,7 +133,7 @@ export function startWorker(
     stopping.abort();
     return stopped;
   };
-  return { id, ready, stop, [Symbol.asyncDispose]: stop };
+  return { id, ready, monitoring, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Returns the numeric options with their defaults. Throws a RangeError for an invalid one. */

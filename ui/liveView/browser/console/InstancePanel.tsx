@@ -1,5 +1,6 @@
 /** One instance: its repairs, its chart and history, its context, and what it waits for. */
 import type { ComponentChildren, JSX } from 'preact';
+import { waitTexts } from '../../../../services/operations/admin/activityWaits.js';
 import type {
   InstanceDescription,
   MachineSummary,
@@ -107,12 +108,15 @@ type Row = readonly [name: string, text: ComponentChildren];
 function PendingWork(instance: InstanceDescription): JSX.Element {
   const { activities, timers, children, messages } = instance;
   const lists: Readonly<Record<string, readonly Row[]>> = {
-    Activities: activities.map(({ source, phase, attempt, nextRetryAtMs, lastError, worker }) => [
-      source,
-      `${phase}${worker === undefined ? '' : ` on ${worker}`}, attempt ${attempt}` +
-        (nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`) +
-        (lastError === undefined ? '' : `: ${lastError.message}`),
-    ]),
+    Activities: activities.map(
+      ({ source, phase, attempt, nextRetryAtMs, lastError, worker, waitsFor }) => [
+        source,
+        `${phase}${worker === undefined ? '' : ` on ${worker}`}, attempt ${attempt}` +
+          (waitsFor === undefined ? '' : `, for ${waitTexts[waitsFor]}`) +
+          (nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`) +
+          (lastError === undefined ? '' : `: ${lastError.message}`),
+      ],
+    ),
     Timers: timers.map(({ dueAtMs, event, to }) => [
       event === undefined ? 'removal' : eventText(event.type),
       `due at ${timeText(dueAtMs)}${to === undefined ? '' : `, for ${to}`}`,

@@ -1,0 +1,60 @@
+/** Compares the code that a worker's heartbeat describes with what a group needs. */
+import { supports } from '../../../actors/capabilities.js';
+import { activityKeyOf, activityKeysOf } from '../state/codeIdentity.js';
+import { parseAddress } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import type { StoredChart } from '../state/storedCharts.js';
+import { logicNameOf } from './activity.js';
+import { type InvokedActivity, keyOfActivity } from './activityClaims.js';
+import type { Heartbeat } from './workerProtocol.js';
+
+/** What a worker must have to run an activity. */
+export interface NeededCode {
+  readonly machine: string;
+  readonly name: string;
+  readonly release: number;
+  /** Undefined below feature level 7. */
+  readonly key: string | undefined;
+}
+
+export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): NeededCode {
+  return {
+    machine: parseAddress(invoked.instance.address).machine,
+    name: logicNameOf(invoked.activity.source),
+    release: store.release,
+    key: supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined,
+  };
+}
+
+export function canRun({ activities, keys, release }: Heartbeat, needed: NeededCode): boolean {
+  const { machine, name, key } = needed;
+  if (release < needed.release || !Object.hasOwn(activities, machine)) return false;
+  if (key && keys) return keys.includes(key);
+  // A worker without keys does not tell which earlier versions it has.
+  const hasVersion =
+    release === needed.release || keys?.some((it) => it.startsWith(`${needed.release} `));
+  return hasVersion === true && activities[machine]!.includes(name);
+}
+
+/** Whether the leader leaves an activity to a worker: it can run it, or will after its deploy. */
+export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean {
+  if (heartbeat.hasLeft || !Object.hasOwn(heartbeat.activities, needed.machine)) return false;
+  return heartbeat.release < needed.release || canRun(heartbeat, needed);
+}
+
+/** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */
+export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): string[] {
+  const { release, charts, rules } = store;
+  const lackedIn = (chart: StoredChart): string[] =>
+    [...activityKeysOf(chart).keys()].flatMap((source) => {
+      const key = supports(rules, 'codeIdentity')
+        ? activityKeyOf(chart, release, source)
+        : undefined;
+      const needed = { machine: chart.name, name: logicNameOf(source), release, key };
+      return canRun(heartbeat, needed) ? [] : `${chart.publicName}/${needed.name}`;
+    });
+  if (charts === undefined || release === 0) return [];
+  return [...charts.machines.values()]
+    .filter(({ name }) => Object.hasOwn(heartbeat.activities, name))
+    .flatMap(lackedIn);
+}

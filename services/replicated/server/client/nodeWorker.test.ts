@@ -1,0 +1,212 @@
+/** Workers on a simulated cluster: losses, poison pills, waits, abort codes and probes. */
+import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { slow } from '../../../../properties/testSupport/sampling.js';
+import { exactClock } from '../../../../sim/time/exactClock.js';
+import { type ActivityCall, type ActivityOptions, activity } from '../../activities/activity.js';
+import { actorAdmin } from '../../admin/createActorAdmin.js';
+import type { ActorConnection } from '../../changes/followChanges.js';
+import { type Replicated, replicate } from '../../replicate.js';
+import { Deployment } from '../../testSupport/deployment.fixture.js';
+import { type ActivityWorkerOptions, startWorker } from './nodeWorker.js';
+
+const leaseMs = 1_000;
+const never = new Promise<never>(() => {});
+const keysUpTo = (count: number): string[] => Array.from({ length: count }, (_, n) => `${n}`);
+
+interface Process extends ActivityWorkerOptions {
+  readonly src?: string;
+  readonly version?: number;
+  /** How long after its start the job `poison` kills the process, in ms. */
+  readonly poisonMs?: number;
+  /** Whether its heartbeats are those of release 0.5.0. */
+  readonly isOld?: boolean;
+}
+
+/** Starts one server. The attempts of a `job` hang, and those of a `payment` succeed. */
+async function setUp(options: ActivityOptions = {}) {
+  const codeOf = ({ src = 'work', version = 1 }: Process, onCall = (_: ActivityCall) => {}) => {
+    const calls: ActivityCall[] = [];
+    const machineOf = (logic: object) => {
+      const invoke = {
+        src,
+        input: ({ context }: any) => context.key,
+        onDone: 'over',
+        onError: 'failed',
+      };
+      const states = { busy: { invoke, on: { cancel: 'over' } }, over: {}, failed: {} };
+      const config = { context: ({ input }: any) => input, initial: 'busy', states };
+      return createMachine(config as never, { actors: { [src]: logic } } as never);
+    };
+    const work = activity((call) => (calls.push(call), onCall(call), never), options);
+    const charts = { job: machineOf(work), payment: machineOf(activity(async () => {})) };
+    return { calls, machines: replicate(charts, { version }) as Replicated<any> };
+  };
+  const leader = codeOf({});
+  // Only a server that does not count as simulated obeys `workerOnly`.
+  const deployment = new Deployment(((id: string) => leader.machines(id)) as never, 1);
+  const clock = exactClock(deployment.cluster.simulation.surroundings.clock);
+  const { connection } = deployment;
+  const admin = actorAdmin(connection);
+  const actor = (key: string, machine = 'job') => leader.machines.actor(connection, machine, key);
+  const run = async <T>(call: Promise<T>): Promise<T> => {
+    await deployment.settle(call);
+    await deployment.wait(100);
+    return call;
+  };
+  const spawn = async (process: Process = {}) => {
+    const state = { isDead: false };
+    const kill = (): void => void (state.isDead = true);
+    const { calls, machines } = codeOf(process, ({ input }) => {
+      if (input === 'poison') clock.schedule(process.poisonMs!, kill);
+    });
+    const omitted = process.isOld && { keys: undefined, takesOffers: undefined };
+    const link: ActorConnection = {
+      clock,
+      query: () => never,
+      execute: (command) => (state.isDead ? never : connection.execute({ ...command, ...omitted })),
+      watch: (query) => connection.watch(query).then((it) => (state.isDead ? never : it)),
+    };
+    const worker = startWorker(machines, link, { leaseMs, drainMs: 0, log: () => {}, ...process });
+    await run(worker.ready);
+    return { ...worker, calls, kill, state };
+  };
+  await deployment.wait(1_000);
+  return {
+    leader,
+    admin,
+    actor,
+    run,
+    spawn,
+    wait: (ms: number) => deployment.wait(ms),
+    start: (keys: string[], machine?: string) =>
+      run(Promise.all(keys.map((key) => actor(key, machine).start({ input: { key } })))),
+    show: async (key: string) =>
+      (await run(admin.describe({ machine: 'job', key })))!.activities[0],
+    byState: async () => (await run(leader.machines.count(connection))).byState,
+    report: () => run(connection.query({ inspect: 'workers' } as never)),
+  };
+}
+
+it('what a dead worker was offered runs elsewhere within its lease, as the first attempt', async () => {
+  const { spawn, start, wait, show } = await setUp({ interruptionsMax: 1 });
+  const [dead, healthy] = [await spawn({ leaseMs: 60_000 }), await spawn({ leaseMs: 60_000 })];
+  dead.kill();
+  await start(keysUpTo(4));
+  expect(await show('0')).toMatchObject({ phase: 'waiting', waitsFor: 'acceptance', attempt: 0 });
+  await wait(3_000);
+  expect(healthy.calls.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1]);
+});
+
+it('the leader runs what the last worker never began, but not what may have killed it', async () => {
+  const { spawn, start, wait, show, leader } = await setUp();
+  const worker = await spawn();
+  await start(['begun']);
+  worker.kill();
+  await start(['offered']);
+  await wait(2 * leaseMs);
+  expect(leader.calls).toMatchObject([{ input: 'offered', attempt: 1 }]);
+  expect(await show('begun')).toMatchObject({ phase: 'waiting', waitsFor: 'worker' });
+});
+
+it.each([2, 3])(
+  'after %i kills, a healthy worker runs all attempts side by side',
+  slow,
+  async (kills) => {
+    const { spawn, start, wait, show } = await setUp();
+    let worker = await spawn();
+    await start(keysUpTo(6));
+    for (let n = 1; n <= kills; n++) {
+      worker.kill();
+      await wait(leaseMs + 100);
+      worker = await spawn();
+      if (n > 1) expect(await show('3')).toMatchObject({ waitsFor: 'isolation' });
+      await wait(n < 3 ? 2_000 : 6_000);
+      expect(worker.calls).toHaveLength(6);
+    }
+  },
+);
+
+it.each([0, 5_000])(
+  'an activity that kills after %i ms fails, and no other does',
+  slow,
+  async (poisonMs) => {
+    const { spawn, start, wait, byState, run, actor } = await setUp({ workerOnly: true });
+    await start(['a', 'b', 'poison', 'c']);
+    let [worker, deaths] = [await spawn({ poisonMs }), 0];
+    while ((await byState()).busy) {
+      await wait(12_000);
+      if (worker.state.isDead) [worker, deaths] = [await spawn({ poisonMs }), deaths + 1];
+      else
+        for (const { input } of [...worker.calls])
+          await run(actor(input as string).execute({ type: 'cancel' }));
+    }
+    expect([deaths, await byState()]).toEqual([5, { failed: 1, over: 3 }]);
+  },
+);
+
+it('an activity that hangs leaves a slot to the others', async () => {
+  const { spawn, start, show, byState } = await setUp();
+  await spawn({ concurrency: 8 });
+  await start(keysUpTo(9));
+  await start(['p'], 'payment');
+  expect(await show('8')).toMatchObject({ waitsFor: 'slot' });
+  expect(await byState()).toEqual({ busy: 9, over: 1 });
+});
+
+it.each<Process>([
+  { src: 'renamed' },
+  { version: 2 },
+  { src: 'renamed', isOld: true },
+  { version: 2, isOld: true },
+])('the leader runs what a worker with %j lacks', slow, async (process) => {
+  const { spawn, start, leader } = await setUp();
+  const worker = await spawn(process);
+  await start(['a']);
+  expect([leader.calls.length, worker.calls.length]).toEqual([1, 0]);
+});
+
+it('a report names the code that workers lack, and what attempts wait for', async () => {
+  const { spawn, start, show, report } = await setUp({ workerOnly: true, concurrency: 1 });
+  await start(['a', 'b']);
+  expect(await show('a')).toMatchObject({ waitsFor: 'worker' });
+  await spawn({ src: 'renamed' });
+  expect(await report()).toMatchObject({
+    inspected: [{ version: 1, lacks: ['job/work', 'payment/work'] }],
+    waiting: [{ machine: 'job', activity: 'work', waitsFor: 'code', count: 2 }],
+  });
+  expect((await spawn({ isOld: true })).calls).toMatchObject([{ input: 'a', attempt: 1 }]);
+  expect(await report()).toMatchObject({ waiting: [{ waitsFor: 'turn', count: 1 }] });
+});
+
+it.each(['leader', 'worker'])('a signal on a %s tells why it has aborted', async (place) => {
+  const { spawn, start, leader, run, actor, admin, wait } = await setUp({ timeoutMs: 1_000 });
+  const { calls } = place === 'worker' ? await spawn() : leader;
+  await start(['left', 'forgotten', 'paused', 'late']);
+  await run(actor('left').execute({ type: 'cancel' }));
+  await run(actor('forgotten').forget());
+  await run(admin.pause({ machine: 'job', key: 'paused' }));
+  await wait(1_000);
+  expect(Object.fromEntries(calls.map(({ input, signal }) => [input, signal.reason.code]))).toEqual(
+    {
+      left: 'ACTIVITY_CANCELLED',
+      forgotten: 'ACTIVITY_CANCELLED',
+      paused: 'ACTIVITY_SUSPENDED',
+      late: 'ACTIVITY_TIMEOUT',
+    },
+  );
+});
+
+it('a worker has metrics, and is ready only while its group responds', async () => {
+  const { spawn, start, wait } = await setUp();
+  const { monitoring, kill } = await spawn();
+  const statusOf = async (path: string) =>
+    (await monitoring.fetch(new Request(`http://localhost${path}`))).status;
+  await start(['a']);
+  await start(['p'], 'payment');
+  expect(await monitoring.metrics()).toMatch(/slots 64\n.*slots_used 1\n.*"succeeded"\} 1\n/su);
+  expect(await statusOf('/ready')).toBe(200);
+  kill();
+  await wait(2 * leaseMs);
+  expect([await statusOf('/live'), await statusOf('/ready')]).toEqual([200, 503]);
+});
