@@ -6,9 +6,10 @@ import {
   patient,
   stoppedLater,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { freePorts } from '../freePorts.js';
 import { machineCluster } from '../testSupport/machineCluster.fixture.js';
 import { outputOf } from '../testSupport/processes.fixture.js';
-import { projectWith } from '../testSupport/project.fixture.js';
+import { projectWith, save } from '../testSupport/project.fixture.js';
 
 const source = `
   import { once } from 'node:events';
@@ -92,4 +93,26 @@ it('heavy, crashing and careless activities cause no election, and lose nothing'
     expect(await slow).toEqual({ attempt: 1, command });
     await outputOf(busy);
   }
+});
+
+it('a worker answers probes, and dev reports it after an edit of an imported file', async () => {
+  const project = projectWith({ 'machines.js': `import './rate.js';${source}`, 'rate.js': '' });
+  const [port, http] = await freePorts(2);
+  const get = (route: string) => fetch(`http://127.0.0.1:${http}/${route}`);
+  const probes = async () => [(await get('live')).status, (await get('ready')).status];
+  const flags = [`--servers=127.0.0.1:${port}`, `--http=127.0.0.1:${http}`];
+  const worker = project.run('worker', 'machines.js', ...flags);
+  await eventually(async () => expect(await probes()).toEqual([200, 503]));
+  const dev = project.run('dev', 'machines.js', `--port=${port}`);
+  await eventually(async () => expect(await probes()).toEqual([200, 200]));
+  expect(await (await get('metrics')).text()).toContain('raftchart_worker_ready 1\n');
+  expect(dev.output()).not.toContain('restart it');
+  save(project, { 'rate.js': 'export const rate = 2;' });
+  await eventually(() =>
+    expect(dev.output()).toMatch(/worker \S+ was started before the latest edit/u),
+  );
+  worker.signal('SIGTERM');
+  await outputOf(worker);
+  dev.signalGroup('SIGINT');
+  await outputOf(dev);
 });

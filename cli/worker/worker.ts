@@ -37,7 +37,7 @@ async function work(file: string, flags: WorkerFlags, http: HttpPort): Promise<v
   const client = await Promise.race([signalled, connectWhenUp(flags).catch(throwAsCliError)]);
   if (client === undefined) return;
   const worker = startWorker(machines, client, { ...flags, startedAtMs });
-  http.handler = { ...worker.monitoring, close: () => {} };
+  http.handler = { ...worker.monitoring, drain: () => {}, close: () => {} };
   void worker.ready.then(() => console.log(`worker ${worker.id} runs the activities of ${file}`));
   await signalled;
   await worker.stop();

@@ -379,6 +379,46 @@ const interfaceMutants: readonly Mutant[] = [
     ['activities/activity.ts', 'failures >= retry.attempts', 'failures > retry.attempts'],
   ),
   mutant(
+    'offer-counts-as-loss',
+    'An offer to a dead worker counts as an interruption.',
+    ['Only Begun Attempts Count'],
+    ['activities/workerDispatcher.ts', '!claim.isOffer && !isHandedOver', '!isHandedOver'],
+  ),
+  mutant(
+    'offer-waits-for-lease',
+    'A dead worker keeps its offers for its whole lease.',
+    ['Only Begun Attempts Count'],
+    ['activities/workerLeases.ts', 'lease.isSilent = true;', ''],
+  ),
+  mutant(
+    'probation-never-ends',
+    'After two kills, a worker runs one attempt at a time.',
+    ['Healthy Workers Run Side by Side'],
+    ['activities/workerProbation.ts', 'probation.isOver = true;', ''],
+  ),
+  mutant(
+    'last-attempts-share-worker',
+    'A poisonous activity uses up the last attempt of another.',
+    ['Only a Poisonous Activity Fails'],
+    [
+      'activities/workerDispatcher.ts',
+      'return !this.#isLastAttempt(pending, losses);',
+      'return true;',
+    ],
+  ),
+  mutant(
+    'no-slot-reserved',
+    'An activity that hangs takes all slots of a worker.',
+    ['Activities Share Slots'],
+    ['activities/workerSlots.ts', 'this.#load + reserve <', 'this.#load <'],
+  ),
+  mutant(
+    'takeover-reads-as-cancel',
+    'A signal reports a cancellation although the activity goes on.',
+    ['Aborts Give Their Reason'],
+    ['activities/abortReason.ts', 'other.uid === uid', 'false'],
+  ),
+  mutant(
     'handover-counts-as-loss',
     'A transfer of leadership counts as an interruption of an activity.',
     ['Only Lost Attempts Count'],

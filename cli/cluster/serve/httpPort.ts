@@ -12,7 +12,7 @@ const requestTimeoutMs = 10_000;
 
 export class HttpPort {
   /** Serves the requests once the server exists. */
-  handler: Pick<MonitoringHandler, 'node' | 'close'> | undefined;
+  handler: MonitoringHandler | undefined;
   /** Describes what the process is doing, for responses that are sent before `handler` is set. */
   #activity = 'is starting';
   readonly #listener = new HttpListener((request, response) => this.#respond(request, response), {

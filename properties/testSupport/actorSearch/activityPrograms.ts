@@ -237,7 +237,7 @@ class ActivityTest {
           : logic.execute({ type: 'cancel' }));
         return until(
           world,
-          () => signal.aborted || world.faults.explain(startMs),
+          () => signal.reason?.code === 'ACTIVITY_CANCELLED' || world.faults.explain(startMs),
           'the signal aborts',
         );
       }
@@ -333,7 +333,9 @@ class ActivityTest {
       const { workers = [] } = await admin.machines();
       checkEqual(
         'the busy workers',
-        workers.filter(({ running }) => running > 0),
+        workers.flatMap(({ id: busy, running, isLost }) =>
+          running > 0 ? { id: busy, running, isLost } : [],
+        ),
         worker ? [{ id: worker.id, running: 1, isLost: false }] : [],
       );
       const kind = round > 3 ? 'loss' : dice.pick(['loss', 'handover', 'pause', 'election']);
@@ -350,6 +352,8 @@ class ActivityTest {
         continue;
       }
       await until(world, () => signal.aborted, `a ${kind} aborts the attempt`);
+      const code = kind === 'pause' ? 'ACTIVITY_SUSPENDED' : 'ACTIVITY_REASSIGNED';
+      checkEqual(`the code after a ${kind}`, signal.reason.code, code, 'Aborts Give Their Reason');
       attemptCount++;
       if (kind === 'loss') lossCount++;
     }

@@ -13,6 +13,7 @@
  * - `idPrograms.ts`: the retention of ids, on servers with different options and memory.
  * - `memoryPrograms.ts`: workflows that must end although they have filled the memory.
  * - `activityPrograms.ts`: the options of activities, on leaders and on workers.
+ * - `workerPrograms.ts`: workers that are dead, killed, poisoned or full.
  * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
  * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.
  * - `leasePrograms.ts`: holders of locks, items and jobs that work long or are cut off.
@@ -48,6 +49,7 @@ import { operatorScenario } from './operatorPrograms.js';
 import { recipeScenario } from './recipePrograms.js';
 import { ReplicaAudit } from './replicaAudit.js';
 import { webScenario } from './webPrograms.js';
+import { workerScenario } from './workerPrograms.js';
 
 /** Consecutive seeds take the scenarios in turn. */
 export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
@@ -63,6 +65,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   webScenario,
   leaseScenario,
   inputScenario,
+  workerScenario,
   // These have the most variants.
   chartScenario,
   accountScenario,

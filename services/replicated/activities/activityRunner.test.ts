@@ -53,7 +53,7 @@ function setUp() {
     clock.settle();
     return signals.map(({ aborted }) => (aborted ? 'aborted' : 'running'));
   };
-  return { log, runner, propose, claim, heartbeat, attempts };
+  return { log, clock, runner, propose, claim, heartbeat, attempts };
 }
 
 it('a claimed activity starts once, and aborts when a worker takes it over', () => {
@@ -97,4 +97,24 @@ it('a claim from before feature level 4 keeps its idempotency key when it is rel
     uid: idempotencyKeyOf(old, instance),
     attempt: 1,
   });
+});
+
+it('the leader releases its claim for an earlier version, instead of starting under it', () => {
+  const { runner, claim, propose, attempts } = setUp();
+  runner.start(claim(1, { release: 1 }));
+  expect(attempts()).toEqual([]);
+  expect(propose.mock.lastCall![0].assignments).toEqual([{ number: 1, replaces: 7 }]);
+});
+
+it('the wait for a worker is measured until an attempt begins', () => {
+  const { runner, claim, clock, heartbeat } = setUp();
+  heartbeat();
+  runner.reconcile();
+  clock.advance(100);
+  const waitsMs = [{ isOffer: true }, {}].map((fields) => {
+    claim(1, { worker: 'w', ...fields });
+    runner.reconcile();
+    return runner.workers.longestWaitMs;
+  });
+  expect(waitsMs).toEqual([100, 0]);
 });

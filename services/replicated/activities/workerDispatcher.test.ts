@@ -2,7 +2,12 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
-import { assignActivity, findPendingActivity, replaceActivity } from './activityClaims.js';
+import {
+  assignActivity,
+  beginAttempt,
+  findPendingActivity,
+  replaceActivity,
+} from './activityClaims.js';
 import { WorkerDispatcher } from './workerDispatcher.js';
 
 const host = { onWorkersChanged: () => {}, interruptionsMaxOf: () => 5 };
@@ -99,4 +104,32 @@ it('a worker that holds an often interrupted activity gets no second one', () =>
   heartbeat('w');
   heartbeat('other');
   expect(proposals).toEqual([['other']]);
+});
+
+/** Returns a store in which the worker `w` has an offer with the token 9. */
+function withOffer() {
+  const { store } = leadInVain().log.instances[attachSearch]();
+  const assign = (fields: object, index: number) =>
+    assignActivity(store, { number: 1, replaces: 9, ...fields }, { term: 1, index, at: 0 });
+  assign({ replaces: 0, worker: 'w', isOffer: true }, 9);
+  return { store, assign, pending: () => findPendingActivity(store, 1)! };
+}
+
+it('an offer that its worker accepts just in time is not passed on, and counts once', () => {
+  const { store, assign, pending } = withOffer();
+  expect([beginAttempt(store, pending()), beginAttempt(store, pending())]).toEqual([true, true]);
+  assign({ worker: 'other', replacesOffer: true }, 10);
+  expect(pending().activity).toMatchObject({ attempt: 1, claim: { worker: 'w' } });
+});
+
+it('an assignment or an offer for other code than the active one does not take effect', () => {
+  const { store, assign, pending } = withOffer();
+  assign({ worker: 'other', key: 'outdated' }, 10);
+  const { activity } = pending();
+  expect(activity.claim!.worker).toBe('w');
+  replaceActivity(store, pending(), {
+    ...activity,
+    claim: { ...activity.claim!, key: 'outdated' },
+  });
+  expect([beginAttempt(store, pending()), pending().activity.claim]).toEqual([false, undefined]);
 });

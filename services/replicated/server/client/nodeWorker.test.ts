@@ -64,7 +64,8 @@ async function setUp(options: ActivityOptions = {}) {
     const link: ActorConnection = {
       clock,
       query: () => never,
-      execute: (command) => (state.isDead ? never : connection.execute({ ...command, ...omitted })),
+      execute: (command) =>
+        state.isDead ? never : connection.execute({ ...(command as object), ...omitted } as never),
       watch: (query) => connection.watch(query).then((it) => (state.isDead ? never : it)),
     };
     const worker = startWorker(machines, link, { leaseMs, drainMs: 0, log: () => {}, ...process });

@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { activity } from '../activities/activity.js';
+import type { Heartbeat } from '../activities/workerProtocol.js';
+import { definitionOf, replicate } from '../replicate.js';
+import { newestRules } from '../semanticsVersions.js';
+import { StoredCharts } from '../state/storedCharts.js';
+import { activityTextsOf, describeOutdated } from './outdatedWorkers.js';
+import { activitiesByKey, chartSetOf } from './skeleton.js';
+
+/** Compares two inline invocations with the same ones from another compiler. */
+function compare(ids: readonly string[], isDevelopment: boolean): string | undefined {
+  const codeOf = (...functions: (() => Promise<number>)[]) => {
+    const invoke = functions.map((work, n) => ({ id: ids[n], src: activity(work) }));
+    return definitionOf(replicate({ m: createMachine({ invoke } as never) })).releases;
+  };
+  const servers = Object.assign(
+    codeOf(
+      async () => 1,
+      async () => 2,
+    ),
+    { isDevelopment },
+  );
+  const worker = codeOf(
+    () => Promise.resolve(1),
+    () => Promise.resolve(2),
+  );
+  const heartbeat: Partial<Heartbeat> = {
+    release: 1,
+    activities: { m: [] },
+    keys: [...activitiesByKey(worker).keys()],
+    texts: activityTextsOf(worker.newest),
+  };
+  const charts = StoredCharts.first(chartSetOf(servers.newest), true);
+  return describeOutdated(
+    heartbeat as Heartbeat,
+    { release: 1, rules: newestRules, charts } as never,
+    servers,
+  );
+}
+
+it('a worker from another compiler is reported until its inline logic has ids', () => {
+  expect(compare([], false)).toMatch(/lacks m\/.* give each piece of inline logic an id/u);
+  expect(compare(['a', 'b'], false)).toBeUndefined();
+});
+
+it('development also reports a worker whose functions differ', () => {
+  expect(compare(['a', 'b'], true)).toContain('has other functions');
+});
