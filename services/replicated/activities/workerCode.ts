@@ -39,7 +39,8 @@ export function canRun({ activities, keys, release }: Heartbeat, needed: NeededC
 /** Whether the leader leaves an activity to a worker: it can run it, or will after its deploy. */
 export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean {
   if (heartbeat.hasLeft || !Object.hasOwn(heartbeat.activities, needed.machine)) return false;
-  return heartbeat.release < needed.release || canRun(heartbeat, needed);
+  // During its first steps, a group has no version yet. The leader decides once they are applied.
+  return needed.release === 0 || heartbeat.release < needed.release || canRun(heartbeat, needed);
 }
 
 /** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */

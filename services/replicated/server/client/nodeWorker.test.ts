@@ -89,7 +89,7 @@ async function setUp(options: ActivityOptions = {}) {
   };
 }
 
-it('what a dead worker was offered runs elsewhere within its lease, as the first attempt', async () => {
+it('an offer to a dead worker runs elsewhere within its lease, as attempt 1', async () => {
   const { spawn, start, wait, show } = await setUp({ interruptionsMax: 1 });
   const [dead, healthy] = [await spawn({ leaseMs: 60_000 }), await spawn({ leaseMs: 60_000 })];
   dead.kill();
@@ -99,7 +99,7 @@ it('what a dead worker was offered runs elsewhere within its lease, as the first
   expect(healthy.calls.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1]);
 });
 
-it('the leader runs what the last worker never began, but not what may have killed it', async () => {
+it('the leader runs what a lost worker never began, but not what may have killed it', async () => {
   const { spawn, start, wait, show, leader } = await setUp();
   const worker = await spawn();
   await start(['begun']);
