@@ -111,8 +111,10 @@ export function assignActivity(
   const { activity, instance } = pending;
   if ((activity.claim?.token ?? 0) !== replaces) return;
   if (replacesOffer && !activity.claim?.isOffer) return;
-  if (worker === undefined)
-    return void replaceActivity(store, pending, withoutClaim(activity, instance));
+  if (worker === undefined) {
+    const count = wasLost && { interruptions: (activity.interruptions ?? 0) + 1 };
+    return void replaceActivity(store, pending, { ...withoutClaim(activity, instance), ...count });
+  }
   // A deploy may have come between the leader's choice and this entry.
   if (key && key !== keyOfActivity(store, pending)) return;
   const claimed = withClaim(store, pending, entry, wasLost === true);

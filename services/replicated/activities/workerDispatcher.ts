@@ -214,7 +214,7 @@ export class WorkerDispatcher {
     return [...assignments.values()].slice(0, workerLimits.assignmentsMax);
   }
 
-  /** Releases the claims of workers that have left, and harmless offers to those that are lost. */
+  /** Releases the claims of workers that have left, and some claims of those that are lost. */
   #planReleases(): readonly Assignment[] {
     const store = this.#options.getStore();
     return [...store.activities.byWorker.keys()].flatMap((id) => {
@@ -222,9 +222,23 @@ export class WorkerDispatcher {
       if (lease !== undefined && !lease.heartbeat?.hasLeft) return [];
       return this.#heldBy(id)
         .filter(({ instance }) => store.isServed(instance.address))
-        .filter(({ activity }) => lease !== undefined || lossesOf(activity) === 0)
-        .map(({ activity }) => replacementOf(activity));
+        .flatMap((pending) => {
+          const release = replacementOf(pending.activity);
+          if (lease !== undefined || lossesOf(pending.activity) === 0) return release;
+          if (isSuspect(lossesOf(pending.activity)) || !this.#isSuperseded(pending)) return [];
+          return { ...release, wasLost: !release.replacesOffer };
+        });
     });
+  }
+
+  /** Whether the machine's workers all have other code, so that none would ever run an activity. */
+  #isSuperseded(pending: PendingActivity): boolean {
+    const { machine, key } = neededCodeOf(this.#options.getStore(), pending);
+    const hasWorkers = [...this.#leases.byWorker.values()].some(
+      ({ heartbeat }) =>
+        heartbeat && !heartbeat.hasLeft && Object.hasOwn(heartbeat.activities, machine),
+    );
+    return key !== undefined && hasWorkers && !this.hasWorkerFor(pending);
   }
 
   #candidates(): readonly Candidate[] {

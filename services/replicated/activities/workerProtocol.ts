@@ -16,7 +16,8 @@
  *   which outcome counts. So no result depends on a clock.
  * - A worker runs an activity only with the function and the version that have invoked it.
  * - A change of leader does not interrupt a worker's attempt.
- * - The claim of a lost worker passes only to another worker, since the work may have killed it.
+ * - The attempt of a lost worker passes to another worker, since the work may have killed it. The
+ *   leader takes it only after its first loss, and if a deploy has left no worker with its code.
  *
  * Limits: callbacks, observables and plain actions stay on the leader.
  */

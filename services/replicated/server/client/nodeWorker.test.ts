@@ -167,6 +167,18 @@ it.each<Process>([
   expect([leader.calls.length, worker.calls.length]).toEqual([1, 0]);
 });
 
+it.each([1, 5])('a lost attempt that newer workers lack goes to the leader (%i)', async (max) => {
+  const { spawn, start, wait, leader, byState } = await setUp({ interruptionsMax: max });
+  const old = await spawn();
+  await start(['a']);
+  old.kill();
+  await spawn({ src: 'renamed' });
+  await wait(2 * leaseMs);
+  expect([leader.calls.length, await byState()]).toEqual(
+    max > 1 ? [1, { busy: 1 }] : [0, { failed: 1 }],
+  );
+});
+
 it('a report names the code that workers lack, and what attempts wait for', async () => {
   const { spawn, start, show, report } = await setUp({ workerOnly: true, concurrency: 1 });
   await start(['a', 'b']);
