@@ -13,6 +13,12 @@ export interface ServerVersions {
   readonly chartSets?: readonly string[];
   /** @internal The hash of its inactive charts, if all instances have fitted them at some time. */
   readonly fittedCharts?: string;
+  /** @internal When the server started, in ms since 1970. */
+  readonly startedAtMs?: number;
+  /** @internal */
+  readonly isLeading?: true;
+  /** @internal Set if a deploy has replaced the server's charts while it ran. */
+  readonly isSuperseded?: true;
   /** @internal False if the process has interrupted a step, or is stopping. */
   readonly wantsToLead?: boolean;
 }

@@ -17,6 +17,8 @@ import type { ListActorsOptions } from './showActors.js';
 /** The address of `raftchart dev`. */
 const defaultActorsHttp = '127.0.0.1:7300';
 
+const filterNames = ['prefix', 'state', 'status', 'condition', 'context'];
+
 const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
   send: 'send an event; an instance that is named by its key is created if needed',
   retry: 'resume failed instances, or start the next attempt of retrying ones now',
@@ -36,13 +38,15 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
   )
     .option('--limit <number>', 'the most instances to list', countValue, 100)
     .addOption(
-      new Option('--counts', 'print the number of instances in each state instead').conflicts([
-        'prefix',
-        'state',
-        'status',
-        'condition',
-        'context',
-      ]),
+      new Option('--counts', 'print the number of instances in each state instead').conflicts(
+        filterNames,
+      ),
+    )
+    .addOption(
+      new Option(
+        '--deploy',
+        "print a deploy's progress instead: who has which code, and what waits",
+      ).conflicts([...filterNames, 'counts']),
     )
     .action((machine: string | undefined, options: ListActorsOptions) =>
       actions.listActors(machine, options),

@@ -42,6 +42,9 @@ it('lists the instances of a backup or a cluster that could not follow a module'
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const http = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
+  expect((await runInProcess('actors', 'list', '--deploy', '--http', http)).stdout).toMatch(
+    /2 of 2 instances are up to date.*s1 +leader +version 1, charts.*The deploy is complete/su,
+  );
   for (const source of [
     ['--backup', backup],
     ['--http', http],

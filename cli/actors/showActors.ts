@@ -21,6 +21,7 @@ import {
   stateText,
   withAdmin,
 } from './adminClient.js';
+import { showDeploy } from './showDeploy.js';
 import { valueText } from './valueText.js';
 
 /** The width of the column of events in a history, in characters. */
@@ -29,9 +30,11 @@ const eventLengthMax = 72;
 export interface ListActorsOptions extends AdminOptions, FilterOptions {
   readonly limit: number;
   readonly counts?: boolean;
+  readonly deploy?: boolean;
 }
 
 export async function listActors(machine: string | undefined, options: ListActorsOptions) {
+  if (options.deploy) return showDeploy(machine, options);
   if (options.counts) return showCounts(machine, options);
   let instances: readonly InstanceSummary[] = [];
   let cursor: string | undefined;

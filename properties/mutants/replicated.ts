@@ -429,6 +429,12 @@ const interfaceMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
+    'read-invents-values',
+    'A read shows the result of its own run of `migrate`.',
+    ['Reads Show What Is Stored'],
+    ['upgrades/previewMigration.ts', 'let runCount = 2;', 'let runCount = 1;'],
+  ),
+  mutant(
     'unhandled-timer-fits',
     'A chart fits although it drops the event of a pending timer.',
     ['Unfit Charts Change Nothing'],

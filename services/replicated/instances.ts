@@ -29,6 +29,7 @@ import type { MovePrerequisite, Shardable, ShardPiece } from '../sharding/sharda
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { type SystemCommand } from './activities/systemCommand.js';
 import { WorkerFeed } from './activities/workerFeed.js';
+import { reportDeploy } from './admin/deployReport.js';
 import { Diagnostics } from './admin/diagnostics.js';
 import {
   dropDisabledHistories,
@@ -357,7 +358,14 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
     const chartSets = this.#options.releases.all().map((release) => chartSetOf(release).id);
     const wantsToLead = this.#interruptions.count === 0 && !this.#isDraining;
-    const own = { active, deployed, oldestNeeded, chartSets, wantsToLead };
+    const own = {
+      active,
+      deployed,
+      oldestNeeded,
+      chartSets,
+      wantsToLead,
+      ...this.#deployment?.role,
+    };
     const status = this.#leaderTasks?.rollout.status(own) ?? serverStatus(own);
     if (active === 0 || this.#deployment === undefined) return status;
     return this.#deployment.describe(status, this.#versionUse.replaysWithCode(snapshotIndex));
@@ -534,6 +542,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void): () => void {
+    if ('inspect' in query && query.inspect === 'deploy' && this.#log !== undefined)
+      return reportDeploy(this.#log, this.#getStore, respond as (response: object) => void);
     return this.#queries.watch(query, respond as (response: object) => void);
   }
 

@@ -26,6 +26,8 @@ import {
 } from './clientWorld.js';
 
 const hourMs = 3_600_000;
+const readLaw = 'Reads Show What Is Stored';
+
 const unfitLaw = 'Unfit Charts Change Nothing';
 
 /** Each instance has the name of the state that it is sent to. `paused` is a second `waiting`. */
@@ -187,12 +189,14 @@ function createMachines(edits?: readonly Edit[]): MachinesByName {
   return has('removedMachine') ? { order } : { order, extra: order };
 }
 
-function migrate(edits: readonly Edit[], old: any, from: number): any {
+function migrate(edits: readonly Edit[], old: any, from: number, draw: () => number): any {
   if (edits.includes('throwingMigration') && old.key === 'reminded') throw new Error('no');
   const next = {
     ...old,
     context: { ...old.context, migratedFrom: [...old.context.migratedFrom, from] },
   };
+  // Each run gives another result, as with a random id.
+  if (old.key.startsWith('crowd')) next.context.link = draw();
   if (edits.includes('nestedState') && old.value === 'waiting') next.value = { outer: 'waiting' };
   if (edits.includes('movedInstance') && old.key === 'idle') next.value = 'parked';
   const { packer, ...others } = old.children ?? {};
@@ -246,12 +250,15 @@ export function deployScenario(dice: Dice): ClientScenario {
   const plan = drawDeployPlan(dice);
   const { way, edits, version, finalKeptMs, stepTimeoutMs } = plan;
   const hasBefore = way === 'upgrade' || way === 'autoUpgrade';
+  let migrationCount = 0;
   const first = replicate(createMachines(), { finalKeptMs });
   const second = replicate(createMachines(edits), {
     version,
     stepTimeoutMs,
     indexes: { order: ['count'] },
-    ...(version > 1 && { migrate: (old, from) => migrate(edits, old, from) }),
+    ...(version > 1 && {
+      migrate: (old, from) => migrate(edits, old, from, () => ++migrationCount),
+    }),
     ...(hasBefore && { before: first, autoUpgrade: way === 'autoUpgrade' }),
   });
   const ids = dice.oneIn(3) ? ['s1'] : dice.subset(3, 3, ['s1', 's2', 's3']);
@@ -268,6 +275,21 @@ export function deployScenario(dice: Dice): ClientScenario {
       const { snapshot } = await logicOf('counter').execute({ type: 'count' });
       checkEqual('the number of events during a deploy', snapshot.context.count, ++count);
     };
+    // A client with the new code reads one instance at each stage of the deploy.
+    const links = new Set<number>();
+    const readLink = async () => {
+      const [snapshot, page] = await Promise.all([
+        second.actor(connection, 'order', 'crowd0').read(),
+        second.list(connection, { prefix: 'crowd0' }),
+      ]);
+      for (const { context } of [snapshot, page.instances[0]!.snapshot]) {
+        checkEqual('the shape of a context', context.migratedFrom, version > 1 ? [1] : [], readLaw);
+        if (context.link !== undefined) links.add(context.link);
+      }
+      checkEqual('the links after the first', [...links].slice(1), [], readLaw);
+    };
+    const waitsOf = async (kind: string) =>
+      (await admin.deploy!()).groups[0]!.waits.filter((wait) => wait.kind === kind);
     const install = async (machines: Replicated<any>, targets: readonly string[]) => {
       for (const id of targets) code.set(id, machines);
       await restart(world, targets);
@@ -278,6 +300,7 @@ export function deployScenario(dice: Dice): ClientScenario {
       for (const id of targets.filter((it) => (code.get(it) ?? first) !== machines)) {
         await install(machines, [id]);
         await serve();
+        await readLink();
         await until(world, () => statusOf(id).notReady === undefined, `${id} becomes ready`);
       }
     };
@@ -302,7 +325,7 @@ export function deployScenario(dice: Dice): ClientScenario {
     await world.sleep(100);
     await admin.pause({ machine: 'order', key: 'paused' });
     // With many instances, checks and migrations take several slices.
-    const crowd = world.dice.list(0, world.dice.oneIn(6) ? 150 : 0, (n) => logicOf(`crowd${n}`));
+    const crowd = world.dice.list(1, world.dice.oneIn(6) ? 150 : 2, (n) => logicOf(`crowd${n}`));
     await Promise.all(crowd.map((logic) => logic.execute({ type: 'count' })));
     const before = await outlinesOf(keys);
     checkEqual('the retention', before['done']!.hours, [finalKeptMs / hourMs]);
@@ -327,6 +350,13 @@ export function deployScenario(dice: Dice): ClientScenario {
       await install(second, targets);
       const isBlocked = (id: string) => unfit.every((key) => statusOf(id).notReady?.includes(key));
       await until(world, () => targets.every(isBlocked), 'a server names the unfit instances');
+      const blocked = (await waitsOf('server')).map(({ text }) => text.split(' ')[0]);
+      checkEqual(
+        'unnamed blocked servers',
+        targets.filter((id) => !blocked.includes(id)),
+        [],
+        unfitLaw,
+      );
       if (targets.length === ids.length) {
         checkEqual('an event', await outcomeOf(serve()), 'RAFT_VERSION notDone', unfitLaw);
         await install(first, ids.slice(-1));
@@ -382,6 +412,9 @@ export function deployScenario(dice: Dice): ClientScenario {
     checkEqual('a repaired instance', (await logicOf('broken').retry()).snapshot.value, 'idle');
     for (const { context } of await Promise.all(crowd.map((logic) => logic.read())))
       checkEqual('the migrations of an instance', context.migratedFrom, version > 1 ? [1] : []);
+    await readLink();
+    checkEqual('the number of links', links.size, Number(version > 1), readLaw);
+    await until(world, async () => (await admin.deploy!()).isComplete, 'the deploy is complete');
     if (world.dice.oneIn(2)) return;
     if (version > 1) {
       await install(first, ids.slice(0, 1));

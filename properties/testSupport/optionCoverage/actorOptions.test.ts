@@ -117,6 +117,7 @@ const commands: CoverageTable<ActorAdmin & Record<'check' | 'upgrade', unknown>>
   describe: query('describe'),
   history: query('history'),
   dump: query('dump'),
+  deploy: setBy('deployPrograms.ts'),
   start: operation('start'),
   send: operation('send'),
   retry: operation('retry'),

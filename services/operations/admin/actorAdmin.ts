@@ -9,6 +9,7 @@
  * it as a client of the HTTP routes, for the command line and the console.
  */
 import type { ChartOutline } from './chartOutline.js';
+import type { DeployProgress } from './deployProgress.js';
 
 /** The states that are active, as in XState: `'open'` or `{ paying: 'card' }`. */
 export type ActiveStates = string | { readonly [name: string]: ActiveStates | undefined };
@@ -264,6 +265,8 @@ export interface ActorAdmin {
   history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
   /** Returns a page of the stored instances, for `findUnfitInstances`. The format may change. */
   dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
+  /** @internal Returns the progress of a deploy, also while some groups are down. */
+  deploy?(): Promise<DeployProgress>;
   /** Creates an instance with this input. It is skipped if the instance exists. */
   start(request: InstanceName & { readonly input?: unknown }): Promise<RepairResult>;
   /**
@@ -286,7 +289,14 @@ export interface ActorAdmin {
   forget(request: RepairRequest): Promise<RepairResult>;
 }
 
-export const readOperations = ['machines', 'list', 'describe', 'history', 'dump'] as const;
+export const readOperations = [
+  'machines',
+  'list',
+  'describe',
+  'history',
+  'dump',
+  'deploy',
+] as const;
 export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
 export const changeOperations = ['start', ...repairOperations] as const;
 

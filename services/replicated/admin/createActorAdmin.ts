@@ -7,6 +7,7 @@
  *
  * Parts:
  * - `inspectQueries.ts`, `repairs.ts`, `pausing.ts`: the server's side of reads and repairs.
+ * - `deployReport.ts`, `readDeployProgress.ts`: the progress of a deploy.
  * - `historyRecorder.ts`: the recent steps of each instance.
  * - `diagnostics.ts`: stacks, metrics and warnings, which are local to a server.
  *
@@ -55,6 +56,7 @@ import {
   pageFields,
 } from './adminRequests.js';
 import { describedMessagesMax, type InspectQuery, type InspectReplies } from './inspectQueries.js';
+import { readDeployProgress } from './readDeployProgress.js';
 
 /**
  * Returns the administration interface of the replicated machines behind a server, a cluster or a
@@ -82,6 +84,7 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     describe: (instance) => describe(connection, copyValue(instance)),
     history: (instance) => history(connection, copyValue(instance)),
     dump: (request = {}) => dump(connection, copyValue(request)),
+    deploy: () => readDeployProgress(connection),
     start: (request) => start(connection, copyValue(request)),
     send: (request) => repair(connection, 'send', copyValue(request)),
     retry: (request) => repair(connection, 'retry', copyValue(request)),

@@ -48,6 +48,8 @@ export interface ActorConnection {
   watch(query: never, options?: WatchOptions): Promise<unknown>;
   /** Returns a connection to each group. Only a connection to sharded machines has this method. */
   connections?(): readonly unknown[] | Promise<readonly unknown[]>;
+  /** @internal The names of the groups, in the order of `connections`. */
+  groupNames?(): readonly string[];
 }
 
 export async function groupsOf(connection: ActorConnection): Promise<readonly ActorConnection[]> {

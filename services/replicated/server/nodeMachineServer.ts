@@ -76,6 +76,7 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
     query: (query, callOptions) => connection.query(query, callOptions),
     watch: (query, callOptions) => connection.watch(query, callOptions),
     connections: () => connection.connections(),
+    groupNames: () => connection.groupNames(),
     status: () => process.status(),
     monitoredSource: () => process.monitoredSource(),
     stopped,

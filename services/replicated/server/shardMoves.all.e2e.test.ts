@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
 import { serveMachines } from './nodeServeMachines.js';
 import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
@@ -11,7 +13,8 @@ const machinesWith = (states: Record<string, object>) =>
   replicate({
     cart: createMachine({ context: { note: 'x'.repeat(20_000) }, initial: 'open', states }),
   });
-const machines = machinesWith({ open: { on: { hold: 'held' } }, held: {} });
+const tell = { actions: sendToInstance('cart', ({ event }: any) => event.to, { type: 'hold' }) };
+const machines = machinesWith({ open: { on: { hold: 'held', tell } }, held: {} });
 const keys = Array.from({ length: 100 }, (_, number) => `c${number}`);
 
 async function twoGroups(secondOptions = {}) {
@@ -27,12 +30,32 @@ async function twoGroups(secondOptions = {}) {
     plan,
     join: () => plan({ type: 'join', groups: { 'shop/2': [second.address] } }),
     expectReason: (text: string) => eventually(async () => expect(await report()).toContain(text)),
+    expectWait: (text: string) =>
+      eventually(async () =>
+        expect(JSON.stringify(await actorAdmin(first.server).deploy!())).toContain(text),
+      ),
     expectSlots: (...counts: number[]) =>
       eventually(async () =>
         expect(JSON.parse(await report()).groups).toMatchObject(counts.map((slots) => ({ slots }))),
       ),
   };
 }
+
+it('the progress of a deploy names a group that is down, and what messages wait for', async () => {
+  const { first, second, ...cluster } = await twoGroups();
+  await cluster.join();
+  await cluster.expectSlots(128, 128);
+  await cluster.expectWait('"isComplete":true');
+  await second.server.stop();
+  const [from, to] = [true, false].map(
+    (isFirst) => keys.find((key) => machines.shardOf('cart', key) < 128 === isFirst)!,
+  );
+  await machines.actor(first.server, 'cart', from!).execute({ type: 'tell', to }, patient);
+  await cluster.expectWait('"shop/2","processes":[],"waits":[{"kind":"group"');
+  stoppedLater(await serveMachines(machinesWith({ open: {} }), second.options));
+  await cluster.expectWait('1 message to shop/2');
+  await cluster.expectWait('for the same code in both groups');
+});
 
 describe('a move of instances', () => {
   it('waits until its destination has the memory for it', async () => {
@@ -82,6 +105,7 @@ describe('a move of instances', () => {
     await deploy(machinesWith({ open: {} }), others[0]!);
     await cluster.plan({ type: 'leave', groups: ['shop'] });
     await cluster.expectReason('shop/2 has another chart for cart; finish the deploy');
+    await cluster.expectWait('128 shards cannot move while shop/2 has another chart for cart');
 
     await deploy(machines, others[1]!);
     await first.server.stopped;

@@ -82,10 +82,11 @@ export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => bo
   return low;
 }
 
-/** Counts the instances of one machine that share a state, a condition and a machine version. */
+/** Counts the instances of one machine that share a state, a condition, a version and a layout. */
 export interface StateBucket {
   readonly machine: string;
   readonly release: number;
+  readonly layout: Instance['layout'];
   readonly condition: InstanceCondition;
   /** The status and state value that these instances share, as text from {@link labelOf}. */
   readonly label: string;
@@ -123,7 +124,12 @@ export class InstanceIndex {
     if (conditionBefore !== conditionAfter) {
       if (conditionBefore !== undefined) this.byCondition[conditionBefore]?.remove(address);
       if (conditionAfter !== undefined) this.byCondition[conditionAfter]?.add(address);
-    } else if (labelBefore === labelAfter && before?.release === after?.release) return;
+    } else if (
+      labelBefore === labelAfter &&
+      before?.release === after?.release &&
+      before?.layout === after?.layout
+    )
+      return;
     const machine = address.slice(0, address.indexOf('/'));
     if (before !== undefined) this.#bucketOf(machine, labelBefore!, before).count--;
     if (after !== undefined) this.#bucketOf(machine, labelAfter!, after).count++;
@@ -136,11 +142,12 @@ export class InstanceIndex {
   }
 
   #bucketOf(machine: string, label: string, instance: Instance): StateBucket {
-    const { release } = instance;
+    const { release, layout } = instance;
     const condition = conditionOf(instance);
     const labelBuckets = this.#buckets.get(machine)?.get(label);
     for (const bucket of labelBuckets ?? [])
-      if (bucket.release === release && bucket.condition === condition) return bucket;
+      if (bucket.release === release && bucket.layout === layout && bucket.condition === condition)
+        return bucket;
     const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
     this.#buckets.set(machine, byLabel);
     // Empty buckets are usually needed again soon, so they are removed only now and then.
@@ -149,6 +156,7 @@ export class InstanceIndex {
     const bucket = {
       machine,
       release,
+      layout,
       condition,
       label: JSON.parse(JSON.stringify(label)) as string,
       count: 0,

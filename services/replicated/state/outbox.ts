@@ -252,10 +252,13 @@ export class Outbox {
   }
 
   /** Returns the number of messages, and the log time of the oldest (`Infinity` if none). */
-  backlog(): { readonly count: number; readonly oldestMs: number } {
+  backlog(destinations = this.destinations()): {
+    readonly count: number;
+    readonly oldestMs: number;
+  } {
     let [count, oldestMs] = [0, Number.POSITIVE_INFINITY];
-    for (const bySender of this.#channels.values()) {
-      for (const channel of bySender.values()) {
+    for (const to of destinations) {
+      for (const channel of this.#channels.get(to)!.values()) {
         count += channel.length;
         oldestMs = Math.min(oldestMs, sentAtMs(channel[0]!));
       }

@@ -91,6 +91,32 @@ it('an instance that stops fitting during a deploy fails, and a rollback resumes
   expect(await read('b')).toMatchObject({ value: 'held', status: 'active' });
 });
 
+it('a deploy shows an instance that stops fitting, and finishes under any leader', async () => {
+  const { deployment, order, send, leader, followers } = await start();
+  const waits = async () => {
+    const { groups } = await deployment.settle(actorAdmin(deployment.connection).deploy!());
+    return groups[0]!.waits.map(({ text }) => text).join('\n');
+  };
+  const last = leader();
+  for (const server of followers()) await deployment.deploy(withoutHeld, [server]);
+  expect(await waits()).toMatch(
+    new RegExp(`^version 1, .* waits for a restart of s${last + 1} `, 'u'),
+  );
+  await send('b', 'hold');
+  await deployment.wait(500);
+  expect(await waits()).toMatch(/order in "held" \("b"\).*forget.*stopped fitting/u);
+  await deployment.deploy(withoutHeld, [last]);
+  deployment.cluster.simulation.servers[leader()]!.actor!.transferLeadership(`s${last + 1}`);
+  await deployment.wait(6_000);
+  expect([leader(), await waits()]).toEqual([
+    last,
+    expect.stringMatching(/^1 instance did not fit/u),
+  ]);
+  await deployment.settle(order('b').forget());
+  await deployment.wait(500);
+  expect(await waits()).toBe('');
+});
+
 it('a version without `before` migrates once a majority has it, and cannot fall', async () => {
   const migrate = (old: any) => ({ ...old, context: { runs: (old.context.runs ?? 0) + 1 } });
   const second = shop({ open: {} }, { version: 2, migrate });

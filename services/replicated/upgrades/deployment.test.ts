@@ -13,7 +13,7 @@ import { Rollout } from './rollout.js';
 import { chartSetOf } from './skeleton.js';
 
 /** Returns a leader whose charts differ from the active ones, which are of version 1. */
-function setUp(release: number, peer: object | undefined) {
+function setUp(release: number, peer: object | undefined, hasUnfit = false) {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
   const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ id: 'old' }))), true);
   Object.assign(store, { release, rules: newestRules, charts });
@@ -34,10 +34,18 @@ function setUp(release: number, peer: object | undefined) {
     getStore: () => store,
     onUnfit: () => {},
     getOwnMemory: () => undefined,
+    isReplaying: () => true,
+    checkInstance: () => {
+      throw new Error('unfit');
+    },
   } as never);
+  const text = '{"status":"active","value":{},"context":{}}';
+  const addUnfit = () =>
+    store.change({ address: 'm/a', text, timers: [], activities: [], release, lastNumber: 0 });
+  if (hasUnfit) addUnfit();
   const plans = [deployment.plan()];
   clock.advance(4_000);
-  return { plans: [...plans, deployment.plan()], log };
+  return { plans: [...plans, deployment.plan()], log, deployment, addUnfit };
 }
 
 it('a leader activates its charts only after its check, and if a majority has answered', () => {
@@ -45,17 +53,31 @@ it('a leader activates its charts only after its check, and if a majority has an
   expect(setUp(1, undefined).plans).toEqual(['wait', undefined]);
 });
 
+it('a leader that has never seen the instances fit switches if another member has', () => {
+  const { id } = chartSetOf(releaseOf(createMachine({ id: 'new' })));
+  expect(setUp(1, { deployed: 1 }, true).plans[1]).toBeUndefined();
+  expect(setUp(1, { deployed: 1, fittedCharts: id }, true).plans[1]).toMatchObject({ release: 1 });
+});
+
+it('a check that has passed in the middle of a replay permits no switch', () => {
+  const { deployment, log, addUnfit } = setUp(1, { deployed: 1 });
+  addUnfit();
+  deployment.reconcile();
+  log.clock.advance(1_000);
+  expect(deployment.plan()).toBeUndefined();
+});
+
 it('an outdated leader hands over to a server with the version that shards have brought', () => {
   const { plans, log } = setUp(2, { deployed: 2 });
   expect([plans, log.handOver.mock.lastCall]).toEqual([['wait', undefined], ['s2']]);
 });
 
-it('a check of the instances ends at the first timeout, and does not pass', () => {
+it('a check of the instances ends at the first timeout, until that instance is removed', () => {
   const instances = ['m/a', 'm/b'].map((address) => ({ address, version: 1 }));
   const store = {
     version: 1,
     receipts: {},
-    get: () => ({}),
+    get: (address: string) => instances.find((it) => it.address === address),
     table: { pagesFrom: () => ({ instances }) },
   } as never;
   const clock = new ManualClock();
@@ -73,6 +95,10 @@ it('a check of the instances ends at the first timeout, and does not pass', () =
   check.update(true);
   clock.advance(1);
   expect([[...check.unfit.keys()], check.hasPassed]).toEqual([['m/a'], false]);
+  instances.length = 0;
+  check.update(true);
+  clock.advance(1);
+  expect([check.unfit.size, check.hasPassed]).toEqual([0, true]);
 });
 
 it('an automatic upgrade is proposed after the last page is checked', () => {

@@ -103,6 +103,15 @@ export class Deployment {
     return fit?.isCurrent === true ? [...fit.unfit.values()] : undefined;
   }
 
+  /** What the progress of a deploy shows of this server, besides its code. */
+  get role(): Pick<ServerVersions, 'startedAtMs' | 'isLeading' | 'isSuperseded'> {
+    return {
+      startedAtMs: this.#startedMs,
+      ...(this.#proposeEntry !== undefined && { isLeading: true }),
+      ...(this.#isSuperseded && { isSuperseded: true }),
+    };
+  }
+
   /** Why this server cannot take over, if that is known. */
   get #blockedBy(): string | undefined {
     if (!this.lacksCode) return undefined;

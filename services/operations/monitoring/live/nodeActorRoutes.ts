@@ -12,11 +12,13 @@ export function actorRoutes(admin: ActorAdmin, access: LiveAccess): [string, Rou
       access.rejectionOf(request) ??
       access.originRejectionOf(request.exchange.request) ??
       (isRepair ? access.repairRejectionOf(request.exchange.request) : undefined) ??
-      serve(request, (body) => admin[operation](body as never));
+      serve(request, (body) => admin[operation]!(body as never));
     return [`/actors/${operation}`, Object.assign(route, { isPost: true as const })];
   };
   return [
-    ...readOperations.map((operation) => routeOf(operation, false)),
+    ...readOperations
+      .filter((operation) => admin[operation] !== undefined)
+      .map((operation) => routeOf(operation, false)),
     ...changeOperations.map((operation) => routeOf(operation, true)),
   ];
 }

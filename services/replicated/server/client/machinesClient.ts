@@ -103,6 +103,7 @@ export async function machinesClient(
     execute: connection.execute.bind(connection),
     query: connection.query.bind(connection),
     watch: connection.watch.bind(connection),
+    groupNames: () => groups.names(),
     connections: () => groups.names().map((name) => groups.connectionTo(name)),
     actor: (name, key) => accessFor(name).actor(client, name, key, true) as never,
     list: async (options) => access.list(client, await prepare(options)) as never,

@@ -53,6 +53,10 @@ export class RoutedConnection<C, R, Q, A> {
     this.router = new MachineRouter({ ...options, routingTable, send: this.#send.bind(this) });
   }
 
+  groupNames(): readonly string[] {
+    return this.#groups.names();
+  }
+
   connections(): readonly ShardConnection<any>[] {
     return this.#groups.names().map((name) => this.#groups.connectionTo(name));
   }

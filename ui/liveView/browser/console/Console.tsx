@@ -18,6 +18,7 @@ import { StateChart } from '../../../components/StateChart.js';
 import { columnLayout } from '../../columnLayout.js';
 import { countText } from '../formats.js';
 import { PageTabs } from '../PageTabs.js';
+import { DeployCard } from './DeployCard.js';
 import { InstanceList } from './InstanceList.js';
 import { InstancePanel } from './InstancePanel.js';
 import { useRepairs } from './repairs.js';
@@ -63,6 +64,7 @@ export function Console({ selection }: { readonly selection: Selection }): JSX.E
         })}
         <ThemeButton />
       </header>
+      <DeployCard />
       {machine && (
         <main class={error ? 'stale' : ''}>
           <div class="machines">

@@ -1,0 +1,80 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { createActor, createMachine, waitFor } from 'xstate';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import { replicate } from '../replicate.js';
+import { Deployment } from '../testSupport/deployment.fixture.js';
+import { Upgrader } from '../upgrades/upgrader.js';
+
+/** Returns a cluster that has switched to version 2, and whose sweep has reached no instance. */
+async function migratingCluster() {
+  const sweep = vi.spyOn(Upgrader.prototype, 'isAdapting', 'get').mockReturnValue(false);
+  onTestFinished(() => sweep.mockRestore());
+  const m = createMachine({ context: { owner: 'ann' } as any });
+  const runs = { count: 0 };
+  const migrate = (old: any) => ({ ...old, context: { name: old.key, link: ++runs.count } });
+  const first = replicate({ m });
+  const deployment = new Deployment(first);
+  const { connection } = deployment;
+  const settle = deployment.settle.bind(deployment);
+  for (const key of 'abcd') await settle(first.actor(connection, 'm', key).start());
+  await deployment.deploy(replicate({ m }, { version: 2, migrate, indexes: { m: ['owner'] } }));
+  runs.count = 0;
+  // Like `connect`, this client has no `migrate`.
+  return { client: replicate({ m }, { version: 2 }), connection, settle, runs };
+}
+
+it('counts, filters and the console run no migration', async () => {
+  const { client, connection, settle, runs } = await migratingCluster();
+  for (const filter of [{}, { machine: 'm', context: { owner: 'ann' } } as const])
+    expect(await settle(client.count(connection, filter))).toMatchObject({
+      total: 4,
+      isMigrating: true,
+    });
+  const admin = actorAdmin(connection);
+  expect((await settle(admin.machines())).machines).toMatchObject([{ total: 4 }]);
+  expect((await settle(admin.list())).instances).toHaveLength(4);
+  expect((await settle(admin.deploy!())).groups).toMatchObject([
+    { instances: { total: 4, migrated: 0 }, waits: [{ kind: 'migration' }] },
+  ]);
+  expect(runs.count).toBe(0);
+});
+
+it('a page, a read and an actor get exactly what is stored', async () => {
+  const { client, connection, settle, runs } = await migratingCluster();
+  const logic = (key: string) => client.actor(connection, 'm', key);
+  const page = await settle(client.list(connection, { limit: 1 }));
+  expect([runs.count, page.isMigrating]).toEqual([1, true]);
+  const actor = createActor(logic('c')).start();
+  const watched = await settle(waitFor(actor, ({ context }) => 'name' in context));
+  actor.stop();
+  for (const { context } of [
+    page.instances[0]!.snapshot,
+    await settle(logic('b').read()),
+    watched,
+  ]) {
+    expect(context.link).toBeTypeOf('number');
+    expect((await settle(logic(context.name).read())).context).toEqual(context);
+  }
+  const { groups } = await settle(actorAdmin(connection).deploy!());
+  expect(groups[0]!.instances).toEqual({ total: 4, migrated: 3 });
+});
+
+it('a reader that cannot write gets the new shape, without the values that vary', async () => {
+  const { client, connection, settle } = await migratingCluster();
+  const readOnly = {
+    clock: connection.clock!,
+    execute: () => Promise.reject(new Error('read only')),
+    query: connection.query.bind(connection),
+    watch: connection.watch.bind(connection),
+  };
+  const logic = client.actor(readOnly, 'm', 'a');
+  const actor = createActor(logic).start();
+  const snapshots = [
+    await settle(waitFor(actor, ({ context }) => 'name' in context)),
+    await settle(logic.read()),
+    (await settle(client.list(readOnly))).instances[0]!.snapshot,
+    (await settle(client.list(connection, { consistency: 'local' }))).instances[0]!.snapshot,
+  ];
+  actor.stop();
+  for (const { context } of snapshots) expect(context).toEqual({ name: 'a' });
+});
