@@ -1,6 +1,6 @@
 /**
- * Joins the groups' reports (`deployReport.ts`) into the progress of a deploy. All reads are local
- * and have a timeout, so a group without a leader still reports, and one that is down hides no other.
+ * Joins the groups' reports (`deployReport.ts`) into the progress of a deploy. Each request has a
+ * timeout, so a group that is down hides no other.
  */
 import { Deadline } from '../../../actors/client/deadline.js';
 import { asError } from '../../../actors/raftError.js';
@@ -32,6 +32,7 @@ const messageAgeMsMin = 1_000;
 
 interface Group extends DeployReport {
   readonly name: string;
+  readonly servesReads: boolean;
   readonly workers: readonly WorkerSummary[];
   readonly activities: readonly WaitingActivities[];
   readonly shards: ShardStatus | undefined;
@@ -56,24 +57,27 @@ async function readGroup(
 ): Promise<Group | GroupProgress> {
   const abortController = new AbortController();
   const { signal } = abortController;
-  const read = (query: unknown) => group.query(query as never, { consistency: 'local', signal });
+  const deadline = new Deadline(connection.clock ?? systemClock(), { timeoutMs });
+  const read = (query: unknown) =>
+    deadline
+      .wait(group.query(query as never, { consistency: 'local', signal }))
+      .catch(() => undefined);
   try {
-    const [report, workers, status] = await new Deadline(connection.clock ?? systemClock(), {
-      timeoutMs,
-    }).wait(
-      Promise.all([
+    const [report, workers, status] = await Promise.all([
+      deadline.wait(
         group.watch({ inspect: 'deploy' } as never, { signal }) as Promise<DeployReport>,
-        read({ inspect: 'workers' }),
-        // A group without shards rejects this query.
-        read(jsonShardCodec.statusQuery).catch(() => undefined),
-      ]),
-    );
+      ),
+      read({ inspect: 'workers' }),
+      // A group without shards rejects this query.
+      read(jsonShardCodec.statusQuery),
+    ]);
     const shards = status && (jsonShardCodec.readAnswer(status) as ShardStatus);
     return {
       ...report,
       name,
-      workers: workers.inspected,
-      activities: workers.waiting ?? [],
+      servesReads: workers !== undefined,
+      workers: workers?.inspected ?? [],
+      activities: workers?.waiting ?? [],
       shards,
     };
   } catch (error) {
@@ -124,6 +128,9 @@ function progressOf(group: Group, all: readonly Group[]): GroupProgress {
   const texts: Record<DeployWait['kind'], readonly (string | false | undefined)[]> = {
     group: [
       !group.hasLeader && 'the group has no leader; start a majority of its servers',
+      group.hasLeader &&
+        !group.servesReads &&
+        'the group serves no reads, so its workers are unknown',
       other &&
         `${other.name} runs ${codeText(other)}; finish or roll back the deploy in all groups`,
     ],

@@ -1,8 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
+import { RollingCluster, serverIds } from '../testSupport/rollingCluster.fixture.js';
 import { Upgrader } from '../upgrades/upgrader.js';
 
 /** Returns a cluster that has switched to version 2, and whose sweep has reached no instance. */
@@ -37,6 +39,28 @@ it('counts, filters and the console run no migration', async () => {
     { instances: { total: 4, migrated: 0 }, waits: [{ kind: 'migration' }] },
   ]);
   expect(runs.count).toBe(0);
+});
+
+it('slow migrations are spread over entries, so that reads and events are served in between', async () => {
+  const m = createMachine({});
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  const migrate = (old: any) => {
+    Atomics.wait(cell, 0, 0, 55);
+    return { ...old, context: { atMs: Date.now() } };
+  };
+  const first = replicate({ m });
+  const cluster = await RollingCluster.start(first);
+  onTestFinished(() => cluster.stop());
+  const { connection } = cluster;
+  for (const key of 'abc') await first.actor(connection, 'm', key).start();
+  for (const id of serverIds) await cluster.restart(id, replicate({ m }, { version: 2, migrate }));
+  await eventually(async () =>
+    expect((await actorAdmin(connection).deploy!()).isComplete).toBe(true),
+  );
+  const { instances } = await first.list(connection);
+  expect(new Set(instances.map(({ snapshot }) => snapshot.context['atMs'])).size).toBeGreaterThan(
+    1,
+  );
 });
 
 it('a page, a read and an actor get exactly what is stored', async () => {

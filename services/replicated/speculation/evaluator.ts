@@ -45,10 +45,14 @@ export interface EntryRecord extends SpeculatedEntry {
   readonly activation: Activation | undefined;
   readonly steps: RecordedStep[];
   bytes: number;
+  /** When the entry adapted its first instance, in monotonic ms. */
+  sweepStartMs?: number;
 }
 
 /** A seal takes no further entry once it has this many bytes. */
 const sealBytesMax = 512 * 1024;
+/** Events and reads wait behind a tick, so it leaves further instances to the next after this time. */
+const sweepMsMax = 50;
 
 export class Evaluator implements StepRunner {
   readonly #host: EvaluatorHost;
@@ -127,7 +131,9 @@ export class Evaluator implements StepRunner {
     if (recorded === undefined) {
       if (record.bytes >= limits.resultBytesPerEntryMax) throw missingResult();
       let outcome: StepOutcome;
-      if (this.#host.hasCodeFor(speculation.store)) {
+      if (step.event === upgradeEvent && this.#isSweepOver(record))
+        outcome = { hasThrown: true, value: missingResult() };
+      else if (this.#host.hasCodeFor(speculation.store)) {
         speculation.beginStep(step);
         try {
           outcome = { hasThrown: false, value: this.#admit(compute(step), step, record.entry) };
@@ -141,6 +147,12 @@ export class Evaluator implements StepRunner {
       record.bytes += recorded.bytes;
     }
     return resultOf(recorded);
+  }
+
+  #isSweepOver(record: EntryRecord): boolean {
+    if (record.calls.commands.some((command) => command !== undefined)) return false;
+    const nowMs = this.#host.interrupter?.nowMs() ?? 0;
+    return nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax;
   }
 
   /** Adds the leader's decisions to a result: the limit on memory, and claims of new activities. */
