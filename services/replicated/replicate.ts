@@ -204,7 +204,7 @@ export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms =
   readonly instances: readonly ListedInstance<Ms, Name>[];
   /** The cursor to pass to `list` for the next page. Undefined on the last page. */
   readonly cursor: string | undefined;
-  /** Set if the filter has seen some instances with their state and context from before a migration. */
+  /** Set if the filter has seen some instances as they were before a migration. */
   readonly isMigrating?: true;
 }
 

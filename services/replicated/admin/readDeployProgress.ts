@@ -143,7 +143,8 @@ function progressOf(group: Group, all: readonly Group[]): GroupProgress {
     migration: [
       pending > 0 && `the leader has yet to adapt ${counted(pending, 'instance')}`,
       refused > 0 &&
-        `${counted(refused, 'instance')} did not fit and failed; see \`actors list --condition failed\`, and deploy charts that fit, or forget each`,
+        `${counted(refused, 'instance')} did not fit and failed; ` +
+          'see `actors list --condition failed`, and deploy charts that fit, or forget each',
     ],
     messages: messageWaits(group, all),
     // The other reasons come from load, and not from a deploy.
@@ -151,7 +152,8 @@ function progressOf(group: Group, all: readonly Group[]): GroupProgress {
       .filter(({ waitsFor }) => waitsFor === 'code' || waitsFor === 'worker')
       .map(
         (it) =>
-          `${counted(it.count, 'attempt')} of ${it.machine}/${it.activity}, waiting for ${waitTexts[it.waitsFor]}`,
+          `${counted(it.count, 'attempt')} of ${it.machine}/${it.activity}, ` +
+          `waiting for ${waitTexts[it.waitsFor]}`,
       ),
     moves: moveWaits(group, all),
   };
@@ -174,7 +176,8 @@ function serverWait(
   if (deployed < group.version || versions.isSuperseded) return problem;
   const remedy = `${problem}. Or change or forget these instances, or roll back`;
   return group.members.some((it) => chartSets.includes(it.versions?.fittedCharts ?? ''))
-    ? `${remedy}. They stopped fitting after the check, and fail if you restart the other servers anyway`
+    ? `${remedy}. They stopped fitting after the check, ` +
+        'and fail if you restart the other servers anyway'
     : remedy;
 }
 
@@ -222,7 +225,8 @@ function messageWaits(group: Group, all: readonly Group[]): string[] {
     let awaited = 'capacity, a moving shard, or a paused receiver';
     if (!receiver?.hasLeader || !group.hasLeader) awaited = 'a leader in both groups';
     else if (!isSameCode(receiver, group)) awaited = 'the same code in both groups';
-    return `${counted(count, 'message')} to ${name}, waiting up to ${Math.round(ageMs / 1_000)} s for ${awaited}`;
+    const seconds = Math.round(ageMs / 1_000);
+    return `${counted(count, 'message')} to ${name}, waiting up to ${seconds} s for ${awaited}`;
   });
 }
 

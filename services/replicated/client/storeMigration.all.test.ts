@@ -41,7 +41,7 @@ it('counts, filters and the console run no migration', async () => {
   expect(runs.count).toBe(0);
 });
 
-it('slow migrations are spread over entries, so that reads and events are served in between', async () => {
+it('slow migrations are spread over entries, so that reads are served in between', async () => {
   const m = createMachine({});
   const cell = new Int32Array(new SharedArrayBuffer(4));
   const migrate = (old: any) => {

@@ -51,7 +51,7 @@ export interface EntryRecord extends SpeculatedEntry {
 
 /** A seal takes no further entry once it has this many bytes. */
 const sealBytesMax = 512 * 1024;
-/** Events and reads wait behind a tick, so it leaves further instances to the next after this time. */
+/** Events and reads wait behind a tick, so it adapts no further instance after this time. */
 const sweepMsMax = 50;
 
 export class Evaluator implements StepRunner {

@@ -62,7 +62,7 @@ function commonMachine(
   return { context: {}, ...(commonPart(a, b) as object), status, value };
 }
 
-/** Omits the fields that differ. A list, a date or a map that would be incomplete is omitted too. */
+/** Omits the fields that differ. An incomplete list, date or map is omitted too. */
 function commonPart(a: any, b: any): Packed | undefined {
   if (Object(a) !== a || Object(b) !== b) return a === b ? a : undefined;
   if (Array.isArray(a) !== Array.isArray(b)) return undefined;
