@@ -107,7 +107,7 @@ function isSameCode(a: CodeName, b: CodeName): boolean {
 function progressOf(group: Group, all: readonly Group[]): GroupProgress {
   const { name, version, charts, members } = group;
   const { total, pending, refused } = group.instances;
-  const process = (id: string, role: ProcessProgress['role'], own: CodeName): ProcessProgress => {
+  const rowOf = (id: string, role: ProcessProgress['role'], own: CodeName): ProcessProgress => {
     const code = isSameCode(own, group) ? 'active' : 'other';
     return {
       id,
@@ -118,12 +118,12 @@ function progressOf(group: Group, all: readonly Group[]): GroupProgress {
     };
   };
   const servers = members.map(({ id, versions }) => ({
-    ...process(id, versions?.isLeading ? 'leader' : 'follower', codeOf(versions)),
+    ...rowOf(id, versions?.isLeading ? 'leader' : 'follower', codeOf(versions)),
     startedAtMs: versions?.startedAtMs,
   }));
   const workers = group.workers
     .filter(({ isLost }) => !isLost)
-    .map((it) => process(it.id, 'worker', it));
+    .map((it) => rowOf(it.id, 'worker', it));
   const other = all.find((it) => !isSameCode(it, group));
   const texts: Record<DeployWait['kind'], readonly (string | false | undefined)[]> = {
     group: [
