@@ -1,5 +1,4 @@
 /** Fires the timers of instances: once each, by log time, and in the order of their deadlines. */
-import { supports } from '../../../actors/capabilities.js';
 import { invariant } from '../../../machines/invariant.js';
 import { removeTimer } from '../evaluation/instanceDraft.js';
 import { parseState } from '../packing/packedState.js';
@@ -80,9 +79,8 @@ export class Timers {
   }
 
   /** Backs off, because each try writes to the log. */
-  #holdMsOf({ dueMs }: Timer): number {
-    const { store, logTimeMs } = this.parts.context;
-    const delayMs = supports(store.rules, 'rejectionReasons') ? logTimeMs - dueMs : 0;
+  protected holdMsOf({ dueMs }: Timer): number {
+    const delayMs = this.parts.context.logTimeMs - dueMs;
     return Math.max(limits.timerHoldMs, Math.min(Math.floor(delayMs / 8), limits.timerHoldMsMax));
   }
 
@@ -104,7 +102,7 @@ export class Timers {
     steps.setCause(trace, isFromClient);
     if (isApplied) return true;
     // Hold the later timers too, so that they keep their order.
-    const heldUntilMs = context.logTimeMs + this.#holdMsOf(timer);
+    const heldUntilMs = context.logTimeMs + this.holdMsOf(timer);
     const heldTimers = instance.timers.map((other) =>
       other.dueMs > heldUntilMs ? other : { ...other, heldUntilMs },
     );

@@ -29,6 +29,7 @@ import type { RepairReply } from '../listing/instanceSummary.js';
 import type { MessageEvent } from '../messages/sendToInstance.js';
 import type { Packed } from '../packing/pack.js';
 import { isTemporary } from '../rejection.js';
+import { limits } from '../sandbox/limits.js';
 import type { Receipt } from '../state/ids/receiptRecord.js';
 import type { TextReceipts } from '../state/ids/textReceipts.js';
 import type { Instance } from '../state/instance.js';
@@ -101,6 +102,10 @@ class LegacySteps extends InstanceSteps {
 }
 
 class LegacyTimers extends Timers {
+  protected override holdMsOf(): number {
+    return limits.timerHoldMs;
+  }
+
   protected override expire(instance: Instance): void {
     if (supports(this.parts.context.store.rules, 'failedInstances')) super.expire(instance);
     else this.parts.writer.forget(instance);
