@@ -27,6 +27,8 @@ export interface InlinePlace {
 interface Children {
   readonly logics: LogicByName;
   readonly places: ReadonlyMap<string, InlinePlace>;
+  /** What the chart gives to each piece of inline logic, and does with its outcome. */
+  readonly uses: ReadonlyMap<string, unknown>;
 }
 
 const childrenByMachine = new WeakMap<AnyStateMachine, Children>();
@@ -38,6 +40,10 @@ export function childLogicsOf(machine: AnyStateMachine): LogicByName {
 
 export function inlinePlacesOf(machine: AnyStateMachine): Children['places'] {
   return childrenOf(machine).places;
+}
+
+export function inlineUsesOf(machine: AnyStateMachine): Children['uses'] {
+  return childrenOf(machine).uses;
 }
 
 function childrenOf(machine: AnyStateMachine): Children {
@@ -54,6 +60,7 @@ function collectLogics(machine: AnyStateMachine): Children {
   const { actors, actions } = implementationsOf(machine);
   const logics = new Map(Object.entries(actors));
   const places = new Map<string, InlinePlace>();
+  const uses = new Map<string, unknown>();
   const addSpawned = (state: string, lists: ReturnType<typeof actionsByTrigger>): void => {
     let index = 0;
     for (const [trigger, list] of lists) {
@@ -65,6 +72,7 @@ function collectLogics(machine: AnyStateMachine): Children {
           Reflect.get(action, 'id') as unknown,
         ];
         logics.set(src, action.src);
+        uses.set(src, [Reflect.get(action, 'input'), id]);
         places.set(src, { state, trigger, ...(typeof id === 'string' && { id }) });
       }
     }
@@ -72,9 +80,10 @@ function collectLogics(machine: AnyStateMachine): Children {
   const visit = (node: AnyStateNode): void => {
     for (const [index, source] of invokedSources(node).entries()) {
       if (typeof source === 'string') continue;
-      const { src, id } = node.invoke[index]!;
+      const { src, id, input, onDone, onError } = node.invoke[index]!;
       const ownId = id !== defaultInvokeId(node.id, index) && { id };
       logics.set(src as string, source);
+      uses.set(src as string, [input, onDone, onError]);
       places.set(src as string, { state: node.id, trigger: 'invoke', ...ownId });
     }
     addSpawned(node.id, actionsByTrigger(node));
@@ -83,5 +92,5 @@ function collectLogics(machine: AnyStateMachine): Children {
   for (const [name, action] of Object.entries(actions))
     addSpawned(`action ${name}`, [['action', [action]]]);
   visit(machine.root);
-  return { logics: logics as LogicByName, places };
+  return { logics: logics as LogicByName, places, uses };
 }

@@ -4,7 +4,7 @@
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { activityDefinitionOf } from '../activities/activity.js';
-import { childLogicsOf, inlinePlacesOf, isMachine } from '../packing/childLogic.js';
+import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packing/childLogic.js';
 import { inlineSitesIn } from '../state/codeIdentity.js';
 import { digestOf, formatDigest } from '../state/instance.js';
 import type { ChartSkeleton, InlineSite } from '../state/storedCharts.js';
@@ -24,6 +24,13 @@ export function inlineSitesOf(machine: AnyStateMachine): Sites {
       ([src, place]) =>
         [src, { ...place, code: hashOfLogic(childLogicsOf(machine).get(src)!) }] as const,
     );
+    // Closures of one function have the same text, so their inputs and transitions count too.
+    const texts = sites.map(([, site]) => JSON.stringify(site));
+    for (const [n, [src, site]] of sites.entries()) {
+      if (texts.indexOf(texts[n]!) === texts.lastIndexOf(texts[n]!)) continue;
+      const code = hashOfText(site.code + textOf(inlineUsesOf(machine).get(src)));
+      sites[n] = [src, { ...site, code }];
+    }
     sitesByMachine.set(machine, new Map(sites));
   }
   return sitesByMachine.get(machine)!;
@@ -33,6 +40,23 @@ export function hashOfLogic(logic: AnyActorLogic): string {
   const text = isMachine(logic)
     ? JSON.stringify([logic.id, Object.keys(logic.states).sort()])
     : String((activityDefinitionOf(logic)?.work ?? logic?.config) as unknown);
+  return hashOfText(text);
+}
+
+/** Describes a part of a chart's configuration, whatever the order of its keys. */
+function textOf(value: unknown, depth = 0): string {
+  if (Object(value) !== value) return String(value);
+  if (depth > 5) return '';
+  // A built-in action is a function of XState, with the user's code in its fields.
+  if (typeof value === 'function' && !('resolve' in value)) return String(value);
+  return Object.entries(value as object)
+    .filter(([name]) => !['resolve', 'retryResolve', 'execute'].includes(name))
+    .map(([name, field]) => `${name}(${textOf(field, depth + 1)})`)
+    .sort()
+    .join('');
+}
+
+function hashOfText(text: string): string {
   return formatDigest(digestOf(text.replaceAll(/[\s"';,]/gu, ''), ''));
 }
 

@@ -45,6 +45,10 @@ describe('inline logic', () => {
     invokeIds: (names: string[]) => ({
       invoke: names.map((id) => ({ id, src: closure(id), input: id })),
     }),
+    inputs: (names: string[]) => ({
+      invoke: names.map((input) => ({ src: closure(input), input })),
+    }),
+    spawnInputs: (names: string[]) => ({ entry: names.map((name) => spawn(name)) }),
     texts: (names: string[]) => ({
       invoke: names.map((name) => ({ src: functions[name], input: name })),
     }),
@@ -57,6 +61,9 @@ describe('inline logic', () => {
     ['spawnIds', 'cba', ['a a', 'b b']],
     ['invokeIds', 'cba', ['a a', 'b b', 'c c']],
     ['texts', 'ba', ['a a', 'b b']],
+    ['inputs', 'cba', ['a a', 'b b', 'c c']],
+    ['spawnInputs', 'ba', ['a a', 'b b']],
+    ['inputs', 'cd', 'refused'],
     ['events', 'cb', 'refused'],
     ['spawnIds', 'cb', 'refused'],
     ['invokeIds', 'cb', 'refused'],
