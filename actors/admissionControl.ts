@@ -1,12 +1,15 @@
 /**
  * Admission control for proposals. A leader rejects them during a leadership transfer, while its
  * disk is full, while it cannot commit, and while too many bytes are uncommitted (backpressure).
+ * The commands of clients first pass `overload/admissionQueue.ts`.
  */
 
 import type { DiskCondition, ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
+import type { SettleCallback } from './outcome.js';
 import type { RaftErrorCode } from './raftError.js';
+import type { Clock } from './time/clock.js';
 
 export interface ProposalRejection {
   readonly refusal: RaftErrorCode;
@@ -15,12 +18,16 @@ export interface ProposalRejection {
 
 /** A leader has stalled if it commits none of its entries for this many ms. */
 const commitStallMs = 5_000;
+/** Replication is behind if more bytes than this are in flight, and an entry is this old in ms. */
+const replicationLag = { bytes: 4 * 1024 * 1024, ms: 500 } as const;
 
 export class AdmissionControl {
   readonly #id: ServerId;
   readonly #uncommittedBytesMax: number;
   /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
   #uncommittedBytes = 0;
+  /** The size of the leader's own pending proposals, which others must not crowd out. */
+  #ownBytes = 0;
   /** When the leader last committed an entry, or had none to commit, in monotonic ms. */
   #lastProgressMs = 0;
   isCommitStalled = false;
@@ -35,7 +42,11 @@ export class AdmissionControl {
   }
 
   /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */
-  check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
+  check(
+    leadership: Leadership | undefined,
+    disk: DiskCondition,
+    isOwn = false,
+  ): ProposalRejection | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
     }
@@ -52,9 +63,17 @@ export class AdmissionControl {
       return { refusal: 'RAFT_OVERLOADED', reason };
     }
     if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
+    if (isOwn && this.#ownBytes < this.#uncommittedBytesMax) return undefined;
     const backlogText = `${this.#uncommittedBytes} bytes wait to be committed`;
     const reason = `${backlogText}, and no more than ${this.#uncommittedBytesMax} may`;
     return { refusal: 'RAFT_OVERLOADED', reason };
+  }
+
+  /** Whether a leader gets entries faster than its disks or its network can commit them. */
+  isReplicationBehind({ log, commitIndex }: ServerContext, clock: Clock): boolean {
+    if (this.#uncommittedBytes <= replicationLag.bytes || this.isCommitStalled) return false;
+    const oldest = log.entryAt(commitIndex + 1);
+    return oldest !== undefined && clock.wallMs() - oldest.stampMs > replicationLag.ms;
   }
 
   /** Sets the count of uncommitted bytes. A new leader passes the size of its unapplied entries. */
@@ -71,6 +90,15 @@ export class AdmissionControl {
 
   onProposed(bytes: number): void {
     this.#uncommittedBytes += bytes;
+  }
+
+  /** Counts a proposal of the leader's own state machine until the returned callback settles it. */
+  trackOwn(bytes: number, settle: SettleCallback): SettleCallback {
+    this.#ownBytes += bytes;
+    return (outcome) => {
+      this.#ownBytes -= bytes;
+      settle(outcome);
+    };
   }
 
   onApplied(bytes: number): void {

@@ -36,9 +36,27 @@ export class ApplyLoop {
   #isDeferred = false;
   #isRunAheadDeferred = false;
   #isStopped = false;
+  #workMs = 0;
+  #workStartMs: number | undefined;
 
   constructor(options: ApplyLoopOptions) {
     this.#options = options;
+  }
+
+  /** The total time for which the state machine has run entries, in ms. */
+  get workMs(): number {
+    const startMs = this.#workStartMs;
+    return this.#workMs + (startMs === undefined ? 0 : this.#options.clock.monotonicMs() - startMs);
+  }
+
+  /** Counts the time until `endWork` in `workMs`. Returns the monotonic time. */
+  beginWork(): number {
+    return (this.#workStartMs = this.#options.clock.monotonicMs());
+  }
+
+  endWork(): void {
+    this.#workMs = this.workMs;
+    this.#workStartMs = undefined;
   }
 
   /** Whether the state may show a part of an entry. */
@@ -63,11 +81,12 @@ export class ApplyLoop {
     if (isRestoring()) return requestClock.setPaused(false);
     const { log, commitIndex } = this.#options.context();
     const { lastApplied, isInLongEntry: wasInLongEntry } = applier;
-    const startMs = wasInLongEntry ? clock.monotonicMs() : 0;
+    const startMs = this.beginWork();
     invariant(!this.#isApplying, 'One Step at a Time', 'a callback has applied entries');
     this.#isApplying = true;
     const hasMoreEntries = applier.apply(log, commitIndex, this.progress);
     this.#isApplying = false;
+    this.endWork();
     if (this.#isStopped) return;
     // The entry blocks the other servers too, which may be slower, so their silence is expected.
     const blockedMs = wasInLongEntry ? clock.monotonicMs() - startMs : 0;
@@ -110,7 +129,9 @@ export class ApplyLoop {
       if (this.#isStopped || isRestoring()) return;
       try {
         holdEvents(() => {
+          this.beginWork();
           work(applier.lastApplied + 1);
+          this.endWork();
           this.progress?.onPause(this.#isDeferred);
         });
       } catch (error) {

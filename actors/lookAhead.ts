@@ -121,7 +121,10 @@ export class LookAhead {
 
   beforeAppend(proposals: readonly ProposedEntry[], wallMs: number): void {
     this.#entriesToAppend = toEntries(this.#context, proposals, wallMs);
-    this.#appendListener!(this.#options.server.lastApplied + 1);
+    const { server, applyLoop } = this.#options;
+    applyLoop().beginWork();
+    this.#appendListener!(server.lastApplied + 1);
+    applyLoop().endWork();
     this.#entriesToAppend = [];
   }
 

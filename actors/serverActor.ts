@@ -114,6 +114,8 @@ export class ServerActor {
   /** The clock of request timeouts, which stands still during a long entry. */
   readonly requestClock: RequestClock;
   readonly featureLevels: FeatureLevels;
+  /** How many requests wait in the admission queue, and how many it has refused. */
+  readonly overload = { waiting: 0, refused: 0 };
   /** Set by the live view: receives the URL of a member's view, and returns this process's. */
   exchangeViewUrl: ((sender: ViewUrl) => string | undefined) | undefined;
   readonly #options: ServerActorOptions;
@@ -395,15 +397,17 @@ export class ServerActor {
    * Accepts a proposal and returns its log position. The server must be the leader, and must be
    * neither overloaded nor transferring leadership. The proposals of one event-loop tick share one
    * write and one message. They are appended before the server handles any other event.
+   * `isOwn` marks a proposal of the state machine, which has its own allowance of bytes.
    */
-  propose(proposal: ProposedEntry, settle: SettleCallback): ProposeResult {
-    const rejection = this.#checkAdmission();
+  propose(proposal: ProposedEntry, settle: SettleCallback, isOwn = false): ProposeResult {
+    const rejection = this.#checkAdmission(isOwn);
     if (rejection !== undefined) return rejection;
     const term = this.term;
     const entry = this.#withLimits(proposal);
     const index = this.#mailbox.propose(entry);
     this.#admission.onProposed(entry.bytes.length);
-    this.#proposals.add(index, term, settle);
+    const done = isOwn ? this.#admission.trackOwn(entry.bytes.length, settle) : settle;
+    this.#proposals.add(index, term, done);
     this.#mailbox.flushSoon();
     return { index, term };
   }
@@ -419,9 +423,9 @@ export class ServerActor {
    * is rejected immediately. Any later outcome goes to `settle`.
    */
   #proposeAfterPause(proposal: ProposedEntry, settle: SettleCallback): boolean {
-    if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle);
+    if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle, true);
     this.pause.hold(() => {
-      const result = this.propose(proposal, settle);
+      const result = this.propose(proposal, settle, true);
       if ('reason' in result) settle({ type: 'notDone', reason: result.reason });
     });
     return true;
@@ -552,6 +556,15 @@ export class ServerActor {
   /** On a leader: the payload size of the entries that are proposed but not yet applied. */
   get unappliedBytes(): number {
     return this.#admission.uncommittedBytes;
+  }
+
+  /** The total time for which the state machine has run entries, in ms. */
+  get workMs(): number {
+    return this.#applyLoop.workMs;
+  }
+
+  get isReplicationBehind(): boolean {
+    return this.#admission.isReplicationBehind(this.#context!, this.#time.clock);
   }
 
   /** Whether this server leads, but has entries of which none was committed for 5 s. */
@@ -692,9 +705,9 @@ export class ServerActor {
   }
 
   /** Returns why a proposal must be rejected now, or undefined if it can be accepted. */
-  #checkAdmission(): ProposalRejection | undefined {
+  #checkAdmission(isOwn = false): ProposalRejection | undefined {
     const leadership = this.#isStopped ? undefined : this.#context?.leadership;
-    return this.#admission.check(leadership, this.#disk.condition);
+    return this.#admission.check(leadership, this.#disk.condition, isOwn);
   }
 
   #onElected(): void {

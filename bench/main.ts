@@ -13,6 +13,8 @@ import { run as instancesLarge } from './instances/largeState.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
+import { run as overloadActors } from './overload/actors.js';
+import { run as overloadStore } from './overload/store.js';
 import { run as redis } from './redis/redis.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
@@ -47,6 +49,8 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   instancesSize,
   mapReduce,
   mapReduceMemory,
+  overloadActors,
+  overloadStore,
   restart,
   stackSize,
   ladder,

@@ -20,3 +20,19 @@ export type FailureType = 'notDone' | 'unknown';
 export type RequestOutcome<Result, Failure = { readonly reason: string }> =
   | ({ readonly type: 'done' } & Result)
   | ({ readonly type: FailureType } & Failure);
+
+/**
+ * The response to a request that cannot finish in time. No server retries it, since that would add
+ * to the load. The wire carries only its text, which therefore never changes.
+ */
+export const overloadRefusal = {
+  type: 'notDone',
+  reason: 'the leader is overloaded, and cannot finish this in time',
+} as const;
+
+export function isOverloadRefusal(response: {
+  readonly type: string;
+  readonly reason?: string;
+}): boolean {
+  return response.type === 'notDone' && response.reason === overloadRefusal.reason;
+}

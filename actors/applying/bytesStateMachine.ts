@@ -66,6 +66,7 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.describeCommand && {
       describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
     }),
+    ...(machine.isUrgent && { isUrgent: (bytes) => machine.isUrgent!(decode(bytes)) }),
     ...(machine.loggedFeatureLevel && {
       loggedFeatureLevel: (level) => machine.loggedFeatureLevel!(level),
     }),

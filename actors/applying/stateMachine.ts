@@ -91,6 +91,11 @@ export interface StateMachine<C, R, Q = never, A = never> {
    */
   describeCommand?(command: C): string;
   /**
+   * @internal Whether a command comes from an operator or continues accepted work. A busy leader
+   * lets it overtake the commands that wait.
+   */
+  isUrgent?(command: C): boolean;
+  /**
    * @internal Returns the feature level whose rules the applied log has adopted. The level that all
    * members have counts as adopted if it adds nothing to this log.
    */

@@ -17,6 +17,12 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The options of a request that carries several calls. */
+export interface BatchOptions extends CallOptions {
+  /** The time within which the leader must finish or refuse it, in ms. Default: `timeoutMs`. */
+  readonly admissionTimeoutMs?: number | undefined;
+}
+
 export type WatchOptions = Pick<CallOptions, 'signal'> & {
   /**
    * Lets the watch wait beyond `holdMs`, so that it costs nothing while it is idle. It may still
@@ -121,18 +127,19 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     return this.stop();
   }
 
-  #call<T>(kind: 'command' | 'query', payload: unknown, options: CallOptions): Promise<T> {
-    const { signal, timeoutMs = defaultTimeoutMs } = options;
+  #call<T>(kind: 'command' | 'query', payload: unknown, options: BatchOptions): Promise<T> {
+    const { signal, timeoutMs = defaultTimeoutMs, admissionTimeoutMs } = options;
     signal?.throwIfAborted();
     const bytes = this.encode(kind, payload);
     return new Promise((resolve, reject) => {
       let requestId = 0;
       const abort = () => this.#client.abort(requestId);
       signal?.addEventListener('abort', abort, { once: true });
-      requestId = this.#client.submit(kind, bytes, timeoutMs, (outcome) => {
+      const done = (outcome: CallOutcome): void => {
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
-      });
+      };
+      requestId = this.#client.submit(kind, bytes, timeoutMs, done, admissionTimeoutMs);
     });
   }
 

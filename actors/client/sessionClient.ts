@@ -2,15 +2,19 @@
 
 import type { clientMachine } from '../../machines/client/client.js';
 import type {
+  Call,
   CallOutcome,
   ClientEffect,
   ClientEvent,
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
+import { overloadRefusal } from '../../machines/outcome.js';
+import { LoadShedder, shortTimeoutMs } from '../overload/loadShedder.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
+import { timerMsMax } from './deadline.js';
 
 /**
  * Delivers requests to the current leader, in call order. The port calls `done` at most once per
@@ -32,11 +36,20 @@ export interface SessionClientOptions {
 /** Receives a request's outcome. Called once; must not throw. */
 export type OutcomeCallback = (outcome: CallOutcome) => void;
 
+interface PendingCall {
+  readonly done: OutcomeCallback;
+  readonly isCommand: boolean;
+  readonly startMs: number;
+  readonly timeoutMs: number;
+  readonly admissionTimeoutMs: number;
+}
+
 export class SessionClient {
   readonly #port: RequestPort;
   readonly #clock: Clock;
   readonly #stepper: ClientStepper;
-  readonly #callbacks = new SequenceMap<OutcomeCallback>();
+  readonly #calls = new SequenceMap<PendingCall>();
+  readonly #shedder = new LoadShedder();
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
   #lastRequestId = 0;
@@ -53,17 +66,21 @@ export class SessionClient {
 
   /**
    * Submits a command (applied exactly once, sent in call order) or a linearizable query. Calls
-   * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
+   * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`. The leader is
+   * asked to refuse a command that it cannot finish within `admissionTimeoutMs`.
    */
   submit(
     kind: 'command' | 'query',
     bytes: Uint8Array,
     timeoutMs: number,
     done: OutcomeCallback,
+    admissionTimeoutMs = timeoutMs,
   ): number {
     const requestId = ++this.#lastRequestId;
-    this.#callbacks.set(requestId, done);
-    this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs: this.#nowMs() });
+    const [atMs, isCommand] = [this.#nowMs(), kind === 'command'];
+    this.#calls.set(requestId, { done, isCommand, startMs: atMs, timeoutMs, admissionTimeoutMs });
+    if (isCommand) this.#shedder.onArrival(atMs);
+    this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs });
     return requestId;
   }
 
@@ -92,34 +109,52 @@ export class SessionClient {
     this.#isStepping = true;
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
-        for (const effect of this.#stepper.step(next)) this.#performEffect(effect);
+        for (const effect of this.#stepper.step(next)) this.#performEffect(effect, next.atMs);
     } finally {
       this.#isStepping = false;
     }
   }
 
-  #performEffect(effect: ClientEffect): void {
+  #performEffect(effect: ClientEffect, nowMs: number): void {
     switch (effect.type) {
       case 'send': {
         const { number: requestId, attempt, call } = effect;
-        return this.#port.request(call, (response) =>
+        const respond = (response: ForwardAnswer): void =>
           this.#dispatch({
             type: 'answered',
             number: requestId,
             attempt,
             answer: response,
             atMs: this.#nowMs(),
-          }),
-        );
+          });
+        if (call.kind !== 'command') return this.#port.request(call, respond);
+        const pending = this.#calls.get(requestId)!;
+        if (attempt === 1 && this.#shedder.sheds(pending.startMs, pending.timeoutMs, nowMs))
+          return respond(overloadRefusal);
+        return this.#port.request(this.#withTimeout(call, pending, nowMs), respond);
       }
       case 'settle': {
-        return this.#callbacks.take(effect.number)?.(effect.outcome);
+        const { type } = effect.outcome;
+        const pending = this.#calls.take(effect.number);
+        if (pending?.isCommand) this.#shedder.onDeparture(type === 'done' || type === 'threw');
+        return pending?.done(effect.outcome);
       }
       case 'wakeBy':
         return this.#scheduleWake(effect.atMs);
       default:
         return this.#finishStop();
     }
+  }
+
+  /** Adds the time that is left. It is a duration, so the leader's clock need not agree. */
+  #withTimeout(call: Call, pending: PendingCall, nowMs: number): ForwardRequest {
+    const { kind, sessionId, sequence, firstUnacknowledged, bytes } = call;
+    const { startMs, timeoutMs: totalMs, admissionTimeoutMs } = pending;
+    const waitedMs = nowMs - startMs;
+    const remainingMs = (waitedMs < admissionTimeoutMs ? admissionTimeoutMs : totalMs) - waitedMs;
+    const limitMs = this.#shedder.isOverloadedFor(totalMs, nowMs) ? shortTimeoutMs : timerMsMax;
+    const timeoutMs = Math.min(limitMs, remainingMs);
+    return { kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
   }
 
   /** Schedules a `wake` event for `atMs`, unless the timer is already set to fire by then. */

@@ -85,10 +85,12 @@ export class ForwardedCommands {
     });
   }
 
-  /** Tags a sessionless command for the leader of `term`. Other requests are unchanged. */
-  tag(id: number, request: ForwardRequest, term: number): ForwardRequest {
-    const { kind, sessionId, firstUnacknowledged, bytes } = request;
-    if (sessionId !== 0 || !isCommand(request)) return request;
+  /** Returns the request for the leader of `term`. A command gets a tag unless it has a session. */
+  tag(id: number, request: ForwardRequest, term: number, timeoutMs: number): ForwardRequest {
+    const { kind, sessionId, sequence, firstUnacknowledged, bytes } = request;
+    if (!isCommand(request)) return request;
+    if (sessionId !== 0)
+      return { kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
     if (this.#subscription === undefined) {
       const { actor } = this.#options;
       this.#appliedIndex = actor.lastApplied;
@@ -96,7 +98,7 @@ export class ForwardedCommands {
     }
     const gapCount = this.#gapCount;
     this.#commands.set(id, { id, term, gapCount, result: undefined, onRecovered: undefined });
-    return { kind, sessionId, sequence: this.#tagBase + id, firstUnacknowledged, bytes };
+    return { kind, sessionId, sequence: this.#tagBase + id, firstUnacknowledged, bytes, timeoutMs };
   }
 
   forget(id: number): void {

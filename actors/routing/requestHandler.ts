@@ -15,6 +15,7 @@ import {
   withFollowersPayload,
 } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
+import { AdmissionQueue } from '../overload/admissionQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
@@ -29,7 +30,6 @@ import { whenCancelled } from '../transport/watchCancellation.js';
 import { type KeepOpen, Watches, type WatchLimits } from '../transport/watches.js';
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
-import { DelayedRequests } from './delayedRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
@@ -60,7 +60,7 @@ export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
   readonly #backups: BackupRequests;
-  readonly #delayed: DelayedRequests;
+  readonly #admission: AdmissionQueue;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -69,38 +69,37 @@ export class RequestHandler {
     const lastApplied = () => actor.lastApplied;
     this.#watches = new Watches({ stateMachine, clock, lastApplied, encodeValue, limits });
     this.#backups = new BackupRequests(actor, clock);
-    this.#delayed = new DelayedRequests(actor, clock, (request, respond) =>
-      this.handle(request, respond, 'memory'),
-    );
+    this.#admission = new AdmissionQueue(actor, clock, this.#run.bind(this));
   }
 
   stop(): void {
     this.#watches.stop();
     this.#backups.stop();
-    this.#delayed.rejectAll('the server stopped');
+    this.#admission.rejectAll('the server stopped');
   }
 
   /**
-   * Handles a request. For a query, it responds with only the read index, not the result.
-   * `waitedFor` is what a request has waited for: memory or a group commit, or then a write pause.
+   * Handles a request. For a query, it responds with only the read index, not the result. A request
+   * without a timeout comes from a server that would retry a refusal for overload, out of order.
    */
-  handle(
-    request: ForwardRequest,
-    respond: Respond,
-    waitedFor?: 'memory' | 'group' | 'pause',
-  ): void {
+  handle(request: ForwardRequest, respond: Respond, timeoutMs = request.timeoutMs): void {
     const { kind } = request;
-    const { pause, groupCommit } = this.#options.actor;
     if (kind === 'watch') this.#watch(request, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
-    else if (waitedFor === undefined && this.#delayed.delay(request, respond)) return;
-    else if (groupCommit.isHolding && waitedFor === undefined && kind !== 'query')
+    else this.#admission.submit(request, timeoutMs ?? Infinity, respond);
+  }
+
+  /** Runs an admitted request, which may have waited for a group commit and then a write pause. */
+  #run(request: ForwardRequest, respond: Respond, waitedFor?: 'group' | 'pause'): void {
+    const { kind } = request;
+    const { pause, groupCommit } = this.#options.actor;
+    if (groupCommit.isHolding && waitedFor === undefined && kind !== 'query')
       this.#hold(request, respond, 'group');
     else if (pause.isHolding && waitedFor !== 'pause') this.#hold(request, respond, 'pause');
     else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
-    else this.#propose(kind, request, respond);
+    else this.#propose(kind as EntryKind, request, respond);
   }
 
   #watch(request: ForwardRequest, respond: Respond): void {
@@ -115,10 +114,10 @@ export class RequestHandler {
     if (isPending) whenCancelled(request, cancel);
   }
 
-  /** Makes a request wait. In `handle`, this closure would cost every request a scope. */
+  /** Makes a request wait. In `#run`, this closure would cost every request a scope. */
   #hold(request: ForwardRequest, respond: Respond, reason: 'group' | 'pause'): void {
     const { pause, groupCommit } = this.#options.actor;
-    (reason === 'group' ? groupCommit : pause).hold(() => this.handle(request, respond, reason));
+    (reason === 'group' ? groupCommit : pause).hold(() => this.#run(request, respond, reason));
   }
 
   /** Serves a forwarded request. Rejects one sent in another term, as it may be out of order. */

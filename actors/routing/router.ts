@@ -1,7 +1,9 @@
 /**
  * Routes requests to the leader: directly if this server leads, otherwise over a forwarding stream.
  *
- * Requests are sent in order. One that is rejected as `notDone` is retried in its original order.
+ * Requests are sent in order. One that is rejected as `notDone` is retried in its original order,
+ * unless the leader is overloaded (`../overload/admissionQueue.ts`).
+ *
  * If the leader is lost, an unanswered query or command of a session is retried too. Any other
  * command gets its outcome from this server's log (`forwardedCommands.ts`), or else ends as
  * `unknown`. Watches and membership reports need no leader, and are served locally.
@@ -11,6 +13,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
+import { isOverloadRefusal } from '../../machines/outcome.js';
 import { RequestTimer } from '../observing/requestTimer.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
@@ -133,7 +136,7 @@ export class Router {
     // No earlier request waits, so skip the queue.
     this.#isSending = true;
     try {
-      this.#send(route, request);
+      this.#send(route, request, 0);
     } finally {
       this.#isSending = false;
     }
@@ -199,8 +202,11 @@ export class Router {
     const requests = this.#queue;
     this.#queue = [];
     let sentCount = 0;
-    while (sentCount < requests.length && !route.isDraining)
-      this.#send(route, requests[sentCount++]!);
+    const newDeadlineMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs;
+    while (sentCount < requests.length && !route.isDraining) {
+      const request = requests[sentCount++]!;
+      this.#send(route, request, newDeadlineMs - request.deadlineMs);
+    }
     if (sentCount < requests.length) this.#queue = [...requests.slice(sentCount), ...this.#queue];
     return this.#queue.length > 0;
   }
@@ -238,11 +244,12 @@ export class Router {
     };
   }
 
-  #send(route: Route, request: RoutedRequest): void {
+  #send(route: Route, request: RoutedRequest, waitedMs: number): void {
     route.inFlight.set(request.id, request);
     const respond = (response: ForwardAnswer) => this.#onResponse(route, request, response);
-    if (route.stream === undefined) return this.#localHandler.handle(request.payload, respond);
     const { payload } = request;
+    const timeoutMs = Math.max(0, (payload.timeoutMs ?? this.#timeoutMs) - waitedMs);
+    if (route.stream === undefined) return this.#localHandler.handle(payload, respond, timeoutMs);
     const { featureLevels } = this.#options.transport;
     const rejection = checkFeatureLevels(
       featureLevels,
@@ -251,7 +258,11 @@ export class Router {
     );
     if (rejection !== undefined) respond(rejection);
     else if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
-    else route.stream.request(this.#forwarded.tag(request.id, payload, route.term), respond);
+    else
+      route.stream.request(
+        this.#forwarded.tag(request.id, payload, route.term, timeoutMs),
+        respond,
+      );
   }
 
   #onResponse(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
@@ -271,7 +282,7 @@ export class Router {
     if (route.inFlight.take(request.id) === undefined) return;
     if (response.type === 'done') this.#lastRejection = undefined;
     const isRetryable =
-      response.type === 'notDone' ||
+      (response.type === 'notDone' && !isOverloadRefusal(response)) ||
       (response.type === 'unknown' && request.payload.kind === 'query');
     const isResultOmitted = response.type === 'done' && response.isLeftOut === true;
     if (!isResultOmitted) this.#forwarded.forget(request.id);

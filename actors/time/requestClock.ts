@@ -26,6 +26,10 @@ export class RequestClock implements TimeoutClock {
     return this.#frozenMs ?? this.#clock.monotonicMs() - this.#pausedMs;
   }
 
+  get isPaused(): boolean {
+    return this.#frozenMs !== undefined;
+  }
+
   setPaused(isPaused: boolean): void {
     if (isPaused) this.#frozenMs ??= this.monotonicMs();
     else if (this.#frozenMs !== undefined) {

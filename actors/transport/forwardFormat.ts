@@ -4,7 +4,9 @@
  * responses return in any order.
  */
 
+import { isCommandKind } from '../../machines/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
+import { timeoutFlag } from '../wire/frameFragments.js';
 import { wireVersion } from '../wire/wire.js';
 import { withWireErrors } from '../wire/wireError.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
@@ -48,10 +50,12 @@ const responseTypes: readonly ForwardAnswer['type'][] = [
 ];
 /** Wire code of a `done` response that omits the result because it exceeds `answerBytesMax`. */
 const resultOmittedCode = 6;
+const timeoutMsMax = 2 ** 32 - 1;
 
 /**
  * Appends request `id`, addressed to the leader of `term` (0 for any leader). If `includesPayload`
- * is false, the caller must append `request.bytes`.
+ * is false, the caller must append `request.bytes`. Only a peer with the capability
+ * `requestTimeouts` can read a timeout.
  */
 export function encodeForwardRequest(
   writer: ByteWriter,
@@ -59,9 +63,11 @@ export function encodeForwardRequest(
   term: number,
   request: ForwardRequest,
   includesPayload = true,
+  includesTimeout = true,
 ): void {
+  const timeoutMs = includesTimeout && isCommandKind(request.kind) ? request.timeoutMs : undefined;
   writer.u8(wireVersion);
-  writer.u8(requestCodes[request.kind]);
+  writer.u8(requestCodes[request.kind] + (timeoutMs === undefined ? 0 : timeoutFlag));
   writer.u53(id);
   writer.u53(term);
   writer.u53(request.sessionId);
@@ -71,6 +77,8 @@ export function encodeForwardRequest(
   // payload length, so that the receiver can preallocate.
   const announcesLength = !includesPayload && request.sessionId === 0;
   writer.u53(announcesLength ? request.bytes.length : request.firstUnacknowledged);
+  if (timeoutMs !== undefined)
+    writer.u32(timeoutMs > 0 ? Math.min(timeoutMsMax, Math.round(timeoutMs)) : 0);
   if (includesPayload) writer.bytes(request.bytes);
 }
 
@@ -109,17 +117,20 @@ export function decodeForwardRequest(body: Uint8Array): ForwardedRequest {
     const reader = new ByteReader(body);
     readVersion(reader);
     const code = reader.u8();
-    const kind = requestKinds.get(code);
-    if (kind === undefined) throw new RangeError(`unknown request kind ${code}`);
+    const kind = requestKinds.get(code % timeoutFlag);
+    const hasTimeout = code >= timeoutFlag;
+    if (kind === undefined || (hasTimeout && !isCommandKind(kind)))
+      throw new RangeError(`unknown request kind ${code}`);
     const id = reader.u53();
     const term = reader.u53();
     const sessionId = reader.u53();
     const sequence = reader.u53();
     const acknowledgedOrLength = reader.u53();
+    const timeoutMs = hasTimeout ? reader.u32() : undefined;
     const bytes = reader.bytes(reader.remaining);
     const isPayloadLength = sessionId === 0 && acknowledgedOrLength === bytes.length;
     const firstUnacknowledged = isPayloadLength ? 0 : acknowledgedOrLength;
-    const request = { id, term, kind, sessionId, sequence, firstUnacknowledged, bytes };
+    const request = { id, term, kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
     if (kind !== 'query' || sequence === 0) return request;
     return { ...request, sequence: 0, answerBytesMax: sequence };
   });

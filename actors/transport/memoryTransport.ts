@@ -404,6 +404,7 @@ class MemoryForwardStream implements ForwardStream {
       firstUnacknowledged,
       bytes,
       answerBytesMax,
+      timeoutMs: request.timeoutMs,
       term: this.#term,
       answer: (response) => {
         hasResponded = true;

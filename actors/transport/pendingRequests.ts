@@ -1,4 +1,5 @@
 /** Tracks the pending requests of one stream, so that each gets exactly one response. */
+import { isOverloadRefusal } from '../../machines/outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
@@ -23,6 +24,7 @@ export const transportResponses = {
  */
 export function suggestsFailover({ sessionId }: ForwardRequest, response: ForwardAnswer): boolean {
   if (response.type === 'unknown') return sessionId !== 0;
+  if (isOverloadRefusal(response)) return false;
   return response.type === 'notDone' && response !== transportResponses.overloaded;
 }
 

@@ -1,11 +1,13 @@
 /**
  * Keeps the commands of a forward stream in order. The router sends commands without waiting for
- * responses, and retries a rejected one on a new stream. A cause of rejection, such as overload,
+ * responses, and retries a rejected one on a new stream. A cause of rejection, such as a full disk,
  * can end at any moment. If the next command were then accepted, it would overtake the retry.
  *
  * So each end of a stream that has rejected a command rejects all later commands of that stream.
+ * A leader's refusal for overload is exempt, because the router does not retry it.
  */
 import { isCommandKind } from '../../machines/entry.js';
+import { isOverloadRefusal } from '../../machines/outcome.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 export class RejectionLatch {
@@ -24,8 +26,8 @@ export class RejectionLatch {
 
   /** Notes the response to a request, and returns it. */
   record({ kind }: ForwardRequest, response: ForwardAnswer): ForwardAnswer {
-    if (response.type === 'notDone' && this.#isEnabled && isCommandKind(kind))
-      this.#rejection ??= response;
+    const isRetried = response.type === 'notDone' && !isOverloadRefusal(response);
+    if (isRetried && this.#isEnabled && isCommandKind(kind)) this.#rejection ??= response;
     return response;
   }
 }

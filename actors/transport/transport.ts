@@ -154,6 +154,11 @@ export interface ForwardRequest {
    * results are always sent in full.
    */
   readonly answerBytesMax?: number | undefined;
+  /**
+   * How much longer the sender of a command waits for its result, in ms. The leader refuses what it
+   * cannot finish in that time. If the transport does not carry this field, forwarded commands wait.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** A request received from another server or a client, with the means to respond. */
@@ -198,7 +203,8 @@ export type ForwardAnswer =
  * ends, pending requests get the response `unknown`, and later ones get `notDone`.
  *
  * Once a command has got `notDone`, all later commands of the stream should get it too. Otherwise
- * one of them can overtake the retry of the rejected command.
+ * one of them can overtake the retry of the rejected command. A leader's refusal for overload is
+ * exempt, because it is not retried.
  */
 export interface ForwardStream {
   /**

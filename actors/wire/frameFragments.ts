@@ -88,6 +88,8 @@ const requestHeaderBytes = 42;
  */
 const sessionOffset = 18;
 const commandLengthOffset = 34;
+/** Added to the code of a request whose header ends with a timeout of 4 bytes. */
+export const timeoutFlag = 0x80;
 
 /**
  * Predicts the total length of a message from its first bytes. This works if the message carries a
@@ -107,5 +109,5 @@ function predictRequestBytes(prefix: Uint8Array): number {
   const length = loadU32(prefix, commandLengthOffset);
   return length === 0 || loadU32(prefix, commandLengthOffset + 4) > 0
     ? 0
-    : requestHeaderBytes + length;
+    : requestHeaderBytes + (prefix[1]! >= timeoutFlag ? 4 : 0) + length;
 }

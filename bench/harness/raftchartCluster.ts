@@ -16,6 +16,8 @@ export class RaftchartCluster extends ProcessCluster {
   readonly groups: number;
   /** The ports of `--http`, by server index. Empty unless {@link enableHttp} was called. */
   httpPorts: readonly number[] = [];
+  /** Further arguments of `serve`, for the servers that start from now on. */
+  extraArgs: readonly string[] = [];
   readonly #layout: ClusterLayout;
   readonly #folder: string;
   readonly #nodeArgs: readonly string[];
@@ -56,6 +58,7 @@ export class RaftchartCluster extends ProcessCluster {
       ...this.#layout.serverArgs(server, this.#folder),
       `--servers=${this.#layout.members.join()}`,
       `--cluster=${this.name}`,
+      ...this.extraArgs,
       ...(this.httpPorts.length > 0 ? [`--http=127.0.0.1:${this.httpPorts[server]}`] : []),
       ...(bootstrap ? ['--bootstrap', `--groups=${this.groups}`] : []),
     ];

@@ -51,6 +51,7 @@ const clientSetup = setup({
     isExpired: guardFor<'answered'>(sessions.isExpired),
     isLate: guardFor<'answered'>(calling.isLate),
     isFinal: guardFor<'answered'>(calling.isFinal),
+    isRefused: guardFor<'answered'>(calling.isRefused),
     isOfClose: guardFor<'answered'>((_, event) => event.number === closeRequestId),
     isCloseOverdue: guardFor<'wake'>(sessions.isCloseOverdue),
   },
@@ -74,6 +75,7 @@ const clientSetup = setup({
     refuseStopped: rule(sessions.refuseStopped),
 
     settle: rule(calling.settle),
+    settleRefused: rule(calling.settleRefused),
     restBeforeRetry: rule(calling.restBeforeRetry),
     giveUp: rule(calling.giveUp),
     keepTime: rule(calling.keepTime),
@@ -97,6 +99,7 @@ export const clientMachine = clientSetup.createMachine({
     answered: [
       { guard: 'isLate', actions: 'ignore' },
       { guard: 'isFinal', actions: 'settle' },
+      { guard: 'isRefused', actions: 'settleRefused' },
       { actions: 'restBeforeRetry' },
     ],
     abort: { actions: 'giveUp' },

@@ -74,8 +74,10 @@ export interface ClientRequest {
   readonly attempts: number;
   /** When the next retry is due or the attempt in flight times out, in ms. */
   readonly dueMs: number;
-  /** Whether an earlier attempt may have taken effect. */
+  /** Whether an attempt has ended with an unknown outcome. */
   readonly isUncertain: boolean;
+  /** The earlier attempts that have had no response, and so may still take effect. */
+  readonly openAttempts?: readonly number[] | undefined;
   readonly reason: string;
 }
 

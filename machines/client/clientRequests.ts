@@ -80,6 +80,7 @@ export function internalRequest(requestId: number, kind: CallKind): ClientReques
     attempts: 0,
     dueMs: infiniteMs,
     isUncertain: false,
+    openAttempts: undefined,
     reason: '',
   };
 }
@@ -132,12 +133,13 @@ export function withNewAttempt(
   request: ClientRequest,
   atMs: number,
 ): ClientRequest {
+  const { state, attempts, openAttempts } = request;
   return {
     ...request,
     state: 'sent',
-    attempts: request.attempts + 1,
+    attempts: attempts + 1,
     dueMs: atMs + client.settings.patienceMs,
-    isUncertain: mayHaveEffect(request),
+    openAttempts: state === 'sent' ? [...(openAttempts ?? []), attempts] : openAttempts,
   };
 }
 
@@ -161,8 +163,8 @@ export function sendEffects(
 }
 
 /** Whether the request may take effect: it is in flight, or an attempt had an unknown outcome. */
-export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
-  return state === 'sent' || isUncertain;
+export function mayHaveEffect({ state, isUncertain, openAttempts = [] }: ClientRequest): boolean {
+  return state === 'sent' || isUncertain || openAttempts.length > 0;
 }
 
 /** Returns the outcome of an abandoned request: `unknown` if it may take effect, else `notDone`. */

@@ -39,6 +39,7 @@ import { withFaultBursts } from '../testSupport/runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../testSupport/runs/jobSchedules.js';
 import { playLogCrashes } from '../testSupport/serverSearch/logCrashes.js';
 import { playFolder } from '../testSupport/serverSearch/nodeFolderSearch.js';
+import { playOverload } from '../testSupport/serverSearch/overloadSearch.js';
 import { playServers } from '../testSupport/serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
@@ -168,6 +169,9 @@ const sessionWorkloads = [
   playLogCrashes,
 ];
 
+/** One seed in this many plays an overload, which takes much longer than the other workloads. */
+const overloadInterval = 23;
+
 /** Adds the invariants about causes, and calm runs in which they accept little. */
 function withCauses(search: ScheduleSearch): ScheduleSearch {
   return {
@@ -181,7 +185,10 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: () => withCauses(raftSearch()) },
   sessions: {
     share: 1.5,
-    create: () => (seed) => sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
+    create: () => (seed) =>
+      seed % overloadInterval === 1
+        ? playOverload(seed)
+        : sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
   },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => withCauses(kvSearch(1)) },

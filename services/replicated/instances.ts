@@ -70,7 +70,7 @@ import {
   prerequisiteOf,
 } from './sharding/shardTransfer.js';
 import { type GroupMemory, MemoryGuard } from './speculation/memoryGuard.js';
-import { type Stored, toStored } from './state/commandCodec.js';
+import { isClientCall, type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { idStatistics } from './state/ids/idExpiry.js';
 import { firesAtMs, formatDigest, type Instance } from './state/instance.js';
@@ -334,6 +334,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** How this server's machines relate to those of the log, once the server has started. */
   deployment(): Pick<Deployment, 'lacksCode' | 'unfit'> | undefined {
     return this.#deployment;
+  }
+
+  isUrgent(command: unknown): boolean {
+    return !isClientCall(command);
   }
 
   describeCommand(command: unknown): string {

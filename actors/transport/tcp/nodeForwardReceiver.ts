@@ -191,6 +191,7 @@ class TcpForwardedRequest implements Forwarded {
   readonly firstUnacknowledged: number;
   readonly bytes: Uint8Array;
   readonly answerBytesMax: number | undefined;
+  readonly timeoutMs: number | undefined;
   readonly term: number | undefined;
   readonly id: number;
   readonly link: object;
@@ -203,6 +204,7 @@ class TcpForwardedRequest implements Forwarded {
     this.firstUnacknowledged = request.firstUnacknowledged;
     this.bytes = request.bytes;
     this.answerBytesMax = request.answerBytesMax;
+    this.timeoutMs = request.timeoutMs;
     this.term = request.term === 0 ? undefined : request.term;
     this.#source = source;
     this.link = source.link;

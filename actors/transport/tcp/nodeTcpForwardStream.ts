@@ -123,7 +123,9 @@ export class TcpForwardStream implements ForwardStream {
     const { length } = bytes;
     const hasLargePayload = length >= largePayloadBytesMin;
     const sent = request.kind === 'watch' ? this.#withSafeLifetime(request) : request;
-    encodeForwardRequest(connection.beginFrame(), id, this.#term, sent, !hasLargePayload);
+    const hasTimeouts = supports(this.#handshake.featureLevel, 'requestTimeouts');
+    const frame = connection.beginFrame();
+    encodeForwardRequest(frame, id, this.#term, sent, !hasLargePayload, hasTimeouts);
     if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) {
       if (request.kind === 'watch') whenCancelled(request, () => this.#cancelWatch(id));
       return;

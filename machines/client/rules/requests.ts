@@ -4,6 +4,7 @@
  */
 
 import { minOf } from '../../arrays.js';
+import { isOverloadRefusal, overloadRefusal } from '../../outcome.js';
 import type {
   CallOutcome,
   ClientContext,
@@ -17,6 +18,7 @@ import {
   firstUnacknowledged,
   freeWindowSlots,
   isForCurrentAttempt,
+  mayHaveEffect,
   noClientChange,
   notDoneOutcome,
   openRequestId,
@@ -61,6 +63,12 @@ export function isFinal(
   return isPending && (answer.type === 'done' || answer.type === 'threw');
 }
 
+/** Whether the leader has refused a command for overload, and no other attempt can take effect. */
+export function isRefused(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
+  if (event.number <= 0 || !isOverloadRefusal(event.answer)) return false;
+  return !mayHaveEffect({ ...findInFlight(client, event.number)!, state: 'resting' });
+}
+
 // ---- new requests
 
 /** Rejects a request because too many are outstanding. */
@@ -90,6 +98,16 @@ export function settle(client: ClientContext, event: ClientEventOf<'answered'>):
   const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
   const recentlyUsedClient = { ...remaining, usedMs: event.atMs };
   return sendQueuedCommands(recentlyUsedClient, event.atMs, [settleEffect(event.number, outcome)]);
+}
+
+/** Ends a refused command without a retry, which would add to the overload. */
+export function settleRefused(
+  client: ClientContext,
+  event: ClientEventOf<'answered'>,
+): ClientRuleResult {
+  const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
+  const outcome = notDoneOutcome('overloaded', overloadRefusal.reason);
+  return sendQueuedCommands(remaining, event.atMs, [settleEffect(event.number, outcome)]);
 }
 
 /** Schedules a retry with exponential backoff after an attempt that brought no result. */
@@ -162,6 +180,14 @@ function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutc
   );
 }
 
-export function ignore(): ClientRuleResult {
-  return noClientChange;
+/** Handles a late response. It causes no retry, but can show that its attempt had no effect. */
+export function ignore(client: ClientContext, event: ClientEventOf<'answered'>): ClientRuleResult {
+  const request = findInFlight(client, event.number);
+  if (request?.openAttempts === undefined || event.answer.type !== 'notDone') return noClientChange;
+  const openAttempts = request.openAttempts.filter((attempt) => attempt !== event.attempt);
+  const inFlight = client.inFlight.with(client.inFlight.indexOf(request), {
+    ...request,
+    openAttempts,
+  });
+  return { patch: { inFlight }, effects: [] };
 }

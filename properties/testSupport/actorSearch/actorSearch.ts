@@ -280,11 +280,8 @@ function play(testCase: Case<Requests>): Run {
     featureLevel: 5 + random.integer(2, 'level'),
     untilMs: random.integer(testCase.schedule.forMs + 1, 'level'),
   };
-  // A seal of that level can take 150 ms. If only one entry may wait for it, repeated deliveries
-  // crowd out the leader's own commands for the rest of the run: admission has no priorities.
-  const { uncommittedBytesMax: _, ...settings } = testCase.schedule.settings ?? {};
   return playActors(search, {
     ...testCase,
-    schedule: { ...testCase.schedule, oldPeers, settings },
+    schedule: { ...testCase.schedule, oldPeers },
   });
 }

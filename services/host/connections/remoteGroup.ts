@@ -16,6 +16,7 @@
  */
 
 import { sessionLimits } from '../../../actors/applying/sessions.js';
+import { defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
@@ -23,6 +24,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
+import { isOverloadRefusal } from '../../../machines/outcome.js';
 import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
 import { toPortOutcome } from './commandOutcome.js';
 
@@ -173,8 +175,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     for (const request of this.#queuedRequests.splice(0, this.#countSendable())) {
       const { sequence, message, ticket } = request;
       this.#inFlight.set(sequence, request);
-      connection.request(ticket?.session.number(message, ticket) ?? message, (response) =>
-        this.#onResponse(request, response),
+      const remainingMs = request.deadlineMs - this.#options.clock.monotonicMs();
+      const timeoutMs = Math.min(defaultTimeoutMs, remainingMs);
+      connection.request(
+        ticket?.session.number(message, ticket, timeoutMs) ?? message,
+        (response) => this.#onResponse(request, response),
       );
     }
     if (this.#queuedRequests[0]?.needsSession && this.#session === undefined)
@@ -325,9 +330,13 @@ class RemoteSession {
   }
 
   /** Returns the request with the session id and sequence numbers filled in. */
-  number({ kind, bytes }: ForwardRequest, { sequence }: SessionTicket): ForwardRequest {
+  number(
+    { kind, bytes }: ForwardRequest,
+    { sequence }: SessionTicket,
+    timeoutMs: number,
+  ): ForwardRequest {
     const firstUnacknowledged = this.#firstUnacknowledged;
-    return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes };
+    return { kind, sessionId: this.#id, sequence, firstUnacknowledged, bytes, timeoutMs };
   }
 
   /** Records a write's log index. Returns false if it is out of order with a completed write. */
@@ -350,9 +359,10 @@ class RemoteSession {
   }
 }
 
-function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean {
+function isSafeToRetry(request: RemoteRequest, response: ForwardAnswer): boolean {
+  const { type } = response;
   const { message, ticket, uncertainCount } = request;
-  if (type === 'notDone') return true;
+  if (type === 'notDone') return uncertainCount > 0 || !isOverloadRefusal(response);
   if (ticket === undefined) return type === 'unknown' && message.kind === 'query';
   if (type === 'expired') return uncertainCount === 0;
   return type === 'unknown' && uncertainCount < uncertainCountMax;

@@ -136,6 +136,7 @@ export function groupStateMachine(
       withLimits: (request) => limiter.withLimits(request),
       shouldDelay: (request) => limiter.shouldDelay(request),
     }),
+    isUrgent: (request) => store.isUrgent?.(removeStamp(request) ?? request) === true,
     ...(store.describeCommand && {
       describeCommand(bytes) {
         const request = limiter?.commandOf(bytes) ?? bytes;

@@ -134,6 +134,12 @@ const storageMetrics: readonly Metric<ServerObservation>[] = [
     'The time until a write to the log is durable. One write is timed at a time.',
     (s) => s.syncs,
   ],
+  ['requests_waiting', 'Requests that wait for a busy leader.', (s) => s.overload.waiting],
+  [
+    'requests_refused_total',
+    'Requests that the leader refused for overload. One may be a batch of calls.',
+    (s) => s.overload.refused,
+  ],
   ['disk_free_bytes', 'Free space for the data folder.', (s) => s.diskSpace?.freeBytes],
   ['disk_size_bytes', "The size of the folder's file system.", (s) => s.diskSpace?.totalBytes],
   ['disk_full', 'Whether the log has no space to grow.', (s) => s.status.disk === 'full'],

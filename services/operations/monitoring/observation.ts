@@ -31,6 +31,8 @@ export interface ServerObservation {
   readonly knownCommitIndex: number;
   readonly isInstallingSnapshot: boolean;
   readonly counts: EventCounts;
+  /** How many requests wait for admission to the log, and how many were refused for overload. */
+  readonly overload: { readonly waiting: number; readonly refused: number };
   readonly syncs: HistogramData;
   readonly diskSpace: DiskSpace | undefined;
   readonly transport: TransportStatistics | undefined;

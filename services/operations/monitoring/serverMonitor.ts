@@ -69,6 +69,7 @@ export class ServerMonitor {
       clusterTimeMs: actor.wallMs(),
       knownCommitIndex: this.#knownCommitIndex,
       isInstallingSnapshot: actor.isInstallingSnapshot,
+      overload: { ...this.#actor.overload },
       counts: { ...this.#counts },
       syncs: this.#syncs.data(),
       diskSpace: this.#diskSpace,

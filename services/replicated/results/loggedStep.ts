@@ -29,6 +29,8 @@ interface Details extends Pick<Draft, 'failure' | 'reason'> {
   emitted?: readonly Packed[];
   value?: unknown;
   error?: LoggedError;
+  /** The step uses up the budget of its entry. */
+  isLast?: true;
 }
 
 /** The classes of errors on which the bookkeeping acts. The keys are stored. */
@@ -74,6 +76,17 @@ export interface RecordedStep extends StepOutcome {
   readonly logged: LoggedStep;
   /** The size of `logged` in the log. */
   readonly bytes: number;
+}
+
+/** Returns the step with the leader's decision that the rest of its batch must be sent again. */
+export function asLastStep(recorded: RecordedStep): RecordedStep {
+  const [tag, patch, details] = recorded.logged;
+  return { ...recorded, logged: [tag, patch, { ...details, isLast: true }] };
+}
+
+/** Carries out the decision of {@link asLastStep}. */
+export function chargeStep(store: { work: number }, logged: LoggedStep): void {
+  if (logged[2]?.isLast === true) store.work += limits.workPerEntryMax;
 }
 
 const nonAscii = /[^ -~]/u;

@@ -26,6 +26,7 @@ import type { Step, StepRunner } from '../stepRunner.js';
 import type { Logged } from './decisions.js';
 import {
   belongsTo,
+  chargeStep,
   decodeStep,
   type LoggedStep,
   missingResult,
@@ -108,8 +109,10 @@ export class ResultGate implements StepRunner {
     if (application === undefined) return compute(step);
     const position = application.stepCount++;
     const logged = application.logged[position];
-    if (logged !== undefined && belongsTo(logged, step))
+    if (logged !== undefined && belongsTo(logged, step)) {
+      chargeStep(this.#host.getStore(), logged);
       return resultOf(application.own?.[position] ?? decodeStep(step, logged));
+    }
     application.logged = [];
     throw missingResult();
   }
@@ -121,7 +124,7 @@ export class ResultGate implements StepRunner {
     const [key, steps] = entries[entry.index - index]!;
     invariant(index <= entry.index && entry.index < seal.loggedAt, 'SealFollowsItsEntries');
     if (activation !== undefined && index === entry.index) this.#host.activate(activation, entry);
-    if (wasSlow === true) this.#slowSteps.onSlowEntry(entry);
+    if (wasSlow === true && index === entry.index) this.#slowSteps.onSlowEntry(entry);
     const own = this.#writer.evaluator.ownSteps(seal, entry.index, key);
     const logged = steps as readonly LoggedStep[];
     this.#application = { commands: calls.commands, logged, own, callCount: 0, stepCount: 0 };

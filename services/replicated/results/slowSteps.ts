@@ -5,6 +5,9 @@
  * first slow step may cause an election. After an election, and for a while after a slow step, slow
  * steps are expected: the leader warns its followers before it runs steps, and they tolerate its
  * silence for a bounded time. That costs round trips, and delays a failover by that time at most.
+ *
+ * A single slow step may be a pause of the garbage collector or of the whole machine. So warnings
+ * last a few seconds, and a minute only once a second step has come close to causing an election.
  */
 import type { LogAhead, UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import type { Releases } from '../machineVersions.js';
@@ -32,9 +35,12 @@ interface Timing {
 
 /** A step that takes longer is slow, in ms. It is half of the default election timeout. */
 const slowMs = 100;
+/** A step that takes longer can cause an election, if it begins just before a heartbeat. */
+const dangerousMs = 150;
 /** How long slow steps are expected after one, and after an election, in ms of log time. */
-const afterSlowStepMs = 60_000;
-const afterElectionMs = 3_000;
+const brieflyMs = 3_000;
+/** How long they are expected after two dangerous steps within this time. */
+const afterRepeatMs = 60_000;
 /** The tolerated silence, as a multiple of a step's limit. It doubles with each lost leader. */
 const silenceFactor = 4;
 const doublingsMax = 4;
@@ -43,6 +49,7 @@ export class SlowSteps {
   readonly #host: LogHost;
   #term = 0;
   #expectedUntilMs = Number.NEGATIVE_INFINITY;
+  #lastSlowEntry = { index: 0, stampMs: Number.NEGATIVE_INFINITY };
   /** What the follower is waiting for, and until when in monotonic ms. */
   #wait: { readonly index: number; readonly term: number; readonly untilMs: number } | undefined;
 
@@ -54,19 +61,25 @@ export class SlowSteps {
   onEntry({ term, stampMs }: UpcomingEntry): void {
     if (term === this.#term) return;
     this.#term = term;
-    if (this.#host.getStore().version > 0) this.#expect(stampMs + afterElectionMs);
+    if (this.#host.getStore().version > 0) this.#expect(stampMs + brieflyMs);
   }
 
-  onSlowEntry({ stampMs }: UpcomingEntry): void {
-    this.#expect(stampMs + afterSlowStepMs);
+  /** Notes a dangerous step. The leader does so twice: when it runs it, and when it applies it. */
+  onSlowEntry({ index, stampMs }: UpcomingEntry): void {
+    if (index === this.#lastSlowEntry.index) return;
+    const isRepeat = stampMs < this.#lastSlowEntry.stampMs + afterRepeatMs;
+    this.#lastSlowEntry = { index, stampMs };
+    this.#expect(stampMs + (isRepeat ? afterRepeatMs : brieflyMs));
   }
 
-  /** Call it after a speculation that began with `entry`. Returns whether a step was slow. */
+  /** Call it after a speculation that began with `entry`. Returns whether a step was dangerous. */
   onSpeculated({ elapsedMs, lastStepMs, running }: Timing, entry: UpcomingEntry): boolean {
     if (elapsedMs < slowMs && running === undefined) return false;
     this.#host.log.excusePause();
     // Other delays, such as the start of the watchdog thread, say nothing about later steps.
     if (lastStepMs < slowMs && running === undefined) return false;
+    this.#expect(entry.stampMs + brieflyMs);
+    if (lastStepMs < dangerousMs && running === undefined) return false;
     this.onSlowEntry(entry);
     return true;
   }

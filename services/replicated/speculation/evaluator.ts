@@ -1,11 +1,14 @@
 /** The leader's side of logged results: it runs the machines, and builds the seals. */
 
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
+import { supports } from '../../../actors/capabilities.js';
 import { type InvokedActivity, withClaim } from '../activities/activityClaims.js';
 import type { ResultsCommand } from '../activities/systemCommand.js';
 import type { Logged } from '../results/decisions.js';
 import { entryKeyOf } from '../results/entryKey.js';
 import {
+  asLastStep,
+  chargeStep,
   missingResult,
   type RecordedStep,
   recordStep,
@@ -47,12 +50,16 @@ export interface EntryRecord extends SpeculatedEntry {
   bytes: number;
   /** When the entry adapted its first instance, in monotonic ms. */
   sweepStartMs?: number;
+  /** The time that the steps of clients have taken, in ms. */
+  clientMs: number;
 }
 
 /** A seal takes no further entry once it has this many bytes. */
 const sealBytesMax = 512 * 1024;
 /** Events and reads wait behind a tick, so it adapts no further instance after this time. */
 const sweepMsMax = 50;
+/** A batch ends once its steps have taken this long, so that other entries get their turn. */
+const batchMsMax = 100;
 
 export class Evaluator implements StepRunner {
   readonly #host: EvaluatorHost;
@@ -141,11 +148,14 @@ export class Evaluator implements StepRunner {
           outcome = { hasThrown: true, value };
         }
         speculation.endStep();
+        if (this.#host.view.context.isFromClient) record.clientMs += speculation.lastStepMs;
       } else outcome = { hasThrown: true, value: new Backpressure(noCodeReason, 'unfit') };
       recorded = recordStep(step, outcome);
-      record.steps.push(recorded);
       record.bytes += recorded.bytes;
+      if (this.#mustEndBatch(record)) recorded = asLastStep(recorded);
+      record.steps.push(recorded);
     }
+    chargeStep(speculation.store, recorded.logged);
     return resultOf(recorded);
   }
 
@@ -153,6 +163,17 @@ export class Evaluator implements StepRunner {
     if (record.calls.commands.some((command) => command !== undefined)) return false;
     const nowMs = this.#host.interrupter?.nowMs() ?? 0;
     return nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax;
+  }
+
+  /** Half of the entry's room is left for the remaining steps of the current command. */
+  #mustEndBatch({ bytes, clientMs, calls }: EntryRecord): boolean {
+    // A `batch` command is short, and its sender's later commands would overtake its rest.
+    const isLong =
+      clientMs >= batchMsMax &&
+      (calls.isDivisible === true || storedKindOf(calls.commands[0]) === 'send');
+    if (!isLong && bytes < limits.resultBytesPerEntryMax / 2) return false;
+    const { store, isFromClient } = this.#host.view.context;
+    return isFromClient && supports(store.rules, 'shortBatches');
   }
 
   /** Adds the leader's decisions to a result: the limit on memory, and claims of new activities. */
@@ -205,5 +226,5 @@ export function createRecord(
   key: string,
   activation?: Activation,
 ): EntryRecord {
-  return { entry, calls, key, activation, steps: [], bytes: 0, isComplete: false };
+  return { entry, calls, key, activation, steps: [], bytes: 0, clientMs: 0, isComplete: false };
 }

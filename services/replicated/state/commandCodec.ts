@@ -33,3 +33,10 @@ export function fromStored(request: unknown): { readonly kind: unknown } | undef
   }
   return command;
 }
+
+const clientCallKinds = new Set<unknown>([undefined, 'send', 'batch', 'retry', 'forget']);
+
+/** Whether a command comes from an actor's method, and not from an operator, worker or server. */
+export function isClientCall(command: unknown): boolean {
+  return clientCallKinds.has(storedKindOf(command));
+}

@@ -317,6 +317,14 @@ class Sharded<C, R, Q, A> {
   readonly #servesShard = (shard: number): boolean =>
     this.#metadata.table.redirectFor(shard) === undefined;
 
+  /** Moves and transactions that have begun hold shards, for which other commands wait. */
+  #isUrgent(command: C): boolean {
+    if (this.#codec.readOrder(command) !== undefined) return true;
+    const step = this.#codec.transactions?.readOrder(command);
+    if (step !== undefined && step.order !== 'run') return step.order !== 'begin';
+    return (step?.commands ?? [command]).every((part) => this.#machine.isUrgent?.(part) === true);
+  }
+
   /** Returns the sharded machine. It reuses the inner methods that sharding does not affect. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
@@ -324,6 +332,7 @@ class Sharded<C, R, Q, A> {
       ...boundMembers(machine),
       apply: (command, entry) => this.#apply(command, entry),
       query: (query) => this.#query(query),
+      isUrgent: (command) => this.#isUrgent(command),
       ...(machine.watch && { watch: (query, answer, fail) => this.#watch(query, answer, fail) }),
       tick: (at, index) => this.#tick(at, index),
       ...(machine.shardSlicing && { slicing: this.#createSlicing(machine.shardSlicing) }),

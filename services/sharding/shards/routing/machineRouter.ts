@@ -7,7 +7,7 @@
  * its commands before it runs any, so a rejected batch has no effect.
  */
 
-import { defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
+import { type BatchOptions, defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
@@ -35,6 +35,7 @@ import type {
   TransactionCommand,
 } from '../../transactions/transactionCommand.js';
 import type { ShardCodec } from '../shardCodec.js';
+import { CallAdmission, isRefusedForOverload } from './callAdmission.js';
 import { GroupSplit } from './groupSplit.js';
 import { type IdleTimeout, type RequestKind, RoutedCall, type Settled } from './routedCall.js';
 import type { RoutingTable } from './routingTable.js';
@@ -92,6 +93,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
   readonly #router: ShardRouter<Calls, CallOutcome>;
   readonly #livenessProbe: LivenessProbe<C, R>;
   readonly #validations: ReadValidationBatcher;
+  readonly #admission = new CallAdmission();
   readonly #idleTimeout: IdleTimeout | undefined;
 
   constructor(options: MachineRouterOptions<C, R, Q>) {
@@ -138,7 +140,14 @@ export class MachineRouter<C, R, Q = never, A = never> {
   ): RoutedCall {
     const [shards, idleTimeout] = [this.#shardsOf(request), this.#idleTimeout];
     const { clock } = this.#options;
-    return new RoutedCall({ kind, request, shards, options, idleTimeout, clock, done });
+    const shedder = kind === 'execute' ? this.#admission.shedder : undefined;
+    const end = (outcome: Settled): void => {
+      shedder?.onDeparture(isFromGroup(outcome));
+      done(outcome);
+    };
+    const call = new RoutedCall({ kind, request, shards, options, idleTimeout, clock, done: end });
+    shedder?.onArrival(call.startMs);
+    return call;
   }
 
   /** Sends a call to the group that owns its shards, and follows them if they move. */
@@ -285,12 +294,15 @@ export class MachineRouter<C, R, Q = never, A = never> {
   #send(group: string, calls: Calls, done: (outcome: CallOutcome) => void): void {
     const { clock, codec, send } = this.#options;
     const nowMs = clock.monotonicMs();
+    const admission = calls[0]!.kind === 'execute' ? this.#admission : undefined;
+    admission?.refuseLate(calls, nowMs);
     const open = calls.filter((call) => call.checkOpen(nowMs));
     const [first] = open;
     if (first === undefined) return done(endedCall);
     const attempt = { deadlineMs: latestDeadlineOf(open, nowMs), isShared: open.length > 1 };
     const { deadlineMs, isShared } = attempt;
-    let { request, options } = first;
+    let { request } = first;
+    let options: BatchOptions | undefined = first.options;
     if (isShared) {
       const commands = open.map((call) => call.request as C);
       request = codec.transactions!.order({ order: 'run', commands, isDivisible: true });
@@ -298,11 +310,20 @@ export class MachineRouter<C, R, Q = never, A = never> {
     }
     if (deadlineMs !== undefined)
       options = { ...options, timeoutMs: Math.ceil(deadlineMs - nowMs) };
+    const admissionTimeoutMs = admission?.timeoutMsOf(open, nowMs) ?? Infinity;
+    if (admissionTimeoutMs < (options?.timeoutMs ?? Infinity))
+      options = { ...options, admissionTimeoutMs };
     const onResponse = (response: Settled): void => {
       const outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);
       const redirect = redirectOf(outcome);
       const responseMs = isFromGroup(response) ? clock.monotonicMs() : undefined;
       for (const call of open) call.onAttemptEnded(responseMs, redirect);
+      if (responseMs !== undefined) admission?.onResponse(responseMs - nowMs);
+      if (admission !== undefined && isRefusedForOverload(response)) {
+        // The calls that have time left keep their places in their shards' queues.
+        admission.refuseLate(open, clock.monotonicMs(), true);
+        return void scheduleRetry(clock, 'proposal', () => this.#send(group, calls, done));
+      }
       done(open.length === calls.length ? outcome : withEndedCalls(outcome, calls, open));
     };
     for (const call of open) call.onSent(attempt);

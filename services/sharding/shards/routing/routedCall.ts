@@ -4,6 +4,7 @@
  *
  * Invariant: a call that has ended is never sent, so the outcome `notDone` is reliable.
  */
+import { defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
 import { timerMsMax } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
@@ -48,13 +49,13 @@ export class RoutedCall {
   readonly request: unknown;
   readonly shards: readonly number[];
   readonly options: ReadOptions | undefined;
+  readonly startMs: number;
   /** The encoded size of the request, in bytes. Undefined until it has been measured. */
   bytes: number | undefined;
   /** The latest redirect, which explains a timeout. */
   #redirect: ShardObjection | undefined;
   readonly #clock: Clock;
   readonly #idleTimeout: IdleTimeout | undefined;
-  readonly #startMs: number;
   #done: ((outcome: Settled) => void) | undefined;
   /** The request in flight that carries this call. */
   #attempt: Attempt | undefined;
@@ -70,7 +71,7 @@ export class RoutedCall {
     this.options = options && { ...options };
     this.#clock = clock;
     this.#idleTimeout = kind === 'execute' ? idleTimeout : undefined;
-    this.#startMs = clock.monotonicMs();
+    this.startMs = clock.monotonicMs();
     this.#done = done;
     // A watch is nearly always in flight, where the group's connection observes the signal.
     if (kind === 'watch') return;
@@ -85,13 +86,23 @@ export class RoutedCall {
     return this.#done !== undefined && this.options?.timeoutMs !== undefined;
   }
 
+  /** The call's timeout, or else the usual one, in ms. */
+  get timeoutMs(): number {
+    return this.options?.timeoutMs ?? this.#idleTimeout?.ms ?? defaultTimeoutMs;
+  }
+
+  /** Whether the call waits for a move or a lock. */
+  get isRedirected(): boolean {
+    return this.#redirect !== undefined;
+  }
+
   /** When the call times out, in monotonic ms. Undefined if the group's connection decides. */
   get deadlineMs(): number | undefined {
     const [timeoutMs, idle] = [this.options?.timeoutMs, this.#idleTimeout];
-    if (timeoutMs !== undefined && this.kind !== 'watch') return this.#startMs + timeoutMs;
+    if (timeoutMs !== undefined && this.kind !== 'watch') return this.startMs + timeoutMs;
     if (idle === undefined) return undefined;
-    const responseMs = idle.responseMsByShard.get(this.shards[0]!) ?? this.#startMs;
-    return Math.max(this.#startMs, responseMs) + idle.ms;
+    const responseMs = idle.responseMsByShard.get(this.shards[0]!) ?? this.startMs;
+    return Math.max(this.startMs, responseMs) + idle.ms;
   }
 
   /** Whether the call may be sent. Ends a call that is over, since timers can be late. */

@@ -16,6 +16,7 @@
  * - `shardSequencer.ts`: per-shard order and batching, for `execute`.
  * - `machineRouter.ts`: the router for any `Shardable`, with transactions and consistent reads.
  * - `routedCall.ts`: the deadline and the abort signal of one of its calls.
+ * - `callAdmission.ts`: refuses its commands under overload.
  * - `routedConnection.ts`: that router with promises, on a changing set of groups.
  *
  * Invariant: commands given to `execute` that share a shard take effect in submission order,

@@ -229,6 +229,7 @@ export class ShardSequencer<M, O> {
    */
   #advance(shards: readonly number[]): void {
     const nextHeads: QueuedCommand<M, O>[] = [];
+    const servedHeads: QueuedCommand<M, O>[] = [];
     for (const shard of shards) {
       const queue = this.#queues[shard]!;
       const completedCount = queue.findIndex(isPending);
@@ -236,10 +237,12 @@ export class ShardSequencer<M, O> {
       else {
         queue.splice(0, completedCount);
         // The batch's execution may have stopped before reaching this shard's commands. In that
-        // case none of them has completed, and they are sent again.
-        if (completedCount === 0 || --queue[0]!.blockedCount === 0) nextHeads.push(queue[0]!);
+        // case none of them has completed, and they are sent again, ahead of the other shards.
+        if (completedCount === 0) nextHeads.push(queue[0]!);
+        else if (--queue[0]!.blockedCount === 0) servedHeads.push(queue[0]!);
       }
     }
+    pushAll(nextHeads, servedHeads);
     // Defer nested sends, or a long run of synchronous failures would overflow the stack.
     if (this.#isSending) for (const head of nextHeads) this.#sendLater(head);
     else if (nextHeads.length > 0) this.#sendHeads(nextHeads);

@@ -1,0 +1,113 @@
+import { describe, expect, it } from 'vitest';
+import { isOverloadRefusal } from '../../machines/outcome.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import type { Respond } from '../routing/queryEvaluator.js';
+import { AdmissionQueue } from './admissionQueue.js';
+
+const urgent = 99;
+
+/** A leader whose commands take 150 ms each, and whose log is full with two of them. */
+function busyLeader() {
+  const clock = new ManualClock();
+  const server = {
+    term: 1,
+    isLeader: true,
+    lastApplied: 0,
+    workMs: 0,
+    isReplicationBehind: false,
+    requestClock: { isPaused: false },
+    overload: { waiting: 0, refused: 0 },
+    stateMachine: { shouldDelay: () => false, isUrgent: (it: Uint8Array) => it[0] === urgent },
+  };
+  const [log, pending, failures]: [number[], Respond[], string[]] = [[], [], []];
+  const queue = new AdmissionQueue(server, clock, ({ sequence }, respond) => {
+    if (sequence > 0) log.push(sequence);
+    pending.push(respond);
+  });
+  const send = (sequence: number, timeoutMs = 5_000, sessionId = 1) => {
+    const request = { sessionId, sequence, firstUnacknowledged: 0, bytes: Uint8Array.of(sequence) };
+    queue.submit({ kind: 'command', ...request }, timeoutMs, (response) => {
+      if (response.type === 'done') return;
+      failures.push(`${sequence} ${isOverloadRefusal(response) ? 'overloaded' : response.type}`);
+    });
+  };
+  const drain = () => {
+    while (pending.length > 0) {
+      server.workMs += 150;
+      pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
+      clock.advance(1);
+    }
+  };
+  send(0);
+  drain();
+  send(0);
+  send(0);
+  return { clock, server, log, pending, failures, send, drain };
+}
+
+describe('the admission queue', () => {
+  it('lets urgent commands pass, and sessions take turns', () => {
+    const { log, send, drain } = busyLeader();
+    for (const n of [1, 2, 3, urgent]) send(n);
+    for (const n of [11, 12]) send(n, 5_000, 2);
+    expect(log).toEqual([urgent]);
+    drain();
+    expect(log).toEqual([urgent, 1, 11, 2, 12, 3]);
+  });
+
+  it('refuses a command before its timeout, but none from a server that would retry it', () => {
+    const { clock, server, log, failures, send, drain } = busyLeader();
+    send(1, Infinity);
+    send(2, 1_000);
+    clock.advance(950);
+    expect([failures, server.overload]).toEqual([['2 overloaded'], { waiting: 1, refused: 1 }]);
+    clock.advance(6_000);
+    drain();
+    expect(log).toEqual([1]);
+  });
+
+  it('gives a retry the place of its earlier attempt', () => {
+    const { log, failures, send, drain } = busyLeader();
+    for (const n of [1, 2, 1]) send(n);
+    drain();
+    expect([log, failures]).toEqual([[1, 2], ['1 overloaded']]);
+  });
+
+  it('does not count the wait for one very long entry', () => {
+    const { clock, server, log, send, drain } = busyLeader();
+    server.requestClock.isPaused = true;
+    send(1);
+    clock.advance(6_000);
+    drain();
+    expect(log).toEqual([1]);
+  });
+
+  it.each([
+    ['memory', [1]],
+    ['replication', []],
+  ])('waits for %s, and has admitted %j after two seconds', (cause, admitted) => {
+    const { clock, server, log, send, drain } = busyLeader();
+    drain();
+    server.stateMachine.shouldDelay = () => cause === 'memory';
+    server.isReplicationBehind = cause === 'replication';
+    send(1);
+    clock.advance(1_990);
+    expect(log).toEqual([]);
+    clock.advance(10);
+    expect(log).toEqual(admitted);
+    send(2);
+    server.stateMachine.shouldDelay = () => false;
+    server.isReplicationBehind = false;
+    clock.advance(1);
+    expect(log).toEqual([1, 2]);
+  });
+
+  it.each(['a rejection', 'a new term'])('rejects all waiting commands after %s', (cause) => {
+    const { clock, server, log, pending, failures, send } = busyLeader();
+    for (const n of [1, 2]) send(n);
+    if (cause === 'a new term') server.term++;
+    else pending.shift()!({ type: 'notDone', reason: 'the disk is full' });
+    clock.advance(1);
+    expect([log, failures.slice(-2)]).toEqual([[], ['1 notDone', '2 notDone']]);
+  });
+});

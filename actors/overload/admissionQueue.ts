@@ -1,0 +1,220 @@
+/**
+ * Admission by expected wait: the queue in front of a leader's log.
+ *
+ * An entry in the log can be neither refused nor overtaken. So the leader keeps only a little work
+ * there (`backlog.ts`), and further commands wait here, where sessions take turns. A command that
+ * cannot finish within its timeout is refused as `notDone`, and so is one that `loadShedder.ts`
+ * sheds. Commands that the state machine calls urgent do not wait. A command also waits while the
+ * state machine cannot tell whether all entries in flight fit into memory.
+ *
+ * Invariants:
+ * - A refused request has not reached the log, and never will. No clock affects that.
+ * - The commands of a session, and all those without one, keep their order unless they are urgent.
+ *   A refusal for overload is final. After any other one, the sender retries, so all waiting
+ *   requests are rejected with it.
+ * - A request runs only in the term in which it arrived. `forwardedCommands.ts` relies on that.
+ */
+import { isCommandKind } from '../../machines/entry.js';
+import { overloadRefusal } from '../../machines/outcome.js';
+import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import type { Respond } from '../routing/queryEvaluator.js';
+import type { Cancel, Clock } from '../time/clock.js';
+import { RequestClock } from '../time/requestClock.js';
+import type { ForwardRequest } from '../transport/transport.js';
+import { Backlog } from './backlog.js';
+import { LoadShedder } from './loadShedder.js';
+
+/** The work that the log may hold, in ms. It keeps the leader busy during a long round trip. */
+const backlogMsMax = 200;
+/** The longest wait for memory, in ms. It is well below the timeout of a request. */
+const memoryWaitMsMax = 2_000;
+const checkIntervalMs = 1;
+const refusalIntervalMs = 20;
+/** The time that is reserved for the way to the leader and back, in ms. */
+const transitMs = 100;
+
+export interface Leader {
+  readonly term: number;
+  readonly isLeader: boolean;
+  readonly lastApplied: number;
+  readonly workMs: number;
+  readonly isReplicationBehind: boolean;
+  readonly requestClock: Pick<RequestClock, 'isPaused'>;
+  readonly stateMachine: Pick<BytesStateMachine, 'shouldDelay' | 'isUrgent'>;
+  readonly overload: { waiting: number; refused: number };
+}
+
+interface Waiting {
+  readonly request: ForwardRequest;
+  readonly respond: Respond;
+  readonly arrivalMs: number;
+  readonly deadlineMs: number;
+}
+
+/** The waiting requests of a session in their order, by sequence number or a negative serial. */
+type Lane = Map<number, Waiting>;
+
+type Run = (request: ForwardRequest, respond: Respond) => void;
+
+export class AdmissionQueue {
+  readonly #server: Leader;
+  readonly #clock: Clock;
+  /** Stands still during one very long entry, since the requests behind it do not time out. */
+  readonly #waitClock: RequestClock;
+  readonly #run: Run;
+  readonly #backlog: Backlog;
+  readonly #shedder = new LoadShedder();
+  /** The lanes by session id. The first has its turn next, and none is empty. */
+  readonly #lanes = new Map<number, Lane>();
+  #serial = 0;
+  /** The term in which the waiting requests arrived. */
+  #term = 0;
+  /** How long the latest request took from this queue to its result, in ms. */
+  #latencyMs = 0;
+  #progress = { lastApplied: 0, atMs: 0 };
+  #nextRefusalsMs = 0;
+  #cancelCheck: Cancel | undefined;
+
+  constructor(server: Leader, clock: Clock, run: Run) {
+    this.#server = server;
+    this.#clock = clock;
+    this.#waitClock = new RequestClock(clock);
+    this.#run = run;
+    this.#backlog = new Backlog(server);
+  }
+
+  /**
+   * Runs a request for the log at once or later, or refuses it. A request with an infinite timeout
+   * is never refused for overload.
+   */
+  submit(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
+    if (this.#lanes.size > 0) this.#checkLeadership();
+    if (!isCommandKind(request.kind) || !this.#server.isLeader) return this.#run(request, respond);
+    const lacksMemory = this.#lacksMemory(request);
+    if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
+      this.#admit(request, respond);
+    else if (!lacksMemory && this.#isUrgent(request)) this.#run(request, respond);
+    else this.#enqueue(request, timeoutMs, respond);
+  }
+
+  rejectAll(reason: string): void {
+    this.#cancelCheck?.();
+    this.#cancelCheck = undefined;
+    const rejected: Waiting[] = [];
+    for (const lane of this.#lanes.values())
+      for (const key of lane.keys()) rejected.push(this.#take(lane, key, false));
+    for (const { respond } of rejected) respond({ type: 'notDone', reason });
+  }
+
+  #checkLeadership(): void {
+    const { term, isLeader } = this.#server;
+    if (term !== this.#term || !isLeader) this.rejectAll('the leader has changed');
+  }
+
+  #lacksMemory({ bytes }: ForwardRequest): boolean {
+    return this.#server.stateMachine.shouldDelay?.(bytes) === true;
+  }
+
+  /** The real wait can be a multiple of the backlog, since the leader has other things to do. */
+  #hasRoom(remainingMs: number): boolean {
+    const limitMs = Math.min(backlogMsMax, Math.max(0, remainingMs / 4));
+    return this.#backlog.ms <= limitMs && !this.#server.isReplicationBehind;
+  }
+
+  #isUrgent({ bytes }: ForwardRequest): boolean {
+    try {
+      return this.#server.stateMachine.isUrgent?.(bytes) === true;
+    } catch {
+      // Applying a malformed command reports the error.
+      return false;
+    }
+  }
+
+  #admit(request: ForwardRequest, respond: Respond, dequeuedMs?: number): void {
+    const { length } = request.bytes;
+    this.#backlog.onAdmitted(length);
+    this.#run(request, (response) => {
+      const wasApplied = response.type === 'done' || response.type === 'threw';
+      this.#backlog.onFinished(length, wasApplied);
+      if (wasApplied && dequeuedMs !== undefined)
+        this.#latencyMs = this.#waitClock.monotonicMs() - dequeuedMs;
+      respond(response);
+      if (response.type === 'notDone') this.rejectAll(response.reason);
+    });
+  }
+
+  #enqueue(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
+    const { sessionId, sequence } = request;
+    const nowMs = this.#waitClock.monotonicMs();
+    const lane: Lane = this.#lanes.get(sessionId) ?? new Map();
+    this.#lanes.set(sessionId, lane);
+    this.#term = this.#server.term;
+    const key = sessionId !== 0 && timeoutMs < Infinity ? sequence : --this.#serial;
+    // A retry takes the place of its earlier attempt, which then cannot end as unknown.
+    const earlier = lane.get(key);
+    const arrivalMs = earlier?.arrivalMs ?? nowMs;
+    lane.set(key, { request, respond, arrivalMs, deadlineMs: nowMs + timeoutMs });
+    this.#scheduleCheck();
+    if (earlier !== undefined) return earlier.respond(overloadRefusal);
+    this.#shedder.onArrival(nowMs);
+    this.#server.overload.waiting++;
+  }
+
+  #take(lane: Lane, key: number, isServed: boolean): Waiting {
+    const waiting = lane.get(key)!;
+    lane.delete(key);
+    if (lane.size === 0) this.#lanes.delete(waiting.request.sessionId);
+    if (this.#lanes.size === 0) this.#waitClock.setPaused(false);
+    this.#shedder.onDeparture(isServed);
+    this.#server.overload.waiting--;
+    return waiting;
+  }
+
+  #scheduleCheck(): void {
+    this.#cancelCheck ??= this.#clock.schedule(checkIntervalMs, () => {
+      this.#cancelCheck = undefined;
+      this.#pauseDuringLongEntry();
+      this.#checkLeadership();
+      const nowMs = this.#waitClock.monotonicMs();
+      if (nowMs >= this.#nextRefusalsMs) this.#refuseLate(nowMs);
+      this.#admitWaiting(nowMs);
+      if (this.#lanes.size > 0) this.#scheduleCheck();
+    });
+  }
+
+  #pauseDuringLongEntry(): void {
+    const { lastApplied, requestClock } = this.#server;
+    const atMs = this.#clock.monotonicMs();
+    if (lastApplied !== this.#progress.lastApplied) this.#progress = { lastApplied, atMs };
+    const isLong = requestClock.isPaused && atMs - this.#progress.atMs > backlogMsMax;
+    this.#waitClock.setPaused(isLong && this.#lanes.size > 0);
+  }
+
+  #refuseLate(nowMs: number): void {
+    this.#nextRefusalsMs = nowMs + refusalIntervalMs;
+    const neededMs = 1.5 * this.#latencyMs + transitMs;
+    const refused: Waiting[] = [];
+    for (const lane of this.#lanes.values())
+      lane.forEach(({ arrivalMs, deadlineMs }, key) => {
+        const timeoutMs = deadlineMs - arrivalMs;
+        // The cap lets some requests through, which correct an estimate that is too high.
+        const isLate = deadlineMs - nowMs < Math.min(neededMs, timeoutMs / 2);
+        if (isLate || this.#shedder.sheds(arrivalMs, timeoutMs, nowMs))
+          refused.push(this.#take(lane, key, false));
+      });
+    this.#server.overload.refused += refused.length;
+    for (const { respond } of refused) respond(overloadRefusal);
+  }
+
+  #admitWaiting(nowMs: number): void {
+    // A lane that has had its turn moves to the end, where this loop meets it again.
+    for (const [sessionId, lane] of this.#lanes) {
+      const [key, { request, respond, arrivalMs, deadlineMs }] = lane.entries().next().value!;
+      if (!this.#hasRoom(deadlineMs - nowMs)) return;
+      if (nowMs < arrivalMs + memoryWaitMsMax && this.#lacksMemory(request)) return;
+      this.#take(lane, key, true);
+      if (this.#lanes.delete(sessionId)) this.#lanes.set(sessionId, lane);
+      this.#admit(request, respond, nowMs);
+    }
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Estimates how long a leader needs for the requests that it has admitted, from the time that its
+ * state machine took for the latest ones. Round trips and disks do not count, so a slow network
+ * never narrows the pipeline. The work of timers and other accepted work does, so that it leaves
+ * less room for new requests.
+ */
+
+/** A sample is complete once it has this much work, in ms. */
+const sampleMs = 50;
+/** A sample counts as at most this much work, so that one pause is soon forgotten. */
+const sampleMsMax = 200;
+/** The work of a request until one has finished. A new leader gets all retries at once. */
+const assumedMs = 10;
+
+/** A larger request is probably a batch. The cap is for large values, which are cheap. */
+const weightOf = (bytes: number): number => 1 + Math.min(63, bytes >> 7);
+
+const emptySample = () => ({ ms: 0, count: 0, weight: 0 });
+
+export class Backlog {
+  readonly #server: { readonly workMs: number };
+  #count = 0;
+  #weight = 0;
+  #countedWorkMs = 0;
+  #previous = emptySample();
+  #current = emptySample();
+
+  constructor(server: { readonly workMs: number }) {
+    this.#server = server;
+  }
+
+  /** The expected work of the unfinished requests, in ms. */
+  get ms(): number {
+    const previous = this.#previous;
+    const current = this.#current;
+    const workMs = previous.ms + current.ms;
+    if (previous.count + current.count === 0) return this.#count * assumedMs;
+    const byCount = this.#count / (previous.count + current.count);
+    return workMs * Math.max(byCount, this.#weight / (previous.weight + current.weight));
+  }
+
+  onAdmitted(bytes: number): void {
+    if (this.#count++ === 0) this.#countedWorkMs = this.#server.workMs;
+    this.#weight += weightOf(bytes);
+  }
+
+  onFinished(bytes: number, wasApplied: boolean): void {
+    this.#count--;
+    this.#weight -= weightOf(bytes);
+    if (!wasApplied) return;
+    const { workMs } = this.#server;
+    const current = this.#current;
+    current.ms = Math.min(sampleMsMax, current.ms + workMs - this.#countedWorkMs);
+    current.count++;
+    current.weight += weightOf(bytes);
+    this.#countedWorkMs = workMs;
+    if (current.ms >= sampleMs) [this.#previous, this.#current] = [current, emptySample()];
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Load shedding for one queue, on a leader or in a client: tells lasting overload from a burst.
+ *
+ * A burst arrives at once and then drains, so its calls may wait for their whole timeout. Under
+ * lasting overload, a long queue completes no more calls than a short one, and delays the recovery.
+ * Overload counts as lasting if more calls arrived than were served in each of three seconds, and
+ * the expected wait (Little's law) exceeds a call's timeout. Such a call may then wait only briefly,
+ * until the queue has kept up for about a second.
+ */
+
+const periodMs = 1_000;
+const growingPeriodsMin = 3;
+/** Under lasting overload: the longest wait in one queue, in ms. */
+const shortWaitMs = 300;
+/** Under lasting overload: the time that a client gives the leader for a request, in ms. */
+export const shortTimeoutMs = 1_000;
+
+export class LoadShedder {
+  #waitingCount = 0;
+  #periodStartMs = Number.NEGATIVE_INFINITY;
+  #arrivedCount = 0;
+  #servedCount = 0;
+  #growingPeriods = 0;
+  /** The longest wait that was expected during this overload, in ms. */
+  #expectedWaitMs = 0;
+  #overloadEndMs = Number.NEGATIVE_INFINITY;
+
+  onArrival(nowMs: number): void {
+    if (nowMs >= this.#periodStartMs + periodMs) this.#endPeriod(nowMs);
+    this.#arrivedCount++;
+    this.#waitingCount++;
+  }
+
+  /** Call it once for each arrival. */
+  onDeparture(isServed: boolean): void {
+    this.#waitingCount--;
+    if (isServed) this.#servedCount++;
+  }
+
+  isOverloadedFor(timeoutMs: number, nowMs: number): boolean {
+    return nowMs < this.#overloadEndMs && timeoutMs <= this.#expectedWaitMs;
+  }
+
+  /** Decides whether a waiting call is refused. */
+  sheds(arrivalMs: number, timeoutMs: number, nowMs: number): boolean {
+    if (nowMs - arrivalMs <= shortWaitMs || !this.isOverloadedFor(timeoutMs, nowMs)) return false;
+    this.#overloadEndMs = Math.max(this.#overloadEndMs, nowMs + periodMs);
+    return true;
+  }
+
+  #endPeriod(nowMs: number): void {
+    const [elapsedMs, servedCount] = [nowMs - this.#periodStartMs, this.#servedCount];
+    // A queue that serves nothing has an outage, after which it may drain quickly.
+    const isGrowing =
+      servedCount > 0 && this.#arrivedCount > servedCount && elapsedMs < 2 * periodMs;
+    this.#growingPeriods = isGrowing ? this.#growingPeriods + 1 : 0;
+    [this.#periodStartMs, this.#arrivedCount, this.#servedCount] = [nowMs, 0, 0];
+    if (this.#growingPeriods < growingPeriodsMin) return;
+    const earlierWaitMs = nowMs < this.#overloadEndMs ? this.#expectedWaitMs : 0;
+    this.#expectedWaitMs = Math.max(earlierWaitMs, (this.#waitingCount * elapsedMs) / servedCount);
+    // The margin reaches the end of the next period, which only an arrival can end.
+    this.#overloadEndMs = nowMs + periodMs + shortWaitMs;
+  }
+}

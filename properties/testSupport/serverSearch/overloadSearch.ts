@@ -1,0 +1,262 @@
+/**
+ * The workload of the search `sessions` that overloads replicated actors. Steps take virtual time,
+ * and calls arrive at a multiple of the capacity or in one burst. Every server and client has its
+ * own clock. In a run with faults, only the outcomes are checked. A seed determines a run.
+ */
+import { assign, createMachine } from 'xstate';
+import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { AsyncClient } from '../../../actors/client/asyncClient.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import type { RaftError } from '../../../actors/raftError.js';
+import { bootstrapServer, createServer, internalsOf, type Server } from '../../../actors/server.js';
+import { memoryStore } from '../../../actors/store/memoryStore.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import { sleep } from '../../../actors/time/retry.js';
+import type { ForwardRequest } from '../../../actors/transport/transport.js';
+import { proposal } from '../../../machines/entry.js';
+import { shardedConnection } from '../../../services/replicated/client/shardedConnection.js';
+import {
+  interrupterOption,
+  type Replicated,
+  replicate,
+} from '../../../services/replicated/replicate.js';
+import { toStored } from '../../../services/replicated/state/commandCodec.js';
+import { sharded } from '../../../services/sharding/shards/sharded.js';
+import { serverRandom } from '../../../sim/random.js';
+import { nextEventLoopTick } from '../../../testing/nodeTick.js';
+import { SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
+import { ManualClock } from '../manualClock.js';
+import { Dice } from '../runs/dice.js';
+import { clusterName, inMemory } from './networks.js';
+
+const ids = ['s1', 's2', 's3'];
+const loadMs = 9_000;
+const endMs = 90_000;
+
+export function drawOverload(seed: number) {
+  const dice = new Dice(seed);
+  return {
+    /** The store's front end sends without a session. */
+    caller: dice.pick(['sessionless', 'direct', 'routed'] as const),
+    load: dice.pick([2, 5, 'burst'] as const),
+    stepMs: dice.between(10, 25),
+    clientCount: dice.pick([1, 3]),
+    keyCount: dice.pick([1, 40]),
+    timeoutMs: dice.pick<number | undefined>([undefined, 3_000, 5_000]),
+    hasFaults: dice.oneIn(2),
+  };
+}
+
+type Options = ReturnType<typeof drawOverload>;
+
+/** Plays one run. Returns a description of what went wrong, if anything did. */
+export async function playOverload(
+  seed: number,
+  options = drawOverload(seed),
+): Promise<string | undefined> {
+  const clock = new ManualClock();
+  let end: { readonly violation?: string } | undefined;
+  new OverloadRun(seed, options, clock).play().then(
+    () => (end = {}),
+    (error: Error) => (end = { violation: error.message }),
+  );
+  while (clock.monotonicMs() < endMs) {
+    await nextEventLoopTick();
+    if (end !== undefined) return end.violation;
+    if (clock.deferred === 0) clock.stall(5);
+    clock.wake();
+    clock.turn();
+  }
+  return 'Progress: a call hangs';
+}
+
+function check(holds: boolean, law: string, problem: string): void {
+  if (!holds) throw new Error(`${law}: ${problem}`);
+}
+
+class OverloadRun {
+  readonly #options: Options;
+  readonly #clock: ManualClock;
+  readonly #dice: Dice;
+  readonly #network: ReturnType<typeof inMemory>;
+  readonly #machines: Replicated<any>;
+  readonly #servers: Server<any, any, any, any>[] = [];
+  readonly #callers: ((key: string, id: number) => Promise<string>)[] = [];
+  /** The outcome of each call, by its id. */
+  readonly #outcomes: string[] = [];
+
+  constructor(seed: number, options: Options, clock: ManualClock) {
+    [this.#options, this.#clock, this.#dice] = [options, clock, new Dice(seed + 1)];
+    this.#network = inMemory(clock, undefined);
+    const ledger = createMachine({
+      context: { ids: '' },
+      on: {
+        add: {
+          actions: assign(({ context, event }) => {
+            clock.stall(options.stepMs);
+            return { ids: `${context.ids} ${event.id}` };
+          }),
+        },
+      },
+    });
+    const interrupter = () =>
+      Object.assign(new SimulatedInterrupter(), { nowMs: () => clock.monotonicMs() });
+    this.#machines = replicate({ ledger }, { [interrupterOption]: interrupter } as never);
+  }
+
+  async play(): Promise<void> {
+    const { load, clientCount, hasFaults } = this.#options;
+    for (const id of ids) await this.#startServer(id);
+    await sleep(this.#clock, 1_000);
+    for (let n = 0; n < clientCount; n++) this.#addCaller();
+    for (let n = 0; n < clientCount; n++) await this.#call();
+    const { term } = this.#servers[0]!.status();
+    await Promise.all([
+      load === 'burst' ? this.#sendBurst() : this.#offer(load),
+      hasFaults ? this.#injectFaults() : this.#sendUrgent(),
+    ]);
+    this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
+    await this.#checkLedger();
+    await Promise.all(this.#servers.map((server) => server.stop()));
+  }
+
+  #expect(holds: boolean, problem: string): void {
+    check(holds || this.#options.hasFaults, 'Overload Is Shed', problem);
+  }
+
+  /** Returns a clock with another origin. With faults, it also runs at another speed. */
+  #drawClock(): Clock {
+    const [clock, offsetMs] = [this.#clock, this.#dice.between(0, 1e6)];
+    const speed = this.#options.hasFaults ? this.#dice.pick([0.75, 1, 1.5]) : 1;
+    return {
+      monotonicMs: () => offsetMs + speed * clock.monotonicMs(),
+      wallMs: () => (offsetMs % 500) + clock.wallMs(),
+      schedule: (ms, run) => clock.schedule(ms / speed, run),
+      defer: (run) => clock.defer(run),
+    };
+  }
+
+  async #startServer(id: string): Promise<void> {
+    const clock = this.#drawClock();
+    const member = {
+      id,
+      cluster: clusterName,
+      servers: Object.fromEntries(ids.map((other) => [other, other])),
+      store: memoryStore({ defer: (run) => clock.defer(run) }),
+      random: serverRandom(this.#dice.between(0, 2 ** 30), 0),
+    };
+    await bootstrapServer(member);
+    const neighbours = { execute: () => Promise.reject(new Error('there is one group')) };
+    const stateMachine =
+      this.#options.caller === 'routed'
+        ? sharded<any, any, any, any>(this.#machines, { group: 'main', isFirst: true, neighbours })
+        : this.#machines;
+    const transport = this.#network.transport(id);
+    this.#servers.push(
+      createServer<any, any, any, any>({ ...member, clock, transport, stateMachine }),
+    );
+    await this.#servers.at(-1)!.start();
+  }
+
+  #addCaller(): void {
+    const { caller, timeoutMs, hasFaults } = this.#options;
+    const [server, clock] = [this.#dice.pick(this.#servers), this.#drawClock()];
+    const port: RequestPort = {
+      request: (request, done) => {
+        const isResponseLost = hasFaults && this.#dice.oneIn(8);
+        internalsOf(server).port.request(request, (response) => isResponseLost || done(response));
+      },
+    };
+    const client = Object.assign(new AsyncClient<any, any, any, any>({ port, clock }), { clock });
+    const groups = { names: () => ['main'], connectionTo: () => client };
+    const connection = caller === 'routed' ? shardedConnection(groups, clock) : client;
+    this.#callers.push((key, id) => {
+      const event = { type: 'add', id };
+      if (caller === 'sessionless') return sendOnce(server, { machine: 'ledger', key, event });
+      return this.#machines
+        .actor(connection, 'ledger', key)
+        .execute(event, { timeoutMs })
+        .then(
+          () => 'done',
+          (error: RaftError) => error.outcome,
+        );
+    });
+  }
+
+  async #call(): Promise<void> {
+    const id = this.#outcomes.push('pending') - 1;
+    const caller = this.#callers[id % this.#callers.length]!;
+    this.#outcomes[id] = await caller(`${id % this.#options.keyCount}`, id);
+  }
+
+  #count(outcome: string): number {
+    return this.#outcomes.filter((it) => it === outcome).length;
+  }
+
+  async #sendBurst(): Promise<void> {
+    const { timeoutMs = 5_000, stepMs } = this.#options;
+    await Promise.all(Array.from({ length: (0.8 * timeoutMs) / stepMs }, () => this.#call()));
+    const failedCount = this.#outcomes.length - this.#count('done');
+    this.#expect(failedCount === 0, `${failedCount} calls of a burst failed`);
+  }
+
+  async #offer(factor: number): Promise<void> {
+    const [clock, { stepMs }] = [this.#clock, this.#options];
+    const [calls, startMs]: [Promise<void>[], number] = [[], clock.monotonicMs()];
+    for (; clock.monotonicMs() < startMs + loadMs; await sleep(clock, 10))
+      while (calls.length < (factor * (clock.monotonicMs() - startMs)) / stepMs)
+        calls.push(this.#call());
+    const share = (this.#count('done') * stepMs) / loadMs;
+    this.#expect(share >= 0.8, `only ${share} of the capacity succeeded`);
+    await sleep(clock, 2_000);
+    const [pending, unknown] = [this.#count('pending'), this.#count('unknown')];
+    this.#expect(pending === 0, `${pending} calls still wait 2 s after the load`);
+    this.#expect(unknown < calls.length / 100, `${unknown} of ${calls.length} calls are unknown`);
+    await Promise.all(calls);
+  }
+
+  async #sendUrgent(): Promise<void> {
+    await sleep(this.#clock, this.#dice.between(3_000, 5_000));
+    const startMs = this.#clock.monotonicMs();
+    const outcome = await sendOnce(this.#dice.pick(this.#servers), toStored({ kind: 'flush' }));
+    const ms = this.#clock.monotonicMs() - startMs;
+    check(outcome === 'done' && ms < 1_500, 'Accepted Work Goes First', `${outcome} in ${ms} ms`);
+  }
+
+  async #injectFaults(): Promise<void> {
+    for (let count = 0; count < 2; count++) {
+      await sleep(this.#clock, this.#dice.between(0, loadMs / 2));
+      const leader = this.#servers.find((server) => server.status().role === 'leader');
+      if (this.#dice.oneIn(2)) leader?.transferLeadership().catch(() => {});
+      const heal = this.#network.isolate(this.#dice.pick(ids), ids);
+      await sleep(this.#clock, this.#dice.between(0, 1_000));
+      heal();
+    }
+  }
+
+  async #checkLedger(): Promise<void> {
+    // A call that has ended too early may still be on its way.
+    await sleep(this.#clock, 2_000);
+    const { instances } = await this.#machines.list(this.#servers[0]!, { timeoutMs: 30_000 });
+    const counts = this.#outcomes.map(() => 0);
+    for (const { snapshot } of instances)
+      for (const id of snapshot.context.ids.split(' ').slice(1)) counts[Number(id)]!++;
+    for (const [id, outcome] of this.#outcomes.entries()) {
+      const count = counts[id]!;
+      const isTrue = outcome === 'unknown' ? count <= 1 : count === Number(outcome === 'done');
+      check(
+        isTrue,
+        'Refused Calls Have No Effect',
+        `call ${id} is ${outcome}, and ran ${count} times`,
+      );
+    }
+  }
+}
+
+/** Sends a command without a session, and resolves with the type of its response. */
+function sendOnce(server: object, command: object): Promise<string> {
+  const request = proposal('command', jsonCodec.encode(command)) as ForwardRequest;
+  return new Promise((resolve) =>
+    internalsOf(server).port.request(request, ({ type }) => resolve(type)),
+  );
+}
