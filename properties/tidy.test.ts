@@ -174,8 +174,9 @@ describe('imports', () => {
       applying: ['wire', 'time', ''],
       snapshots: ['wire', 'store', 'applying', 'observing', 'time', ''],
       transport: ['pending', 'wire', 'applying', 'observing', 'time', ''],
-      client: ['pending', 'transport', 'applying', 'time', ''],
-      routing: ['wire', 'pending', 'transport', 'applying', 'observing', 'time', ''],
+      overload: ['transport', 'applying', 'time'],
+      client: ['overload', 'pending', 'transport', 'applying', 'time', ''],
+      routing: ['overload', 'wire', 'pending', 'transport', 'applying', 'observing', 'time', ''],
       membership: [
         'pending',
         'client',

@@ -14,7 +14,6 @@ import { LoadShedder, shortTimeoutMs } from '../overload/loadShedder.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { timerMsMax } from './deadline.js';
 
 /**
  * Delivers requests to the current leader, in call order. The port calls `done` at most once per
@@ -35,6 +34,9 @@ export interface SessionClientOptions {
 
 /** Receives a request's outcome. Called once; must not throw. */
 export type OutcomeCallback = (outcome: CallOutcome) => void;
+
+/** The longest timeout that a request names, in ms. A port may not carry an infinite one. */
+const announcedMsMax = 2 ** 31 - 1;
 
 interface PendingCall {
   readonly done: OutcomeCallback;
@@ -152,7 +154,7 @@ export class SessionClient {
     const { startMs, timeoutMs: totalMs, admissionTimeoutMs } = pending;
     const waitedMs = nowMs - startMs;
     const remainingMs = (waitedMs < admissionTimeoutMs ? admissionTimeoutMs : totalMs) - waitedMs;
-    const limitMs = this.#shedder.isOverloadedFor(totalMs, nowMs) ? shortTimeoutMs : timerMsMax;
+    const limitMs = this.#shedder.isOverloadedFor(totalMs, nowMs) ? shortTimeoutMs : announcedMsMax;
     const timeoutMs = Math.min(limitMs, remainingMs);
     return { kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
   }

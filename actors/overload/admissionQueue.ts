@@ -17,9 +17,9 @@
 import { isCommandKind } from '../../machines/entry.js';
 import { overloadRefusal } from '../../machines/outcome.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
-import type { Respond } from '../routing/queryEvaluator.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { RequestClock } from '../time/requestClock.js';
+import type { ResponseCallback as Respond } from '../transport/pendingRequests.js';
 import type { ForwardRequest } from '../transport/transport.js';
 import { Backlog } from './backlog.js';
 import { LoadShedder } from './loadShedder.js';

@@ -4,7 +4,7 @@
  * A burst arrives at once and then drains, so its calls may wait for their whole timeout. Under
  * lasting overload, a long queue completes no more calls than a short one, and delays the recovery.
  * Overload counts as lasting if more calls arrived than were served in each of three seconds, and
- * the expected wait (Little's law) exceeds a call's timeout. Such a call may then wait only briefly,
+ * the expected wait (Little's law) exceeds a call's timeout. Such a call then waits only briefly,
  * until the queue has kept up for about a second.
  */
 
@@ -20,6 +20,7 @@ export class LoadShedder {
   #periodStartMs = Number.NEGATIVE_INFINITY;
   #arrivedCount = 0;
   #servedCount = 0;
+  #previousServedPerMs = 0;
   #growingPeriods = 0;
   /** The longest wait that was expected during this overload, in ms. */
   #expectedWaitMs = 0;
@@ -55,9 +56,12 @@ export class LoadShedder {
       servedCount > 0 && this.#arrivedCount > servedCount && elapsedMs < 2 * periodMs;
     this.#growingPeriods = isGrowing ? this.#growingPeriods + 1 : 0;
     [this.#periodStartMs, this.#arrivedCount, this.#servedCount] = [nowMs, 0, 0];
+    // Batches finish in lumps, so the rate is that of two periods.
+    const servedPerMs = (servedCount / elapsedMs + this.#previousServedPerMs) / 2;
+    this.#previousServedPerMs = servedCount / elapsedMs;
     if (this.#growingPeriods < growingPeriodsMin) return;
     const earlierWaitMs = nowMs < this.#overloadEndMs ? this.#expectedWaitMs : 0;
-    this.#expectedWaitMs = Math.max(earlierWaitMs, (this.#waitingCount * elapsedMs) / servedCount);
+    this.#expectedWaitMs = Math.max(earlierWaitMs, this.#waitingCount / servedPerMs);
     // The margin reaches the end of the next period, which only an arrival can end.
     this.#overloadEndMs = nowMs + periodMs + shortWaitMs;
   }

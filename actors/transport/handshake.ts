@@ -128,11 +128,18 @@ export class Handshake {
   /** Returns the steps of a handshake on a connection that this server opens to `receiverId`. */
   dialerHandshake(kind: ConnectionKind, receiverId: ServerId): DialerHandshake {
     const { clusterId } = this.#options;
+    let featureLevel: number | undefined;
     return {
+      get featureLevel() {
+        return featureLevel;
+      },
       hello: () => this.hello(kind, receiverId),
       validatePeerIdentity: (peerIdentity) =>
         validateServerIdentity(peerIdentity, clusterId, receiverId),
-      validateReply: (reply) => this.validateReply(reply, receiverId),
+      validateReply: (reply) => {
+        if (reply.type === 'accepted') ({ featureLevel } = reply);
+        return this.validateReply(reply, receiverId);
+      },
     };
   }
 

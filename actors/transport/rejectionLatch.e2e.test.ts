@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { overloadRefusal } from '../../machines/outcome.js';
 import {
   openPair,
   sessionlessRequest,
@@ -45,4 +46,35 @@ describe.each([
     await send(pair.a.forward('b', 1), 'command', 5);
     expect(arrived).toEqual([1, 2, 4, 5]);
   });
+
+  it('carries timeouts, and goes on after a refusal for overload', async () => {
+    expect(await timeoutsThrough(await createPair())).toEqual([70, 0]);
+  });
 });
+
+it('a server of an earlier release is sent no timeouts', async () => {
+  const pair = await tcpPair();
+  const options: TransportPair['options'] = (id) => ({
+    ...pair.options(id),
+    featureLevel: () => 6,
+  });
+  expect(await timeoutsThrough({ ...pair, options })).toEqual([undefined, undefined]);
+});
+
+/** Sends two commands to an overloaded leader, and returns the timeouts that arrive. */
+async function timeoutsThrough(pair: TransportPair): Promise<unknown[]> {
+  onTestFinished(() => pair.close());
+  await openPair(pair);
+  const arrived: unknown[] = [];
+  pair.b.forwarded$.subscribe((request) => {
+    arrived.push(request.timeoutMs);
+    request.answer(overloadRefusal);
+  });
+  const [stream, command] = [
+    pair.a.forward('b', 1),
+    sessionlessRequest('command', Uint8Array.of(1)),
+  ];
+  for (const timeoutMs of [70, 0])
+    await new Promise((resolve) => stream.request({ ...command, timeoutMs }, resolve));
+  return arrived;
+}

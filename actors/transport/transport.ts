@@ -156,7 +156,7 @@ export interface ForwardRequest {
   readonly answerBytesMax?: number | undefined;
   /**
    * How much longer the sender of a command waits for its result, in ms. The leader refuses what it
-   * cannot finish in that time. If the transport does not carry this field, forwarded commands wait.
+   * cannot finish in that time. If the transport drops this field, forwarded commands wait.
    */
   readonly timeoutMs?: number | undefined;
 }

@@ -1,7 +1,10 @@
 /** The module for `serve --machines`: a counter with a costly step, and a job that never ends. */
 import { assign, createMachine, setup } from 'xstate';
-import { activity } from '../../services/replicated/activities/activity.js';
-import { type Replicated, replicate } from '../../services/replicated/replicate.js';
+import type { Replicated } from '../../services/replicated/replicate.js';
+
+// The servers run the package, so the machines come from it too.
+const packageUrl = new URL('../../../dist/index.js', import.meta.url);
+const { activity, replicate }: typeof import('../../index.js') = await import(packageUrl.href);
 
 /** How often this process has started the job's activity. */
 export const attempts = { count: 0 };

@@ -60,7 +60,8 @@ export async function measureOverload(
   const normalMs = await meanLatencyMs(call);
   print(`Capacity: ${formatNumber(capacity)} calls/s. Latency: ${formatNumber(normalMs)} ms.`);
   const rows: string[][] = [];
-  let isMet = true;
+  let isMet = totals.done === callCount;
+  if (!isMet) print(`${callCount - totals.done} calls of the closed loops failed.`);
   for (const factor of loadFactors) {
     const [before, { term }] = [{ ...totals }, await target.cluster.leader()];
     const idleLoop = performance.eventLoopUtilization();

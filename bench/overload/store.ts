@@ -7,7 +7,8 @@ import { range, untilSuccess } from '../instances/systems/system.js';
 import type { Print } from '../table.js';
 import { measureOverload, type Target } from './openLoop.js';
 
-const script = `local x = 0 for i = 1, 30000 do x = (x + i) % 7 end return redis.call('INCR', KEYS[1])`;
+const script = `local x = 0 for i = 1, 10000 do x = (x + i) % 7 end
+  return redis.call('INCR', KEYS[1])`;
 const keys = range(999).map((n) => `k${n}`);
 
 export async function run(print: Print, seconds = 30): Promise<boolean> {

@@ -81,8 +81,8 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Definite Outcomes'],
     text: replaceIn(
       'machines/client/clientRequests.ts',
-      "return state === 'sent' || isUncertain;",
-      'return isUncertain;',
+      "return state === 'sent' || isUncertain",
+      'return isUncertain',
     ),
     unitTest: 'machines/client/rules/requests.test.ts',
   },
@@ -175,5 +175,38 @@ export const clientMutants: readonly Mutant[] = [
       '',
     ),
     unitTest: 'actors/serverActorInstalling.test.ts',
+  },
+  {
+    id: 'overload-fills-log',
+    bug: 'A leader admits commands however much work its log holds.',
+    breaks: ['Overload Is Shed', 'Accepted Work Goes First'],
+    text: replaceIn(
+      'actors/overload/admissionQueue.ts',
+      'this.#backlog.ms <= limitMs',
+      'limitMs >= 0',
+    ),
+    searchSpace: 'sessions',
+  },
+  {
+    id: 'urgent-command-waits',
+    bug: 'Operators and accepted work wait behind new commands.',
+    breaks: ['Accepted Work Goes First'],
+    text: replaceIn(
+      'actors/overload/admissionQueue.ts',
+      '!lacksMemory && this.#isUrgent(request)',
+      'false',
+    ),
+    searchSpace: 'sessions',
+  },
+  {
+    id: 'refusal-hides-attempt',
+    bug: 'A refused retry is reported as not done, although an earlier attempt may have run.',
+    breaks: ['Refused Calls Have No Effect'],
+    text: replaceIn(
+      'machines/client/rules/requests.ts',
+      'return !mayHaveEffect(',
+      'return true || !mayHaveEffect(',
+    ),
+    searchSpace: 'sessions',
   },
 ];

@@ -104,7 +104,7 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     breaks: [serializabilityLaw],
     text: replaceIn(
       'services/host/connections/remoteGroup.ts',
-      'ticket?.session.number(message, ticket) ?? message',
+      'ticket?.session.number(message, ticket, timeoutMs) ?? message',
       'message',
     ),
   },

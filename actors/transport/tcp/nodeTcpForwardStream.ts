@@ -157,8 +157,8 @@ export class TcpForwardStream implements ForwardStream {
   }
 
   /** Whether a request needs the peer's level, or would overtake a request that does. */
-  #mustAwaitHandshake({ kind, sequence }: ForwardRequest): boolean {
-    if (kind === 'watch' && sequence > 0) return true;
+  #mustAwaitHandshake({ kind, sequence, timeoutMs }: ForwardRequest): boolean {
+    if (timeoutMs !== undefined || (kind === 'watch' && sequence > 0)) return true;
     const hasHeldRequest = this.#heldRequests.some(([, , isBackground]) => !isBackground);
     return requiredFeatureLevel(kind) > 0 || hasHeldRequest;
   }

@@ -95,14 +95,14 @@ it('does not let a migrating slot block others', () => {
   expect(results).toEqual([]);
 });
 
-it('resends the commands that a batch did not reach', () => {
+it('resends the commands that a batch did not reach, and first the slots that had no turn', () => {
   const { submit, sent, completeBatch, results } = setUp();
   submit('a1 b1 c2');
   sent();
   completeBatch(0, 'x');
-  expect(sent()).toEqual(['b1 c2']);
+  expect(sent()).toEqual(['c2 b1']);
   completeBatch(1, 'y', 'z');
-  expect(results).toEqual(['a1$x', 'b1$y', 'c2$z']);
+  expect(results).toEqual(['a1$x', 'c2$y', 'b1$z']);
 });
 
 it.each([

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { SlowSteps } from './slowSteps.js';
 
-it('slow steps are expected briefly, and for a minute after two that could cause an election', () => {
+it('slow steps are expected briefly, and for a minute after two dangerous ones', () => {
   const log = { term: () => 1, hasPeers: () => true, excusePause: vi.fn() };
   const steps = new SlowSteps({ log, interrupter: {}, getStore: () => ({ version: 1 }) } as never);
   const at = (stampMs: number) => ({ index: stampMs, term: 1, stampMs });

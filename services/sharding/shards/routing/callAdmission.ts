@@ -20,7 +20,7 @@ export class CallAdmission {
     this.#roundTripsMs = [roundTripMs, this.#roundTripsMs[0]];
   }
 
-  /** Ends the calls that should not be sent. `wereRefused` says that the leader has refused them. */
+  /** Ends the calls that should not be sent. `wereRefused` says that the leader refused them. */
   refuseLate(calls: readonly RoutedCall[], nowMs: number, wereRefused = false): void {
     const [latestMs, earlierMs] = this.#roundTripsMs;
     const neededMs = 1.5 * Math.min(roundTripMsMax, latestMs, earlierMs);

@@ -19,6 +19,8 @@ import type { ShardRequest } from './shardRequest.js';
 /** The maximum size of a batch, in bytes. A server applies a whole batch without yielding. */
 const batchBytesMax = 256 * 1024;
 const batchLengthMax = 1000;
+/** The rest of a batch is not split into shorter batches than this. */
+const restLengthMin = 8;
 /** Commands larger than this are not batched across shards, because copying them costs too much. */
 const shortCommandBytesMax = 4 * 1024;
 
@@ -124,7 +126,7 @@ export class ShardSequencer<M, O> {
   };
 
   /** Sends commands that are first in all their queues, batched with the commands behind them. */
-  #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
+  #sendHeads(heads: readonly QueuedCommand<M, O>[], lengthMax = batchLengthMax): void {
     this.#isSending = true;
     const batches = new Map<string | undefined, Batch<M, O>>();
     for (const head of heads) {
@@ -135,6 +137,7 @@ export class ShardSequencer<M, O> {
       if (
         bytes !== undefined &&
         openBatch !== undefined &&
+        openBatch.commands.length + commands.length <= lengthMax &&
         this.#tryAdd(openBatch, commands, bytes)
       )
         continue;
@@ -211,7 +214,10 @@ export class ShardSequencer<M, O> {
         commands[index]!.isCompleted = true;
         commands[index]!.done(outcomes[index]!);
       }
-      if (shards.length > 0) this.#advance(shards);
+      // The rest of a batch goes out in parts that will fit, or it would queue again for each part.
+      const isPartial = outcomes.length < commands.length;
+      const lengthMax = isPartial ? Math.max(restLengthMin, outcomes.length) : batchLengthMax;
+      if (shards.length > 0) this.#advance(shards, lengthMax);
       else this.#sendHeads(commands.slice(outcomes.length));
     };
     const mixesShards = batching !== undefined && shards.length > 1;
@@ -227,7 +233,7 @@ export class ShardSequencer<M, O> {
    * Removes the completed commands from these shards' queues, and sends the next commands,
    * including those that the completion callbacks have just submitted.
    */
-  #advance(shards: readonly number[]): void {
+  #advance(shards: readonly number[], lengthMax: number): void {
     const nextHeads: QueuedCommand<M, O>[] = [];
     const servedHeads: QueuedCommand<M, O>[] = [];
     for (const shard of shards) {
@@ -245,7 +251,7 @@ export class ShardSequencer<M, O> {
     pushAll(nextHeads, servedHeads);
     // Defer nested sends, or a long run of synchronous failures would overflow the stack.
     if (this.#isSending) for (const head of nextHeads) this.#sendLater(head);
-    else if (nextHeads.length > 0) this.#sendHeads(nextHeads);
+    else if (nextHeads.length > 0) this.#sendHeads(nextHeads, lengthMax);
   }
 }
 
