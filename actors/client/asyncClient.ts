@@ -17,11 +17,15 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The options of a request that carries several calls. */
-export interface BatchOptions extends CallOptions {
-  /** The time within which the leader must finish or refuse it, in ms. Default: `timeoutMs`. */
+/** The options that only the library sets. */
+export interface InternalCallOptions extends CallOptions {
+  /** The time within which the leader must finish or refuse a batch, in ms. Default: `timeoutMs`. */
   readonly admissionTimeoutMs?: number | undefined;
+  /** Whether the call uses a second session, so that it does not queue behind ordinary calls. */
+  readonly isUrgent?: boolean | undefined;
 }
+
+export const urgentCall: InternalCallOptions = Object.freeze({ isUrgent: true });
 
 export type WatchOptions = Pick<CallOptions, 'signal'> & {
   /**
@@ -61,6 +65,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   /** @internal Commands go straight to one group, so replicated actors may batch them. */
   readonly isDirect = true;
   readonly #client: SessionClient;
+  readonly #urgentClient: SessionClient;
   readonly #watches: WatchRequests;
   readonly #codec: Codec;
   readonly #commandBytesMax: number;
@@ -69,6 +74,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
 
   constructor(options: AsyncClientOptions) {
     this.#client = new SessionClient(options);
+    this.#urgentClient = new SessionClient(options);
     this.#watches = new WatchRequests(options);
     this.#obstacle = options.obstacle;
     this.#codec = options.codec ?? jsonCodec;
@@ -120,26 +126,31 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   stop(reason = this.#stopReason): Promise<void> {
     this.#stopReason = reason;
     this.#watches.stop();
-    return new Promise((resolve) => this.#client.stop(resolve));
+    return new Promise((resolve) => {
+      let openCount = 2;
+      for (const client of [this.#urgentClient, this.#client])
+        client.stop(() => --openCount === 0 && resolve());
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 
-  #call<T>(kind: 'command' | 'query', payload: unknown, options: BatchOptions): Promise<T> {
+  #call<T>(kind: 'command' | 'query', payload: unknown, options: InternalCallOptions): Promise<T> {
     const { signal, timeoutMs = defaultTimeoutMs, admissionTimeoutMs } = options;
     signal?.throwIfAborted();
     const bytes = this.encode(kind, payload);
+    const client = options.isUrgent === true ? this.#urgentClient : this.#client;
     return new Promise((resolve, reject) => {
       let requestId = 0;
-      const abort = () => this.#client.abort(requestId);
+      const abort = () => client.abort(requestId);
       signal?.addEventListener('abort', abort, { once: true });
       const done = (outcome: CallOutcome): void => {
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
       };
-      requestId = this.#client.submit(kind, bytes, timeoutMs, done, admissionTimeoutMs);
+      requestId = client.submit(kind, bytes, timeoutMs, done, admissionTimeoutMs);
     });
   }
 

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import process from 'node:process';
+import { urgentCall } from '../../../../actors/client/asyncClient.js';
 import { oneLine } from '../../../../actors/sanitizeText.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
@@ -165,7 +166,7 @@ function portOf(
   let isFailing = false;
   return {
     execute(command, done) {
-      group.execute(command as never).then(
+      group.execute(command as never, urgentCall).then(
         (result) => {
           isFailing = false;
           onResult();

@@ -7,7 +7,10 @@
  * its commands before it runs any, so a rejected batch has no effect.
  */
 
-import { type BatchOptions, defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
+import {
+  defaultTimeoutMs,
+  type InternalCallOptions,
+} from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
@@ -302,7 +305,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     const attempt = { deadlineMs: latestDeadlineOf(open, nowMs), isShared: open.length > 1 };
     const { deadlineMs, isShared } = attempt;
     let { request } = first;
-    let options: BatchOptions | undefined = first.options;
+    let options: InternalCallOptions | undefined = first.options;
     if (isShared) {
       const commands = open.map((call) => call.request as C);
       request = codec.transactions!.order({ order: 'run', commands, isDivisible: true });
