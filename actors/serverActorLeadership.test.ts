@@ -64,6 +64,18 @@ describe('a leader with too many uncommitted bytes', () => {
     expect(s1.refusal(1)).toBeUndefined();
   });
 
+  it('has a separate allowance for the proposals of its state machine', () => {
+    const s1 = serving();
+    const own = proposal('command', new Uint8Array(60));
+    const isAccepted = () => 'index' in s1.actor.propose(own, () => {}, true);
+    for (let round = 0; round < 2; round++) {
+      s1.proposes(...bytes(500));
+      expect([isAccepted(), isAccepted(), isAccepted()]).toEqual([true, true, false]);
+      s1.clock.settle();
+      s1.isReplicated();
+    }
+  });
+
   it('accepts a command above the limit if nothing else is pending', () => {
     const s1 = serving();
     expect(s1.proposes(...bytes(500))).toBeDefined();

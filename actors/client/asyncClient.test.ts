@@ -1,10 +1,11 @@
 /** Tests the promise-based client: signals, codecs and typed errors. */
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { overloadRefusal } from '../../machines/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { RaftError } from '../raftError.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';
+import { AsyncClient, type AsyncClientOptions, urgentCall } from './asyncClient.js';
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
@@ -36,6 +37,25 @@ function rejectionOf(promise: Promise<unknown>): Promise<unknown> {
 }
 
 describe('AsyncClient', () => {
+  it.each([
+    [[0, 1], { code: 'RAFT_OVERLOADED', outcome: 'notDone' }],
+    [[1], { code: 'RAFT_TIMEOUT', outcome: 'unknown' }],
+  ])('ends a call whose attempts %j of two were refused with %j', async (refused, error) => {
+    const { clock, calls, client } = createTestClient();
+    const rejection = rejectionOf(client.execute(1, { timeoutMs: 2_010 }));
+    clock.advance(2_000);
+    expect(calls.map(({ request }) => request.timeoutMs)).toEqual([2_010, 10]);
+    for (const attempt of refused) calls[attempt]!.done(overloadRefusal);
+    clock.advance(10);
+    expect(await rejection).toMatchObject(error);
+  });
+
+  it('sends an urgent command while the others wait', () => {
+    const { calls, client } = createTestClient({ settings: { requestsInFlightMax: 1 } });
+    for (const n of [1, 2, 3]) void client.execute(n, n === 3 ? urgentCall : {});
+    expect(calls.map(({ request }) => request.bytes)).toEqual([json(1), json(3)]);
+  });
+
   it('encodes commands and queries, and decodes their results', async () => {
     const { calls, client } = createTestClient();
     const executed = client.execute({ add: 1 });

@@ -19,7 +19,7 @@ export interface CallOptions {
 
 /** The options that only the library sets. */
 export interface InternalCallOptions extends CallOptions {
-  /** The time within which the leader must finish or refuse a batch, in ms. Default: `timeoutMs`. */
+  /** The time in which the leader must finish or refuse a batch, in ms. Default: `timeoutMs`. */
   readonly admissionTimeoutMs?: number | undefined;
   /** Whether the call uses a second session, so that it does not queue behind ordinary calls. */
   readonly isUrgent?: boolean | undefined;

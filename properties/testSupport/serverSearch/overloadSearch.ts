@@ -40,8 +40,8 @@ export function drawOverload(seed: number) {
     caller: dice.pick(['sessionless', 'direct', 'routed'] as const),
     load: dice.pick([2, 5, 'burst'] as const),
     stepMs: dice.between(10, 25),
-    clientCount: dice.pick([1, 3]),
-    keyCount: dice.pick([1, 40]),
+    clientCount: dice.pick<number>([1, 3]),
+    keyCount: dice.pick<number>([1, 40]),
     timeoutMs: dice.pick<number | undefined>([undefined, 3_000, 5_000]),
     hasFaults: dice.oneIn(2),
   };

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { slow } from './testSupport/sampling.js';
+import { playOverload } from './testSupport/serverSearch/overloadSearch.js';
+
+const calm = { stepMs: 20, clientCount: 1, keyCount: 40, timeoutMs: undefined, hasFaults: false };
+
+it('a router sheds five times the capacity', async () => {
+  expect(await playOverload(1, { ...calm, caller: 'routed', load: 5 })).toBeUndefined();
+});
+
+for (const caller of ['sessionless', 'direct', 'routed'] as const)
+  it(`a ${caller} caller gets through a burst, and survives overload`, slow, async () => {
+    for (const load of ['burst', 2] as const)
+      for (const keyCount of [1, 40])
+        expect(await playOverload(2, { ...calm, caller, load, keyCount })).toBeUndefined();
+  });
