@@ -41,7 +41,7 @@ export function drawOverload(seed: number) {
     load: dice.pick([2, 5, 'burst'] as const),
     stepMs: dice.between(10, 25),
     clientCount: dice.pick<number>([1, 3]),
-    keyCount: dice.pick<number>([1, 40]),
+    keyCount: dice.pick<number>([1, 40, 999]),
     timeoutMs: dice.pick<number | undefined>([undefined, 3_000, 5_000]),
     hasFaults: dice.oneIn(2),
   };
@@ -194,7 +194,8 @@ class OverloadRun {
   }
 
   async #sendBurst(): Promise<void> {
-    const { timeoutMs = 5_000, stepMs } = this.#options;
+    // A router's default timeout restarts while its burst advances.
+    const { caller, timeoutMs = caller === 'routed' ? 15_000 : 5_000, stepMs } = this.#options;
     await Promise.all(Array.from({ length: (0.8 * timeoutMs) / stepMs }, () => this.#call()));
     const failedCount = this.#outcomes.length - this.#count('done');
     this.#expect(failedCount === 0, `${failedCount} calls of a burst failed`);
@@ -237,7 +238,10 @@ class OverloadRun {
   async #checkLedger(): Promise<void> {
     // A call that has ended too early may still be on its way.
     await sleep(this.#clock, 2_000);
-    const { instances } = await this.#machines.list(this.#servers[0]!, { timeoutMs: 30_000 });
+    const { instances } = await this.#machines.list(this.#servers[0]!, {
+      limit: 1_000,
+      timeoutMs: 30_000,
+    });
     const counts = this.#outcomes.map(() => 0);
     for (const { snapshot } of instances)
       for (const id of snapshot.context.ids.split(' ').slice(1)) counts[Number(id)]!++;

@@ -6,7 +6,7 @@ import { replicate } from '../replicate.js';
 
 it('concurrent calls succeed although their results do not fit into one entry', async () => {
   onTestFinished(overrideLimits({ resultBytesPerEntryMax: 4_000 }));
-  const actions = raise<any, any, any>(
+  const actions = raise<any, any, any, any>(
     { type: 'remind', text: 'x'.repeat(1_000) },
     { delay: 60_000 },
   );

@@ -13,11 +13,14 @@ const roundTripMsMax = 200;
 
 export class CallAdmission {
   readonly shedder = new LoadShedder();
+  /** When each group last completed a command, in monotonic ms. */
+  readonly lastResponseMsByGroup = new Map<string, number>();
   /** The two latest round trips. The shorter one counts, since one may span an outage. */
   #roundTripsMs: readonly [number, number] = [0, 0];
 
-  onResponse(roundTripMs: number): void {
-    this.#roundTripsMs = [roundTripMs, this.#roundTripsMs[0]];
+  onResponse(group: string, sentMs: number, nowMs: number): void {
+    this.lastResponseMsByGroup.set(group, nowMs);
+    this.#roundTripsMs = [nowMs - sentMs, this.#roundTripsMs[0]];
   }
 
   /** Ends the calls that should not be sent. `wereRefused` says that the leader refused them. */

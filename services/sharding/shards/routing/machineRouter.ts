@@ -319,10 +319,13 @@ export class MachineRouter<C, R, Q = never, A = never> {
     const onResponse = (response: Settled): void => {
       const outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);
       const redirect = redirectOf(outcome);
-      const responseMs = isFromGroup(response) ? clock.monotonicMs() : undefined;
+      let responseMs = isFromGroup(response) ? clock.monotonicMs() : undefined;
+      if (responseMs !== undefined) admission?.onResponse(group, nowMs, responseMs);
+      const isRefused = admission !== undefined && isRefusedForOverload(response);
+      // A burst goes on while its group completes other parts of it.
+      if (isRefused) responseMs = admission.lastResponseMsByGroup.get(group);
       for (const call of open) call.onAttemptEnded(responseMs, redirect);
-      if (responseMs !== undefined) admission?.onResponse(responseMs - nowMs);
-      if (admission !== undefined && isRefusedForOverload(response)) {
+      if (isRefused) {
         // The calls that have time left keep their places in their shards' queues.
         admission.refuseLate(open, clock.monotonicMs(), true);
         return void scheduleRetry(clock, 'proposal', () => this.#send(group, calls, done));
