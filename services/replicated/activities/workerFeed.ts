@@ -53,7 +53,10 @@ export class WorkerFeed {
     const { version, release } = store;
     // This comes first, so that a malformed query throws at once, and never during an entry.
     const knownClaims = new Map(
-      known.map(([number, token, reports]) => [Number(number), { token: Number(token), reports }]),
+      known.map(([number, token, reports]) => [
+        number,
+        { token, reports, key: `${number} ${token}` },
+      ]),
     );
     if (version < after) return { version: after, release, changed: [], ended: [] };
     const held = store.activities.byWorker.get(claimsOf) ?? new Set();
@@ -75,7 +78,7 @@ export class WorkerFeed {
     const ended = [...knownClaims.keys()].filter((number) => !held.has(number));
     const codes: Record<number, AbortCode> = {};
     for (const number of [...ended, ...changed.map(({ activity }) => activity.number)]) {
-      const key = `${number} ${knownClaims.get(number)?.token}`;
+      const key = knownClaims.get(number)?.key ?? '';
       const code = this.#codes.get(key) ?? this.#olderCodes.get(key);
       if (code !== undefined) codes[number] = code;
     }

@@ -25,7 +25,10 @@ interface Process extends ActivityWorkerOptions {
 
 /** Starts one server. The attempts of a `job` hang, and those of a `payment` succeed. */
 async function setUp(options: ActivityOptions = {}) {
-  const codeOf = ({ src = 'work', version = 1 }: Process, onCall = (_: ActivityCall) => {}) => {
+  const codeOf = (
+    { src = 'work', version = 1 }: Process,
+    onCall?: (call: ActivityCall) => void,
+  ) => {
     const calls: ActivityCall[] = [];
     const machineOf = (logic: object) => {
       const invoke = {
@@ -38,7 +41,7 @@ async function setUp(options: ActivityOptions = {}) {
       const config = { context: ({ input }: any) => input, initial: 'busy', states };
       return createMachine(config as never, { actors: { [src]: logic } } as never);
     };
-    const work = activity((call) => (calls.push(call), onCall(call), never), options);
+    const work = activity((call) => (calls.push(call), onCall?.(call), never), options);
     const charts = { job: machineOf(work), payment: machineOf(activity(async () => {})) };
     return { calls, machines: replicate(charts, { version }) as Replicated<any> };
   };
@@ -139,7 +142,7 @@ it.each([0, 5_000])(
       await wait(12_000);
       if (worker.state.isDead) [worker, deaths] = [await spawn({ poisonMs }), deaths + 1];
       else
-        for (const { input } of [...worker.calls])
+        for (const { input } of worker.calls.splice(0))
           await run(actor(input as string).execute({ type: 'cancel' }));
     }
     expect([deaths, await byState()]).toEqual([5, { failed: 1, over: 3 }]);
