@@ -3,12 +3,13 @@
  * hold in every reachable state (AG p in CTL), and a goal must stay reachable from each (AG EF p).
  *
  * Invariant: without `abstract`, a counterexample is real, even if the search is incomplete. A
- * state whose successors are not all known therefore counts as able to reach every goal, and a path
- * that a real actor may not follow is reported as unconfirmed. Code that is only handed an object
- * is taken not to change it on that path. model/auditedModel.ts defines "complete".
+ * state that was not explored therefore counts as able to reach every goal, and a path that a real
+ * actor may not follow needs a confirmation (confirmation.ts). model/auditedModel.ts defines
+ * "complete".
  */
 
 import type {
+  AnyMachineSnapshot,
   AnyStateMachine,
   AnyStateNode,
   EventFromLogic,
@@ -17,23 +18,27 @@ import type {
 } from 'xstate';
 import { activeStateNodes } from '../machines/xstateInternals.js';
 import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import {
+  type Condition,
+  Confirmation,
+  type Failure,
+  replayOf,
+  saveContents,
+} from './confirmation.js';
 import { CoverageCounter } from './coverage.js';
 import type { SearchPath } from './explore.js';
 import { eventsText, messageOf, stateKeyText } from './formatState.js';
-import { argumentUsesOf, freeUsesOf } from './model/argumentUses.js';
-import { AuditedModel, type AuditedState } from './model/auditedModel.js';
-import { ignoresData, transitionsOf } from './model/chartFunctions.js';
-import { createModel } from './model/createModel.js';
+import { AuditedModel } from './model/auditedModel.js';
+import { transitionsOf } from './model/chartFunctions.js';
+import { isMachine } from './model/childActors.js';
 import { statesIn } from './model/model.js';
-import { ModelPlatform } from './model/modelPlatform.js';
 import {
   type ModelSearch,
   type SearchOptions,
   searchModel,
   searchOptionNames,
 } from './modelSearch.js';
-import { stepOf } from './replay.js';
-import { type TestEvent, waitOf } from './systemUnderTest.js';
+import type { TestEvent } from './systemUnderTest.js';
 
 type Conditions<M extends AnyStateMachine> = Readonly<
   Record<string, (snapshot: SnapshotFrom<M>) => boolean>
@@ -122,6 +127,7 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     Object.keys({ ...invariants, ...canReach }).length === 0
   )
     throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
+  const restore = saveContents([machine.config.context, options.input]);
   const model = new AuditedModel(machine, options);
   const explored = searchModel(machine, { ...options, limit } as never, warnings, model);
   const { graph, shortestPaths, isTruncated, inferred, search, states } = explored;
@@ -141,6 +147,10 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   model.checkOutside(
     Array.from(shortestPaths.values(), ({ state }) => state),
     [invariants, canReach].flatMap(Object.values),
+    () =>
+      Object.values(invariants).some((condition) =>
+        forbidsErrors(condition, shortestPaths.values()),
+      ),
   );
   const arrivalsWhere = (property: string, condition: Condition, result: boolean) =>
     model.platform.runStep(0, () =>
@@ -151,7 +161,7 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
       property,
       condition,
       path,
-      problem: 'does not hold',
+      problem: 'does not hold' as const,
     })),
   );
   const goals = Object.entries(canReach).map(([property, condition]) => ({
@@ -170,118 +180,100 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
       const hopeful = statesThatReach(graph, [...keys, ...unexplored, ...uncertain]);
       return [...shortestPaths]
         .filter(([key]) => !hopeful.has(key))
-        .map(([, path]) => ({ property, condition, path, problem: 'is out of reach' }));
+        .map(([key, path]) => ({
+          key,
+          property,
+          condition,
+          path,
+          problem: 'is out of reach' as const,
+        }));
     });
-  const candidates = [...violations, ...deadEndsIf(hasGaps)].sort(
+  const certain = new Set(deadEndsIf(hasGaps).map(({ property, key }) => `${property} ${key}`));
+  const deadEnds = deadEndsIf(inferred.gaps.size > 0).map((it) => ({
+    ...it,
+    doubtfulKey: certain.has(`${it.property} ${it.key}`) ? undefined : it.key,
+  }));
+  const candidates: Failure[] = [...violations, ...deadEnds].sort(
     (a, b) => a.path.length - b.path.length,
   );
-  const isReal = (candidate: Failure): boolean => {
-    const { initial, steps, state } = candidate.path;
-    const isDoubtful = model.isUntrusted || (state as AuditedState).isDoubtful;
-    if (isDoubtful && (model.maySkipEvents || !holdsForAnyData(machine, candidate))) return false;
-    const meetsUnknownChild = [initial, ...steps].some(
-      (step) => model.childGaps(step, inferred.listedIds).length > 0,
-    );
-    if (meetsUnknownChild && !recursWithChildren(machine, options as never, candidate))
-      return false;
-    return recursWithOtherSeeds(machine, options as never, candidate);
-  };
-  const [shortest] = candidates;
-  const failure =
-    model.gaps.size === 0 ? shortest : candidates.slice(0, candidatesMax).find(isReal);
-  const unconfirmed =
-    failure === undefined && model.gaps.size > 0
-      ? (shortest ?? deadEndsIf(inferred.gaps.size > 0)[0])
-      : undefined;
-  if (unconfirmed !== undefined)
-    warnings.add(`in the model, but perhaps not in a real actor, ${failureText(unconfirmed)}`);
+  if (model.isUntrusted) restore();
+  const confirmation = new Confirmation(machine, options as never, model, explored);
+  let counterexample: Counterexample<M> | undefined;
+  const tried = candidates
+    .filter((it, index) => index < candidatesMax || ('key' in it && it.doubtfulKey === undefined))
+    .slice(0, 2 * candidatesMax);
+  for (const failure of tried) {
+    const snapshot = confirmation.snapshotOf(failure);
+    counterexample = snapshot && counterexampleOf(failure, model.lines, snapshot);
+    if (counterexample !== undefined) break;
+  }
+  counterexample ??= confirmedByChildren(machine, options as never, tried, model.lines);
+  if (counterexample === undefined && candidates.length > 0)
+    warnings.add(`in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`);
   const taken = new Set(arrivals.flatMap(({ path }) => path.state.lines));
   const untaken = search.model.lines.filter(
     (name) => !taken.has(name) && !Object.hasOwn(unreachable, name),
   );
   if (untaken.length > 0) warnings.add(`these transitions were never taken: ${namesText(untaken)}`);
-  if (failure === undefined) warnings.assertNone();
+  if (counterexample === undefined) warnings.assertNone();
   const isComplete = !isTruncated && !hasGaps && model.proofGaps.size === 0 && racing.length === 0;
   return {
-    ok: isComplete && failure === undefined,
+    ok: isComplete && counterexample === undefined,
     isComplete,
     states,
-    counterexample: failure && counterexampleOf(failure, search.model.lines),
+    counterexample,
     warnings: warnings.messages,
   };
 }
 
-type Condition = (snapshot: any) => unknown;
+/** The most failures of an incomplete search that are replayed. Certain dead ends count apart. */
+const candidatesMax = 1_000;
 
-/** A path to a state in which `condition` is false. */
-interface Failure {
-  readonly property: string;
-  readonly condition: Condition;
-  readonly path: SearchPath;
-  readonly problem: string;
-}
-
-/** The most failures of an incomplete search that are replayed, and the seeds for each. */
-const candidatesMax = 100;
-const seedCount = 32;
-
-/** Whether a failure follows from states and events alone, so that wrong data cannot fake it. */
-function holdsForAnyData(machine: AnyStateMachine, { path, condition }: Failure): boolean {
-  const { initial, steps } = path;
-  return (
-    freeUsesOf(condition).length === 0 &&
-    argumentUsesOf(condition).every((use) =>
-      /^(?:value|matches|hasTag)$/u.test(use.path[1] ?? use.name ?? ''),
-    ) &&
-    [initial, ...steps].every(({ children = [] }) => children.length === 0) &&
-    ignoresData(
-      machine,
-      steps.map(({ event }) => event.type),
-    )
-  );
-}
-
-/** Whether a failure also happens with other random numbers, and with a clock that advances. */
-function recursWithOtherSeeds(
-  machine: AnyStateMachine,
-  options: SearchOptions<AnyStateMachine>,
-  { path, condition }: Failure,
-): boolean {
-  const recurs = (seed: number): boolean => {
-    const platform = new ModelPlatform({ seed });
-    const model = createModel(machine, options, { platform, allowsCrash: true });
-    let state = model.initialState();
-    for (const event of replayOf(path)) state = stepOf(model, state, event);
-    const { snapshot } = state;
-    return (
-      snapshot.matches(path.state.snapshot.value) && !platform.runStep(0, () => condition(snapshot))
-    );
-  };
+/** Whether an invariant that holds would fail if an action threw. */
+function forbidsErrors(condition: Condition, paths: Iterable<SearchPath>): boolean {
+  const error = new Error('an action has thrown');
   try {
-    return Array.from({ length: seedCount }, (_, index) => index + 1).every(recurs);
+    return [...paths].some(
+      ({ state: { snapshot } }) =>
+        !condition({ ...snapshot, status: 'error', error }) && condition(snapshot),
+    );
   } catch {
-    return false; // The machine has left the path, so one of its events cannot happen.
+    return true;
   }
 }
 
-/** Whether a path has the same end if the child machines run, and none of them sets a timer. */
-function recursWithChildren(
+/** Returns a failure that needs a child machine's result, if the running child can cause it too. */
+function confirmedByChildren(
   machine: AnyStateMachine,
-  options: SearchOptions<AnyStateMachine>,
-  { path }: Failure,
-): boolean {
+  options: CheckChartOptions<AnyStateMachine>,
+  failures: readonly Failure[],
+  names: readonly string[],
+): Counterexample<any> | undefined {
+  const withChild = failures.filter(({ path }) =>
+    [path.initial, ...path.steps].some(({ pending }) =>
+      pending.some(({ logic }) => isMachine(logic)),
+    ),
+  );
+  if (withChild.length === 0) return undefined;
   try {
-    const model = new AuditedModel(machine, { ...options, children: true });
-    const states = [model.initialState()];
-    for (const event of replayOf(path)) states.push(stepOf(model, states.at(-1)!, event));
-    return (
-      model.gaps.size === 0 &&
-      states.every((state) => model.childGaps(state, new Set()).length === 0) &&
-      states.every(({ clock }) => clock.timers.every(({ owner }) => owner === 0)) &&
-      stateKeyText(states.at(-1)!.snapshot) === stateKeyText(path.state.snapshot)
-    );
+    const { counterexample: real } = checkChart(machine, {
+      ...options,
+      children: true,
+      limit: Math.min(options.limit ?? 500, 500),
+      strict: false,
+      onWarning() {},
+    });
+    return withChild
+      .map((it) => counterexampleOf(it, names, it.path.state.snapshot))
+      .find(
+        ({ property, snapshot, transitions }) =>
+          property === real?.property &&
+          stateKeyText(snapshot) === stateKeyText(real.snapshot) &&
+          names.every((name) => transitions[name] === real.transitions[name]),
+      );
   } catch {
-    return false; // The path has a result that its child machine does not give.
+    options.signal?.throwIfAborted();
+    return undefined; // The child machine cannot run in a model.
   }
 }
 
@@ -314,14 +306,6 @@ function statesAround(target: AnyStateNode): AnyStateNode[] {
 
 function failureText({ property, problem, path }: Failure): string {
   return `${property} ${problem} ${whenText(path)}`;
-}
-
-/** Returns the events and waits of a path, in the form that `testEvents` replays. */
-function replayOf({ initial, steps }: SearchPath): EventObject[] {
-  return steps.flatMap(({ event, clock, isTimer }, index) => {
-    const afterMs = clock.nowMs - (steps[index - 1] ?? initial).clock.nowMs;
-    return afterMs > 0 && isTimer !== true ? [waitOf(afterMs), event] : [event];
-  });
 }
 
 function whenText({ steps }: SearchPath): string {
@@ -370,13 +354,10 @@ function statesThatReach(
 function counterexampleOf(
   failure: Failure,
   transitionNames: readonly string[],
+  snapshot: AnyMachineSnapshot,
 ): Counterexample<any> {
   const { property, path } = failure;
-  const {
-    initial,
-    steps,
-    state: { snapshot },
-  } = path;
+  const { initial, steps } = path;
   const counter = new CoverageCounter();
   counter.addPath([initial, ...steps]);
   return {

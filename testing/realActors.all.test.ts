@@ -1,34 +1,47 @@
 /** Compares the verdicts on random charts with real XState actors. */
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { checkChart } from './checkChart.js';
 import { NotAllTaken, testPaths } from './testPaths.js';
 import {
   chooser,
   describeState,
+  outsideUses,
   RealRun,
   randomChart,
+  setOutside,
 } from './testSupport/randomCharts.fixture.js';
 
 const chartCount = 50;
+/** Further charts use something outside the model. */
+const outsideCount = 3 * outsideUses.length;
 
 function caseOf(seed: number) {
   const choose = chooser(seed);
-  const machine = randomChart(choose);
+  const machine = randomChart(
+    choose,
+    'root',
+    seed > chartCount ? outsideUses[seed % outsideUses.length] : undefined,
+  );
   const options = { children: seed % 2 === 0, limit: 60, onWarning() {} };
   const textOf = (snapshot: AnyMachineSnapshot) => describeState(snapshot, options.children);
-  const visited = new Set<string>();
-  const Any = (snapshot: AnyMachineSnapshot) => visited.add(textOf(snapshot)).size > 0;
-  const verdict = checkChart(machine, { ...options, invariants: { Any } });
+  const snapshots: AnyMachineSnapshot[] = [];
+  const Any = (snapshot: AnyMachineSnapshot) => {
+    snapshots.push(snapshot);
+    return true;
+  };
+  const verdict = checkChart(machine, { ...options, canReach: { Any } });
+  const visited = new Set(snapshots.map(textOf));
   return { name: `chart ${seed}`, choose, machine, options, textOf, visited, verdict };
 }
 
 const isAfter = ({ type }: EventObject) => /^xstate\.after\.[1-9]/u.test(type);
 
 describe('on random charts', () => {
+  afterEach(() => setOutside(false));
   let cached: ReturnType<typeof caseOf>[] | undefined;
   const all = () =>
-    (cached ??= Array.from({ length: chartCount }, (_, index) => caseOf(index + 1)));
+    (cached ??= Array.from({ length: chartCount + outsideCount }, (_, index) => caseOf(index + 1)));
 
   it('a complete search has every state that a real actor reaches', async () => {
     let count = 0;
@@ -38,6 +51,7 @@ describe('on random charts', () => {
       for (let walk = 0; walk < 20; walk++) {
         const run = new RealRun(machine, choose);
         for (let step = 0; step < 15; step++) {
+          if (step % 5 === 4) setOutside(choose([true, false]));
           await run.takeRandomStep();
           expect([...visited], name).toContain(textOf(run.actor.getSnapshot()));
         }
@@ -55,6 +69,7 @@ describe('on random charts', () => {
         { invariants: { Avoid: (snapshot: AnyMachineSnapshot) => !isThere(snapshot) } },
         { canReach: { Goal: isThere } },
       ]) {
+        setOutside(false);
         const { counterexample } = checkChart(machine, { ...options, ...property });
         if (counterexample === undefined) continue;
         count++;
@@ -78,7 +93,8 @@ describe('on random charts', () => {
   it('testPaths passes a chart against itself', async () => {
     let count = 0;
     for (const { name, choose, machine, options, textOf, verdict } of all()) {
-      if (/reads|only built-in|does not run/u.test(verdict.warnings.join())) continue;
+      if (/reads|uses|may throw|only built-in|does not run/u.test(verdict.warnings.join()))
+        continue;
       const sut = () => {
         const run = new RealRun(machine, choose);
         return {

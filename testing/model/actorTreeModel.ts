@@ -142,7 +142,7 @@ export class ActorTreeModel implements Model {
  * Names the transitions of a machine and its children. For example, `payment > open: pay line 1` is
  * the first transition for the event `pay` in state `open` of the child `payment`.
  */
-class TransitionNames {
+export class TransitionNames {
   readonly #machines = new Set<AnyStateMachine>();
   readonly #names = new Map<AnyTransitionDefinition, string>();
 
@@ -174,22 +174,29 @@ const inertLogic: AnyActorLogic = fromTransition(() => undefined, undefined);
 const { raise, sendTo, cancel, spawnChild, stopChild } = builtInActionTypes;
 const actionsToRun: ReadonlySet<string> = new Set([raise, sendTo, cancel, spawnChild, stopChild]);
 
+interface TreeHooks extends ModelHooks {
+  /** Returns what runs in place of one of the user's own actions. */
+  substitute?(action: BoundAction): BoundAction['exec'];
+  /** Whether a child machine does not run, because the test supplies its results. */
+  isReplaced?(actor: AnyActorRef): boolean;
+}
+
 /** A live tree of XState actors. It records the transitions and timers of its latest step. */
-class ActorTree implements SystemHost {
+export class ActorTree implements SystemHost {
   lines: string[] = [];
   clock = initialClock;
   /** The finished children of each machine. */
   readonly #finished = new Map<AnyActorRef, readonly Child[]>();
   /** The real logic of each actor that does not run, until the actor gets its result. */
   readonly #stubs = new Map<AnyActorRef, AnyActorLogic>();
-  readonly #hooks: ModelHooks;
+  readonly #hooks: TreeHooks;
   /** The parent of the root, which is outside the model. */
   #parent: AnyActorRef | undefined;
   readonly #names: TransitionNames;
   readonly #system = new HostedSystem(this);
   readonly #actors: AnyActorRef[] = [];
 
-  constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames, hooks: ModelHooks) {
+  constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames, hooks: TreeHooks) {
     this.#hooks = hooks;
     this.#names = names;
     const root = this.#system.createRoot(machine, machine.id, input);
@@ -279,7 +286,8 @@ class ActorTree implements SystemHost {
     if (this.#actors.length === 0) this.#parent = giveIdleParent(actor);
     this.#actors.push(actor);
     const logic = hostedActor.logicOf(actor);
-    if (isMachine(logic)) this.#names.add(logic, `${logic.id} > `);
+    const isReplaced = this.#actors.length > 1 && this.#hooks.isReplaced?.(actor) === true;
+    if (isMachine(logic) && !isReplaced) this.#names.add(logic, `${logic.id} > `);
     else {
       this.#stubs.set(actor, logic);
       hostedActor.setLogic(actor, inertLogic);
@@ -287,7 +295,9 @@ class ActorTree implements SystemHost {
     const withoutEffects = (action: BoundAction): BoundAction => {
       this.#hooks.onAction?.(action);
       this.#finished.set(actor, finishedAfterAction(this.#finishedOf(actor), action));
-      return actionsToRun.has(action.type) ? action : { ...action, exec: undefined };
+      return actionsToRun.has(action.type)
+        ? action
+        : { ...action, exec: this.#hooks.substitute?.(action) };
     };
     hostedActor.intercept(actor, withoutEffects, () => {});
   }

@@ -18,8 +18,6 @@ export interface ArgumentUse {
    */
   readonly kind: 'read' | 'escape' | 'copy' | 'call' | 'write';
   readonly name?: string;
-  /** Whether a `write` also yields the value that it increments. */
-  readonly isCounter?: boolean;
   /** If the value escapes as a whole argument of a free function: that function, and where. */
   readonly callee?: { readonly path: Path; readonly position: number } | undefined;
 }
@@ -128,13 +126,6 @@ class Analysis {
     return /^(?:const|let|var)$/u.test(start?.text ?? '');
   }
 
-  /** Whether an increment is part of an expression, as in `++count > 3`. */
-  #isCounter(start: number, end: number): boolean {
-    const isStep = (at: number) => /^(?:\+\+|--|[-+]=)$/u.test(this.#text(at));
-    const before = this.#text(start - (isStep(start - 1) ? 2 : 1));
-    return (isStep(start - 1) || isStep(end)) && !/^[;{})]$/u.test(before);
-  }
-
   #isFree(at: number): boolean {
     const text = this.#text(at);
     const isMethodName = at === 0 && this.#text(1) === '(';
@@ -148,7 +139,7 @@ class Analysis {
   #addFreeUse(at: number): void {
     const name = this.#text(at);
     if (!/^[.[]$/u.test(this.#text(at + 1)) && this.#isAssigned(at, at + 1))
-      this.uses.push({ path: [], kind: 'write', name, isCounter: this.#isCounter(at, at + 1) });
+      this.uses.push({ path: [], kind: 'write', name });
     else this.#addUse(at, [name], 0);
   }
 
@@ -221,12 +212,7 @@ class Analysis {
     const pattern = this.#tokens[start - 2]?.partner ?? start - 2;
     const isDeclared = before === '=' && /^(?:const|let|var)$/u.test(this.#text(pattern - 1));
     if (isMember && this.#isAssigned(start, end))
-      this.uses.push({
-        path: holder,
-        kind: 'write',
-        name: path.at(-1)!,
-        isCounter: this.#isCounter(start, end),
-      });
+      this.uses.push({ path: holder, kind: 'write', name: path.at(-1)! });
     else if (isMember && this.#text(after === '.' ? end + 1 : end) === '(')
       this.uses.push({ path: holder, kind: 'call', name: path.at(-1)! });
     else if (isDeclared && endsValue && depth < aliasesMax) this.#bind(pattern, path, depth + 1);

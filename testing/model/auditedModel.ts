@@ -7,8 +7,8 @@
  * - Values whose whole state `valueKey` shows, and functions and symbols that are constants.
  * - Child machines that run, promises, callbacks of the root, and actors whose events are listed.
  * - Actions, promises and callbacks whose source only reads actors and the context. The model
- *   cannot run them, because they have side effects.
- * - Variables outside the chart that no loaded code assigns.
+ *   cannot run them, because they have side effects. An action must also pass a dry run.
+ * - Steps whose functions are known to be pure, as purity/outsideReads.ts defines it.
  */
 import type {
   AnyActor,
@@ -20,21 +20,25 @@ import type {
 import {
   type BoundAction,
   hostedActor,
+  implementationsOf,
+  invokedSources,
   isCallbackLogic,
   isPromiseLogic,
 } from '../../machines/xstateInternals.js';
 import { namesText } from '../../properties/warnings.js';
 import { type ValueKey, valueKey } from '../../sim/valueKey.js';
-import { historyText } from '../formatState.js';
+import { historyText, messageOf } from '../formatState.js';
+import { isMutable } from '../purity/confinement.js';
+import { DryRun } from '../purity/dryRun.js';
+import { Closures, withoutMock } from '../purity/nodeClosures.js';
+import { type Doubt, OutsideReads } from '../purity/outsideReads.js';
 import { hasThrow } from './argumentUses.js';
-import { functionsIn, readsInput, runningFunctionsOf } from './chartFunctions.js';
+import { readsInput, runningFunctionsOf } from './chartFunctions.js';
 import { isActor, isGeneratedId, isMachine, type PendingChild } from './childActors.js';
 import { type ChildrenOptions, createModel } from './createModel.js';
-import { effectOf } from './hiddenEffects.js';
-import type { Model, ModelStart, ModelState } from './model.js';
+import { effectOf, referencesIn } from './hiddenEffects.js';
+import { type Model, type ModelStart, type ModelState, statesIn } from './model.js';
 import { ModelPlatform } from './modelPlatform.js';
-import { Closures, withoutMock } from './nodeClosures.js';
-import { OutsideState } from './outsideState.js';
 
 interface AuditOptions extends ModelStart, ChildrenOptions {
   readonly events?: unknown;
@@ -55,6 +59,21 @@ const earlySteps = { count: 16, repeats: 12 };
 /** A transition is repeated this many times, and later only if it stores an unknown object. */
 const repeatsPerTransition = 50;
 
+const provideRemedy = 'replace the code with `machine.provide`';
+const doubtMessages: Readonly<Record<Doubt, (names: string) => string>> = {
+  variable: (names) =>
+    `the chart reads ${names}, which may be assigned; use a constant, or move it into the context or input`,
+  object: (names) =>
+    `the chart reads ${names}, which other code may change; freeze the object and its parts, or move it into the context or input`,
+  platform: (names) =>
+    `the chart uses ${names}, which is not known to be pure; pass the value in an event or the input, or ${provideRemedy}`,
+  unreadable: (names) =>
+    `the search cannot see ${names}; run it in Node, move the value into the input, or ${provideRemedy}`,
+  'the clock': (names) => `the chart reads the clock with ${names}; pass the value in an event`,
+  'a random number': (names) =>
+    `the chart reads a random number with ${names}; pass the value in an event`,
+};
+
 export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
   /** The gaps that prevent a proof, but no counterexample, such as an object that is passed on. */
@@ -66,13 +85,20 @@ export class AuditedModel implements Model {
   });
   /** The same model, without the comparison of repeated steps. */
   readonly inner: Model;
-  /** Whether a step may have read a wrong value. Not even a replay confirms a path then. */
+  /** Whether a step may have read a wrong value. Only a real actor confirms a path then. */
   isUntrusted = false;
   /** Whether the model has skipped something that may involve an actor. */
   maySkipEvents = false;
+  readonly closures = new Closures();
+  /** Whether the chart's own code may change something outside that a step or condition reads. */
+  sharesOutsideState = false;
   /** Whether a step was no pure function of its state. */
   #isImpure = false;
-  readonly #closures = new Closures();
+  readonly #reads = new OutsideReads(this.closures);
+  readonly #dryRun = new DryRun(this.closures, 'quiet');
+  readonly #errorGaps = new Map<string, string>();
+  readonly #machines = new Set<AnyStateMachine>();
+  readonly #events = new Set<EventObject>();
   readonly #skippedActions = new Set<unknown>();
   readonly #options: AuditOptions;
   /** The references that states have held. A constant has a positive number, any other has 0. */
@@ -86,6 +112,7 @@ export class AuditedModel implements Model {
 
   constructor(machine: AnyStateMachine, options: AuditOptions) {
     this.#options = options;
+    this.#addMachine(machine);
     if (!('input' in options) && options.from === undefined && readsInput(machine))
       this.proofGaps.add('the chart reads its input; set `input`, even if only to undefined');
     this.inner = createModel(machine, options, {
@@ -118,6 +145,7 @@ export class AuditedModel implements Model {
   }
 
   step(state: ModelState, event: EventObject): ModelState {
+    this.#events.add(event);
     // A function may create its payloads anew for each state, so they are no constants.
     if (typeof this.#options.events === 'function')
       for (const item of valueKey(event, (part) => (isActor(part) ? 0 : undefined)).references)
@@ -167,47 +195,61 @@ export class AuditedModel implements Model {
       this.#markImpure('the chart changes its context in place; return new values from `assign`');
   }
 
-  /** Records a gap if the code of `states`, or a condition, depends on state outside the chart. */
-  checkOutside(states: readonly ModelState[], conditions: readonly unknown[]): void {
-    const outside = new OutsideState(this.#closures);
-    const snapshots = states.flatMap(({ snapshot, children = [] }) => [snapshot, ...children]);
-    for (const machine of new Set(snapshots.map((snapshot) => snapshot.machine))) {
-      for (const code of runningFunctionsOf(machine)) outside.add('step', code);
-      outside.add('reader', machine.config.context);
-    }
-    for (const code of [
-      ...conditions,
-      ...this.#references.keys(),
-      ...functionsIn(this.#options.input),
-    ])
-      outside.add('reader', code);
-    const actors = states.flatMap(({ pending }) =>
-      pending.map(({ logic }) => Object(logic).config),
-    );
-    for (const code of new Set([...this.#skippedActions, ...actors])) outside.add('effect', code);
-    for (const [source, name] of outside.sources) {
-      this.gaps.add(`the chart reads ${source} with ${name}(); pass the value in an event`);
-      this.isUntrusted ||= source === 'the clock';
-    }
-    const shared = outside.sharedNames();
-    const names = [...new Set([...shared, ...outside.counters])];
-    this.isUntrusted ||= shared.length > 0;
-    const note = (found: Iterable<string>, message: (text: string) => string): void => {
-      const rest = [...found].filter((name) => !names.includes(name));
-      if (rest.length > 0)
-        this.proofGaps.add(
-          `${message(namesText(rest))}; keep the value in the context, ` +
-            `or replace the code with \`machine.provide\``,
-        );
-    };
-    note(outside.assigned, (text) => `the chart reads ${text}, which other code may change`);
-    note(outside.invisible, (text) => `the search cannot see ${text} without Node's inspector`);
-    note(outside.unexamined, (text) => `there is too much code to find what ${text} uses`);
-    if (names.length > 0)
-      this.gaps.add(
-        `the chart may change ${namesText(names)} outside its context, which is also read; ` +
-          'keep it in the context, freeze a constant, or replace the code with `machine.provide`',
+  /**
+   * Records a gap for all that the code of `states`, or a condition, may read outside the chart.
+   * `forbidsErrors` says that an invariant fails if an action throws.
+   */
+  checkOutside(
+    states: readonly ModelState[],
+    conditions: readonly unknown[],
+    forbidsErrors: () => boolean,
+  ): void {
+    const reads = this.#reads;
+    for (const { machine } of states.flatMap(({ children = [] }) => children))
+      this.#addMachine(machine);
+    const logics = new Set(states.flatMap(({ pending }) => pending.map(({ logic }) => logic)));
+    const held = referencesIn([states.map(contextsOf), this.#options.input, this.#events]);
+    const effects = new OutsideReads(this.closures, { entersPackages: false });
+    for (const code of this.#skippedActions) effects.add(code);
+    for (const logic of logics) if (isCallbackLogic(logic)) effects.add(Object(logic).config);
+    effects.addMembersOf(held);
+    if (effects.doubts.size > 0 && forbidsErrors())
+      this.proofGaps.add(
+        `an invariant forbids errors, but code that does not run uses ${namesText([...effects.doubts.keys()])}, ` +
+          `and so may throw; ${provideRemedy}`,
       );
+    for (const logic of logics) effects.add(Object(logic).config);
+    reads.addMembersOf(held);
+    for (const { config } of this.#machines) reads.add(config.context);
+    const mayWrite = reads.hasWrites || effects.hasWrites || effects.doubts.size > 0;
+    // What a condition reads is part of the question, unless the chart may change it.
+    const ofConditions = new OutsideReads(this.closures);
+    for (const code of conditions) ofConditions.add(code);
+    ofConditions.addMembersOf(held);
+    const isSource = (doubt: string) => doubt === 'the clock' || doubt === 'a random number';
+    const doubts = [
+      ...new Map([
+        ...reads.doubts,
+        ...[...ofConditions.doubts].filter(([, it]) => mayWrite || isSource(it)),
+      ]),
+    ];
+    for (const [doubt, messageFor] of Object.entries(doubtMessages)) {
+      const names = doubts.filter(([, it]) => it === doubt).map(([name]) => name);
+      if (names.length === 0) continue;
+      this.sharesOutsideState ||= mayWrite && !isSource(doubt) && this.closures.hasInspector;
+      this.isUntrusted ||= this.sharesOutsideState || doubt === 'the clock';
+      (this.isUntrusted || isSource(doubt) ? this.gaps : this.proofGaps).add(
+        messageFor(namesText(names)),
+      );
+    }
+    const changeable = new Set(held.filter((it) => typeof it === 'object' && isMutable(it)));
+    for (const [value, name] of effects.exposed)
+      if (referencesIn(value).some((it) => changeable.has(it))) {
+        this.isUntrusted = true;
+        this.gaps.add(
+          `code that does not run may change the context through ${name}; freeze it, or give the chart a copy`,
+        );
+      }
   }
 
   /** Returns why the children of a state are not represented. `listedIds` have listed events. */
@@ -221,7 +263,7 @@ export class AuditedModel implements Model {
       if (isPromise(child) && isGeneratedId(id))
         return 'a spawned promise has no `id`, so its result cannot be sent';
       const effectWith = (args: object) =>
-        effectOf(Object(logic).config, [args], contextsOf(state), this.#closures);
+        effectOf(Object(logic).config, [args], this.#watchedIn(state), this.closures);
       const effect = effectWith({ input: (actor as AnyActor | undefined)?.options?.input });
       if (effect === 'shares') this.proofGaps.add(sharingGap(`the actor ${name}`));
       if (effect === 'acts' || effect === 'sends')
@@ -242,6 +284,18 @@ export class AuditedModel implements Model {
       if (isKnown && (actor === undefined || !hostedActor.isSynced(actor))) return [];
       return `${name} does not run, and what it sends is unknown; list its results in \`events\``;
     });
+  }
+
+  #addMachine(machine: AnyStateMachine): void {
+    if (this.#machines.has(machine)) return;
+    this.#machines.add(machine);
+    for (const code of runningFunctionsOf(machine)) this.#reads.add(code);
+    if (this.#options.children !== true) return;
+    const sources = [
+      ...statesIn(machine.root).flatMap(invokedSources),
+      ...Object.values(implementationsOf(machine).actors),
+    ];
+    for (const child of sources) if (isMachine(child)) this.#addMachine(child);
   }
 
   #audit(cause: string, before: AuditedState | undefined, step: () => ModelState): AuditedState {
@@ -309,16 +363,50 @@ export class AuditedModel implements Model {
     this.gaps.add(message);
   }
 
-  #auditAction({ type, exec, info, params }: BoundAction, state: ModelState): void {
+  /** Returns the values that code which does not run must leave unchanged. */
+  #watchedIn(state: ModelState): unknown[] {
+    return [...contextsOf(state), ...this.#reads.confined];
+  }
+
+  #checkReturns({ type, exec, info, params }: BoundAction): void {
+    if (exec === undefined || !this.closures.hasInspector) return;
+    const dryRun = this.#dryRun;
+    const { context, event } = Object(info);
+    const isInferred = this.#events.has(event) && !this.listedTypes.has(event.type);
+    try {
+      dryRun.runEffect(() => {
+        const args = {
+          context: dryRun.copy(context),
+          event: isInferred ? dryRun.withAnyPayload(dryRun.copy(event)) : dryRun.copy(event),
+          self: dryRun.placeholder,
+          system: dryRun.placeholder,
+        };
+        dryRun.copy<any>(exec)(args, dryRun.copy(params));
+      });
+    } catch (error) {
+      this.maySkipEvents = true;
+      const message = `the action ${type} may throw "${messageOf(error)}"; correct it, or ${provideRemedy}`;
+      if (!this.#errorGaps.has(type)) this.#errorGaps.set(type, message);
+      this.#skipEffect(this.#errorGaps.get(type)!);
+    }
+  }
+
+  #auditAction(action: BoundAction, state: ModelState): void {
+    const { type, exec, info, params } = action;
     if (type.startsWith('xstate.')) return;
-    const contexts = [Object(info).context, ...contextsOf(state)];
-    if (!this.#skippedActions.has(exec) && hasThrow(withoutMock(exec)))
+    const contexts = [Object(info).context, ...this.#watchedIn(state)];
+    this.#checkReturns(action);
+    if (
+      !this.#errorGaps.has(type) &&
+      !this.#skippedActions.has(exec) &&
+      hasThrow(withoutMock(exec))
+    )
       this.proofGaps.add(
         `the action ${type} does not run, but may throw; ` +
           'state its condition as an invariant, and replace it with `machine.provide`',
       );
     this.#skippedActions.add(exec);
-    const effect = effectOf(exec, [info, params], contexts, this.#closures);
+    const effect = effectOf(exec, [info, params], contexts, this.closures);
     if (effect === 'shares') this.proofGaps.add(sharingGap(`the action ${type}`));
     if (effect === 'none' || effect === 'shares') return;
     this.maySkipEvents ||= effect === 'sends';

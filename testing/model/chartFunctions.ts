@@ -5,10 +5,13 @@ import { argumentUsesOf } from './argumentUses.js';
 import { statesIn } from './model.js';
 
 /** XState's own actions and guards are functions that hold their arguments beside these keys. */
-const builtInKeys = ['resolve', 'retryResolve', 'execute', 'check'];
+export const builtInKeys = ['resolve', 'retryResolve', 'execute', 'check'];
 
 export function isBuiltIn(code: object): boolean {
-  return builtInKeys.some((key) => Object.hasOwn(code, key));
+  return (
+    (Object.hasOwn(code, 'resolve') && String(Object(code).type).startsWith('xstate.')) ||
+    (Object.hasOwn(code, 'check') && ('guards' in code || 'stateValue' in code))
+  );
 }
 
 /** Returns the functions in a part of a configuration. Strings are looked up in `named`. */
@@ -43,7 +46,7 @@ export function runningFunctionsOf(machine: AnyStateMachine): object[] {
   const transitions = states.flatMap(transitionsOf);
   const allActions: unknown[] = [
     ...Object.values(actions),
-    ...states.flatMap(({ entry, exit }) => [...entry, ...exit]),
+    ...states.flatMap(({ entry, exit, initial }) => [...entry, ...exit, ...initial.actions]),
     ...transitions.flatMap((it) => it.actions),
   ];
   return functionsIn([

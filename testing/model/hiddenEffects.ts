@@ -2,23 +2,22 @@
  * Decides whether code that a model does not run could affect the machine. It could if an actor, or
  * a changeable part of a context, is used for anything but a read.
  */
+
+import { type Closures, withoutMock } from '../purity/nodeClosures.js';
 import { type ArgumentUse, argumentUsesOf, freeUsesOf } from './argumentUses.js';
 import { isActor, isMachine } from './childActors.js';
-import { type Closures, withoutMock } from './nodeClosures.js';
 
 /** The methods of built-in classes that give away nothing, and those that give away members. */
 const readingMethod = /^(?:test|includes|indexOf|join|has|get[A-Z]\w+|to\w*String|toJSON)$/u;
 const copyingMethod =
   /^(?:at|get|map|filter|find\w*|some|every|forEach|reduce|slice|concat|keys|values|entries)$/u;
-export const writingMethods =
-  'push|pop|shift|unshift|splice|sort|reverse|fill|add|set|delete|clear';
-const writingMethod = new RegExp(`^(?:${writingMethods})$`, 'u');
+const writingMethod = /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|add|set|delete|clear)$/u;
 /** Matches a write to any member. Its object may be an alias that the analysis has lost. */
 const memberWrite =
   /(?:\.\w+|\])\s*(?:\+\+|--|[-+*/|&?]*=(?![=>]))|\.(?:push|pop|splice)\(|\bdelete\s/u;
 
-/** The longest chain of calls through which an argument, or a library's code, is followed. */
-export const callDepthMax = 4;
+/** The longest chain of calls through which an argument is followed. */
+const callDepthMax = 4;
 
 /** Code `shares` an object with code that cannot be read. It `acts` by a write, or `sends`. */
 export type Effect = 'none' | 'shares' | 'acts' | 'sends';
@@ -52,6 +51,14 @@ function escapesOf(
     const value = use.kind === 'read' ? undefined : valueAt(args, use.path);
     if (Object(value) !== value) return [];
     const method: unknown = use.kind === 'call' && Object(value)[use.name!];
+    const text = typeof method === 'function' && String(withoutMock(method));
+    // A callback in the context gets the context only as `this`.
+    if (
+      text &&
+      !/\b(?:this|super|self|system|send|context|native code)\b/u.test(text) &&
+      use.path.join() === '0,context'
+    )
+      return [];
     const isWritten =
       isWrite(use) ||
       memberWrite.test(String(code)) ||
@@ -80,12 +87,12 @@ function valueAt(root: unknown, path: readonly string[]): unknown {
   return value;
 }
 
-export function isWrite({ kind, name = '' }: ArgumentUse): boolean {
+function isWrite({ kind, name = '' }: ArgumentUse): boolean {
   return kind === 'write' || (kind === 'call' && writingMethod.test(name));
 }
 
 /** Returns the part of `value` that a use of it may change or give away. */
-export function escapedBy({ kind, name = '' }: ArgumentUse, value: any): unknown {
+function escapedBy({ kind, name = '' }: ArgumentUse, value: any): unknown {
   if (kind === 'read') return undefined;
   if (kind === 'escape' || kind === 'write' || typeof value !== 'object' || value === null)
     return value;
@@ -121,6 +128,6 @@ function hasInternalState(value: object): boolean {
   return value instanceof Map || value instanceof Set || value instanceof Date;
 }
 
-export function isChangeable(value: object): boolean {
+function isChangeable(value: object): boolean {
   return typeof value === 'function' || hasInternalState(value) || !Object.isFrozen(value);
 }

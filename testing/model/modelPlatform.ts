@@ -8,19 +8,26 @@ import { draw, purposes } from '../../sim/random.js';
 export interface PlatformOptions {
   /** Selects other random numbers, and makes the clocks follow the model's time. */
   readonly seed?: number;
+  /** The platform at whose start the clocks begin, instead of the present. */
+  readonly startsWith?: ModelPlatform;
   /** Called when a step reads the clock or a random number. */
   readonly onRead?: (source: string) => void;
 }
 
 export class ModelPlatform {
-  readonly startMs = Date.now();
-  readonly #startMonotonicMs = globalThis.performance?.now() ?? 0;
+  readonly startMs: number;
+  readonly #startMonotonicMs: number;
   readonly #options: PlatformOptions;
   /** The model's time, in ms. */
   nowMs = 0;
 
   constructor(options: PlatformOptions = {}) {
     this.#options = options;
+    const { startsWith } = options;
+    this.startMs = startsWith?.startMs ?? Date.now();
+    this.#startMonotonicMs = startsWith
+      ? startsWith.#startMonotonicMs
+      : (globalThis.performance?.now() ?? 0);
   }
 
   /** Runs the step that follows `stepCount` others. */

@@ -43,19 +43,51 @@ const register = (args: any) =>
 // `checkChart` reads `config`, and would take the registration for a use of the actor.
 const promise = { ...fromPromise(register), config: undefined };
 
-export function randomChart(choose: Choose, id = 'root'): AnyStateMachine {
+/** State outside the charts. A real run resets it, and a test changes it by an alias. */
+const outside = { isOn: false, isAllowed: () => false };
+let isMarked = false;
+const weights = { low: { value: 1 }, high: { value: 2 } };
+const weightOf = (value: unknown) => weights[value ? 'high' : 'low'].value;
+const behind = (depth: number, read: () => boolean): (() => boolean) =>
+  depth === 0 ? read : behind(depth - 1, () => read());
+
+export function setOutside(isOn: boolean): void {
+  const alias = outside;
+  alias.isOn = isOn;
+  alias.isAllowed = () => isOn;
+  isMarked = false;
+  if (isOn) process.env.RAFTCHART_ORACLE = 'on';
+  else delete process.env.RAFTCHART_ORACLE;
+}
+
+/** Parts of transitions that use something outside the model. Only the first is represented. */
+export const outsideUses: readonly object[] = [
+  { guard: ({ context }: any) => weightOf(context.value) > 1 },
+  { guard: () => outside.isOn },
+  { guard: () => outside.isAllowed() },
+  { guard: behind(8, () => outside.isOn) },
+  { guard: () => process.env.RAFTCHART_ORACLE === 'on' },
+  { guard: () => !isMarked, actions: () => (isMarked = true) },
+  {
+    guard: ({ context }: any) => !context.isUsed,
+    actions: ({ context }: any) => (context.isUsed = true),
+  },
+  { actions: ({ context }: any) => context.missing.name },
+];
+
+export function randomChart(choose: Choose, id = 'root', outsideUse?: object): AnyStateMachine {
   const isRoot = id === 'root';
   const values = choose(oddValues);
   const names = ['p', 'q', 'r'];
   const sometimes = (oneIn: number, make: () => object): object =>
     choose([...Array(oneIn).keys()]) === 0 ? make() : {};
   const set = () => {
-    const value = choose(values);
-    return assign({ value: () => value });
+    const index = choose([...values.keys()]);
+    return assign({ value: ({ context }) => context.values[index] });
   };
   const guard = () => {
-    const value = choose(values);
-    return { guard: ({ context }: any) => Object.is(context.value, value) };
+    const index = choose([...values.keys()]);
+    return { guard: ({ context }: any) => Object.is(context.value, context.values[index]) };
   };
   const unmodelled = () =>
     choose([
@@ -82,7 +114,12 @@ export function randomChart(choose: Choose, id = 'root'): AnyStateMachine {
     ...sometimes(2, () => ({ actions: set() })),
     ...sometimes(4, guard),
   });
-  const transition = () => ({ ...plain(), ...sometimes(6, effect), ...sometimes(50, unmodelled) });
+  const transition = () => ({
+    ...plain(),
+    ...sometimes(6, effect),
+    ...sometimes(50, unmodelled),
+    ...(outsideUse && sometimes(2, () => outsideUse)),
+  });
   const state = (name: string) => ({
     on: {
       a: [transition(), plain()],
@@ -104,10 +141,11 @@ export function randomChart(choose: Choose, id = 'root'): AnyStateMachine {
     key === 'src' ? 0 : key === 'guard' ? String(part) : part,
   ).includes('since');
   const value = choose(values);
-  const context = () => ({ value, since: readsClock ? Date.now() : 0 });
+  const context = { value, values };
   return createMachine({
     id,
     context,
+    entry: assign({ since: () => (readsClock ? Date.now() : 0) }),
     initial: 'p',
     states: { ...states, end: { type: 'final' } },
   } as never);
@@ -140,6 +178,7 @@ export class RealRun {
 
   constructor(machine: AnyStateMachine, choose: Choose) {
     this.#choose = choose;
+    setOutside(false);
     const clock = {
       setTimeout: (run: () => void, ms: number) => {
         const timer = { run, dueMs: this.#nowMs + ms };

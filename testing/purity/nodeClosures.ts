@@ -1,15 +1,15 @@
 /** Looks up the variables that a function has captured. Only Node's inspector can show them. */
-import { loadedScripts } from './nodeLoadedScripts.js';
+import { loadedScripts, type ScriptLocation } from './nodeLoadedScripts.js';
 
 export interface Closure {
   /** Copies of the enclosing scopes, innermost first, without the global object. */
   readonly scopes: readonly Readonly<Record<string, unknown>>[];
-  /** True if the platform has no inspector. */
-  readonly isUnknown?: boolean;
-  readonly scriptId?: string;
-  /** For a bound function, the original and its `this`. */
+  /** Undefined for a native function, and if the platform has no inspector. */
+  readonly location?: ScriptLocation;
+  /** For a bound function, the original, its `this` and its first arguments. */
   readonly target?: unknown;
   readonly receiver?: unknown;
+  readonly boundArguments?: readonly unknown[];
 }
 
 const slotName = 'raftchart.closure';
@@ -45,7 +45,8 @@ function inspect(code: object): Closure {
     scopes: Array.from<any>(slot['[[Scopes]]'] ?? [])
       .filter(({ description }) => description !== 'Global')
       .map(({ object }) => object),
-    scriptId: slot['[[FunctionLocation]]']?.scriptId,
+    location: slot['[[FunctionLocation]]'],
+    boundArguments: slot['[[BoundArgs]]'],
     target: slot['[[TargetFunction]]'],
     receiver: slot['[[BoundThis]]'],
   };
@@ -61,40 +62,29 @@ export interface Resolved {
 /** A cache for one search, since variables can change between searches. */
 export class Closures {
   readonly #closures = new WeakMap<object, Closure>();
-  #userScripts: readonly string[] | undefined;
 
-  /** Whether a function belongs to Node or to an installed package. The first call is slow. */
-  isOfLibrary(code: object): boolean {
-    const { scriptId } = this.of(code);
-    return scriptId !== undefined && loadedScripts().isLibrary(scriptId);
+  /** Returns the installed package or the module of Node that defines a function. */
+  packageOf(code: object): string | undefined {
+    const { location } = this.of(code);
+    return location && loadedScripts().packageOf(location.scriptId);
   }
 
-  /** Returns the text of the script that defines a function. */
-  scriptOf(code: object): string {
-    const { scriptId } = this.of(code);
-    return scriptId === undefined ? '' : loadedScripts().sourceOf(scriptId);
-  }
-
-  /** Returns the texts of the loaded scripts that belong to no library. */
-  userScripts(): readonly string[] {
-    return (this.#userScripts ??= loadedScripts().userSources());
+  get hasInspector(): boolean {
+    return this.of(inspect).location !== undefined;
   }
 
   of(code: object): Closure {
     try {
       if (!this.#closures.has(code)) this.#closures.set(code, inspect(code));
     } catch {
-      this.#closures.set(code, { scopes: [], isUnknown: true });
+      this.#closures.set(code, { scopes: [] });
     }
     return this.#closures.get(code)!;
   }
 
   /** Evaluates a path as `code` would. It ends at a getter, unless that exports from a module. */
-  resolve(code: object, [root = '', ...names]: readonly string[], receiver?: unknown): Resolved {
-    const scope =
-      root === 'this'
-        ? { this: receiver }
-        : this.of(code).scopes.find((it) => Object.hasOwn(it, root));
+  resolve(code: object, [root = '', ...names]: readonly string[]): Resolved {
+    const scope = this.of(code).scopes.find((it) => Object.hasOwn(it, root));
     const holders: unknown[] = [scope === undefined ? globalThis : undefined];
     try {
       let value: any = Reflect.get(scope ?? globalThis, root);
@@ -116,10 +106,32 @@ export function isModule(value: any): boolean {
   return value?.[Symbol.toStringTag] === 'Module' || value?.['__esModule'] === true;
 }
 
+export function isProxy(value: unknown): boolean {
+  return globalThis.process?.getBuiltinModule?.('node:util')?.types.isProxy(value) === true;
+}
+
+/** Returns Node's functions that compare or format values. */
+export function pureNodeFunctions(): unknown[] {
+  const util = globalThis.process?.getBuiltinModule?.('node:util');
+  if (util === undefined) return [];
+  const assert = process.getBuiltinModule('node:assert');
+  const assertions = Object.entries(assert).filter(([name]) => /^ok$|equal$|^strict$/iu.test(name));
+  return [
+    util.isDeepStrictEqual,
+    util.inspect,
+    util.format,
+    assert,
+    ...assertions.map(([, it]) => it),
+  ];
+}
+
 /** Returns the function that a mock of Jest or Vitest calls, or any other value unchanged. */
 export function withoutMock(code: any): unknown {
-  return code?.['_isMockFunction'] === true ? (code.getMockImplementation() ?? (() => {})) : code;
+  if (typeof code !== 'function' || code['_isMockFunction'] !== true) return code;
+  return code.getMockImplementation() ?? doNothing;
 }
+
+function doNothing(): void {}
 
 /** Returns the platform's functions that read the clock or a random number, with what they read. */
 export function platformSources(): ReadonlyMap<unknown, string> {

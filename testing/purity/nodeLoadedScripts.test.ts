@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 // A thread of its own keeps this profiler apart from that of the test runner.
 it('reads scripts without erasing block coverage, and without pausing', async () => {
-  const source = readFileSync('testing/model/nodeLoadedScripts.ts', 'utf8');
+  const source = readFileSync('testing/purity/nodeLoadedScripts.ts', 'utf8');
   const { code } = await transformWithOxc(source, 'scripts.ts');
   const program = `${code.replace('export ', '')}
     const profiler = new (require('node:inspector').Session)();
@@ -16,10 +16,12 @@ it('reads scripts without erasing block coverage, and without pausing', async ()
     const text = '(x) => { debugger; return x ? 1 : 2; }';
     const covered = require('node:vm').runInThisContext(text, { filename: 'user.js' });
     covered(true);
-    const isListed = loadedScripts().userSources().includes(text);
+    loadedScripts();
     covered(true);
     profiler.post('Profiler.takePreciseCoverage', (_, { result }) => {
-      const { ranges } = result.find(({ url }) => url === 'user.js').functions.at(-1);
+      const { scriptId, functions } = result.find(({ url }) => url === 'user.js');
+      const isListed = loadedScripts().sourceOf(scriptId) === text;
+      const { ranges } = functions.at(-1);
       const counts = ranges.map(({ count }) => count);
       require('node:worker_threads').parentPort.postMessage({ isListed, counts });
     });`;

@@ -1,0 +1,394 @@
+/**
+ * Runs a user's actions without their side effects, on a copy of all that they can reach.
+ *
+ * Data is copied, and a function of the user is compiled again, in a scope of copied variables.
+ * Anything else is foreign: the platform, an installed package, an object with private state. A
+ * step may call foreign code, as it does in the model. An action's call of it is skipped.
+ *
+ * Invariant: copied code holds no reference to an original, except to pure built-ins.
+ */
+import { createMachine } from 'xstate';
+import { implementationsOf } from '../../machines/xstateInternals.js';
+import { isNative } from '../model/argumentUses.js';
+import { builtInKeys, isBuiltIn } from '../model/chartFunctions.js';
+import { isActor, isMachine } from '../model/childActors.js';
+import { classesOf, coverageCounter, isPureBuiltIn, pureGlobals, textOf } from './builtIns.js';
+import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
+
+/**
+ * What a skipped call does. If `idle`, it returns undefined. If `quiet`, it returns a placeholder
+ * that allows any use. If `busy`, it also calls its callbacks, and async code runs at once.
+ */
+export type Surroundings = 'idle' | 'quiet' | 'busy';
+
+/** Ends a loop that waits for a skipped call. */
+const skipsMax = 1_000;
+const stringOrAsync =
+  /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*")|(?<![.\w$])(?:async|await)\b(?!\s*:)/gu;
+
+/** Returns a function that takes any property, and allows `new`. */
+const blankFunction = (): any => function () {}.bind(undefined);
+
+export class DryRun {
+  /** Whether a step has used something that a skipped call may have changed. */
+  isUnreliable = false;
+  /** How often steps have called a random source that no model patches. */
+  drawCount = 0;
+  /** Whether time passes, so that busy surroundings also call the callbacks of timers. */
+  firesTimers = true;
+  /** Stands for an unknown value. */
+  readonly placeholder: any = new Proxy(blankFunction(), {
+    get: (_, key) => {
+      this.#skip([]);
+      this.#hasInventedValue ||= key === Symbol.toPrimitive;
+      if (key === Symbol.toPrimitive) return () => 1;
+      return key === Symbol.iterator
+        ? () => [this.placeholder, this.placeholder].values()
+        : this.placeholder;
+    },
+    set: () => true,
+    apply: (_, __, args) => this.#skip(args),
+    construct: () => this.placeholder,
+  });
+  /** The copies of the outside state that code has used. */
+  readonly outside = new Set<unknown>();
+  readonly #sources = platformSources();
+  readonly #draws: unknown[];
+  readonly #closures: Closures;
+  readonly #surroundings: Surroundings;
+  readonly #copies = new WeakMap<object, unknown>();
+  readonly #originals = new WeakMap<object, unknown>();
+  readonly #foreign = new WeakSet<object>();
+  /** The inspector shows no identity of a variable, so two are the same if name and value are. */
+  readonly #variables = new Map<string, Map<unknown, unknown>>();
+  /** The objects and packages that have missed a call. */
+  readonly #stale = new Set<unknown>();
+  #isInEffect = false;
+  #skipCount = 0;
+  #hasInventedValue = false;
+
+  /** Runs that share `draws` get the same results from the random sources that no model patches. */
+  constructor(closures: Closures, surroundings: Surroundings, draws: unknown[] = []) {
+    this.#draws = draws;
+    this.#closures = closures;
+    isPureBuiltIn(undefined); // Lists the built-ins before a model patches them.
+    this.#surroundings = surroundings;
+    this.outside.add(this.#variables);
+  }
+
+  /** Runs copied code as an action. Rethrows its error, unless a skipped call explains that. */
+  runEffect(effect: () => unknown): void {
+    const wasInEffect = this.#isInEffect;
+    this.#isInEffect = true;
+    this.#skipCount = 0;
+    this.#hasInventedValue = false;
+    try {
+      effect();
+    } catch (error) {
+      if (!this.#mayBeCauseOf(error)) throw error;
+      this.isUnreliable ||= this.#surroundings !== 'idle';
+    } finally {
+      this.#isInEffect = wasInEffect;
+    }
+  }
+
+  /** Runs the copied body of a promise or callback, if the surroundings are busy. */
+  runInBackground(body: () => unknown): void {
+    if (this.#surroundings === 'busy') this.runEffect(() => ignoringErrors(body));
+  }
+
+  /** Returns an event whose missing payload is unknown, instead of undefined. */
+  withAnyPayload(event: object): object {
+    return new Proxy(event, {
+      get: (_, key) =>
+        key in event || typeof key !== 'string' ? Reflect.get(event, key) : this.#skip([]),
+    });
+  }
+
+  originalOf(value: any): any {
+    return this.#originals.get(value) ?? value;
+  }
+
+  isForeign(value: any): boolean {
+    return this.#foreign.has(value);
+  }
+
+  copy<T>(value: T): T;
+  copy(value: any): unknown {
+    if (value === console) return this.#wrap(value);
+    if (
+      Object(value) !== value ||
+      value === this.placeholder ||
+      isPureBuiltIn(value) ||
+      this.#originals.has(value)
+    )
+      return value;
+    if (this.#copies.has(value)) return this.#copies.get(value);
+    if (value === globalThis || isProxy(value) || isModule(value) || isActor(value))
+      return this.#wrap(value);
+    if (typeof value === 'function') return this.#copyFunction(value);
+    if (isMachine(value))
+      return this.#note(
+        value,
+        createMachine(this.copy(value.config), this.copy(implementationsOf(value)) as never),
+      );
+    const classes = classesOf(value);
+    const kind = classes.length === 1 && isNative(classes[0]!) ? Object(classes[0]).name : '';
+    if (kind === 'Date' || kind === 'RegExp')
+      return this.#note(value, new value.constructor(value));
+    if (kind === 'Map' || kind === 'Set') {
+      const copy = this.#note(value, new value.constructor());
+      for (const [key, item] of value.entries())
+        (copy.set ?? copy.add).call(copy, this.copy(key), this.copy(item));
+      return copy;
+    }
+    if (kind === 'Array') return this.#fill(this.#note(value, []), value);
+    if (!classes.every((it) => this.#isCopyable(it) && !textOf(it).includes('.#')))
+      return this.#wrap(value);
+    const prototype =
+      classes.length === 0 ? Object.prototype : Object(this.copy(classes[0])).prototype;
+    return this.#fill(this.#note(value, Object.create(prototype)), value);
+  }
+
+  /** Whether a placeholder or a proxy, rather than the user's code, may have caused an error. */
+  #mayBeCauseOf(error: any): boolean {
+    if (error?.name === 'DataCloneError' || error?.code === 'ERR_INVALID_ARG_TYPE') return true;
+    if (this.#skipCount === 0) return false;
+    return (
+      this.#surroundings === 'idle' ||
+      this.#hasInventedValue ||
+      !/\b(?:undefined|null)\b/u.test(error?.message)
+    );
+  }
+
+  #copyOutside(value: unknown): unknown {
+    const copy = this.copy(value);
+    if (typeof copy === 'object' && !this.isForeign(copy)) this.outside.add(copy);
+    return copy;
+  }
+
+  #note<T extends object>(original: object, copy: T): T {
+    this.#copies.set(original, copy);
+    this.#originals.set(copy, original);
+    return copy;
+  }
+
+  #fill(copy: object, original: object, keys = Reflect.ownKeys(original)): object {
+    for (const key of keys) {
+      const member: any = Object.getOwnPropertyDescriptor(original, key);
+      for (const part of ['value', 'get', 'set'])
+        if (part in member) member[part] = this.copy(member[part]);
+      Reflect.defineProperty(copy, key, member);
+    }
+    return Object.isExtensible(original) ? copy : Object.preventExtensions(copy);
+  }
+
+  #isCopyable(code: object): boolean {
+    const text = textOf(code);
+    const mayNotEnd =
+      /\bwhile\b|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
+    if (isNative(code) || mayNotEnd || /\bimport\s*\(/u.test(text)) return false;
+    const parent = Object.getPrototypeOf(code);
+    if (
+      /^class\b/u.test(text) &&
+      parent.name !== '' &&
+      !isPureBuiltIn(parent) &&
+      !this.#isCopyable(parent)
+    )
+      return false;
+    return this.#closures.packageOf(code) === undefined;
+  }
+
+  #copyFunction(code: any): unknown {
+    if (withoutMock(code) !== code) return this.copy(withoutMock(code));
+    if (isBuiltIn(code)) {
+      const keys = Object.keys(code).filter((key) => !builtInKeys.includes(key));
+      return this.#fill(this.#note(code, Object.assign(blankFunction(), code)), code, keys);
+    }
+    const { target, receiver, boundArguments = [] } = this.#closures.of(code);
+    if (target !== undefined && !this.#sources.has(target))
+      return this.#note(code, (...args: unknown[]) =>
+        Reflect.apply(this.copy<any>(target), this.copy(receiver), [
+          ...boundArguments.map((it) => this.copy(it)),
+          ...args,
+        ]),
+      );
+    const compiled = this.#isCopyable(code) ? this.#compile(code) : undefined;
+    if (compiled === undefined) return this.#wrap(code);
+    const runLater = (_: unknown, self: unknown, args: unknown[]): unknown => {
+      const result = this.#skip([]);
+      if (this.#surroundings === 'busy') ignoringErrors(() => compiled.apply(self, args));
+      return result;
+    };
+    const copy = this.#note(
+      code,
+      /^async\b/u.test(textOf(code)) ? new Proxy(compiled, { apply: runLater }) : compiled,
+    );
+    if (code.prototype && copy.prototype)
+      this.#fill(copy.prototype, code.prototype, Object.keys(code.prototype));
+    return this.#fill(copy, code, Object.keys(code));
+  }
+
+  /** Compiles a function without `async` and `await`, so that none of its code outlives the run. */
+  #compile(code: object): any {
+    const text = textOf(code).replace(stringOrAsync, '$1');
+    for (const expression of [`(${text})`, `({${text}})`]) {
+      let result: any;
+      ignoringErrors(() => {
+        // oxlint-disable-next-line no-implied-eval, no-new-func -- The text is that of a loaded function.
+        const create = new Function(
+          `with (arguments[0]) return function () { 'use strict'; return ${expression}; }`,
+        );
+        const [count, wasInEffect] = [this.#skipCount, this.#isInEffect];
+        this.#isInEffect = true; // A class may have static initializers.
+        try {
+          result = create(this.#scopeOf(code)).call(this.placeholder);
+        } finally {
+          [this.#skipCount, this.#isInEffect] = [count, wasInEffect];
+        }
+      });
+      if (typeof result === 'function') return result;
+      const [method] = Object.values<any>(Object.getOwnPropertyDescriptors(result ?? {}));
+      if (method !== undefined) return method.value ?? method.get ?? method.set;
+    }
+    return undefined;
+  }
+
+  #scopeOf(code: object): object {
+    const { scopes } = this.#closures.of(code);
+    const ownerOf = (name: string) => scopes.find((it) => Object.hasOwn(it, name));
+    return new Proxy(
+      {},
+      {
+        has: () => true,
+        get: (_, name) => {
+          if (typeof name !== 'string') return undefined;
+          if (coverageCounter.test(name))
+            return () => ({ s: [], f: [], b: new Proxy({}, { get: () => [] }) });
+          const owner = ownerOf(name);
+          if (owner === undefined) {
+            if (pureGlobals.has(name)) return Reflect.get(globalThis, name);
+            const value = Reflect.get(this.copy(globalThis), name);
+            return value === undefined && !(name in globalThis) ? this.#skip([]) : value;
+          }
+          const assigned = this.#variables.get(name);
+          return assigned?.has(owner[name])
+            ? assigned.get(owner[name])
+            : this.#copyOutside(owner[name]);
+        },
+        set: (_, name: string, value) => {
+          const owner = ownerOf(name);
+          if (owner === undefined) return Reflect.set(this.copy(globalThis), name, value);
+          this.#variables.set(
+            name,
+            (this.#variables.get(name) ?? new Map()).set(owner[name], value),
+          );
+          return true;
+        },
+      },
+    );
+  }
+
+  /** Returns the proxy of a foreign value. Assignments to its members stay in the proxy. */
+  #wrap(original: any): unknown {
+    if (this.#copies.has(original)) return this.#copies.get(original);
+    const assigned = new Map<PropertyKey, unknown>();
+    const get = (_: unknown, key: PropertyKey): unknown => {
+      if (assigned.has(key)) return assigned.get(key);
+      if (key === Symbol.hasInstance)
+        return (it: unknown) => this.originalOf(it) instanceof original;
+      this.isUnreliable ||= !this.#isInEffect && this.#stale.has(original);
+      const getter = Reflect.get(Object.prototype, '__lookupGetter__').call(original, key);
+      if (isModule(original))
+        return getter && this.#isCopyable(getter)
+          ? this.copy(getter)()
+          : this.#copyOutside(original[key]);
+      if (this.#isInEffect && original !== globalThis && (getter || isProxy(original)))
+        return this.#skip([]);
+      const member = original[key];
+      if (typeof member !== 'function') return this.#copyOutside(member);
+      if (
+        this.#isInEffect &&
+        /^(?:toString|toJSON|Symbol\(Symbol.toPrimitive\))$/u.test(String(key))
+      )
+        return this.placeholder[Symbol.toPrimitive];
+      if (this.#isInEffect && key === Symbol.iterator) return this.placeholder[key];
+      return typeof original === 'function' && isPureBuiltIn(member) ? member : this.#wrap(member);
+    };
+    const proxy = new Proxy(typeof original === 'function' ? blankFunction() : {}, {
+      get,
+      set: (_, key, value) => Boolean(this.outside.add(assigned.set(key, value))),
+      deleteProperty: (_, key) => Boolean(assigned.set(key, undefined)),
+      has: (_, key) => assigned.has(key) || key in original,
+      ownKeys: () => Object.keys(original),
+      getOwnPropertyDescriptor: (_, key) =>
+        Object.hasOwn(original, key)
+          ? { get: () => get(_, key), enumerable: true, configurable: true }
+          : undefined,
+      getPrototypeOf: () =>
+        isPureBuiltIn(Object.getPrototypeOf(original)) ? Object.getPrototypeOf(original) : null,
+      apply: (_, self, args) =>
+        this.#call(original, self, args, (given) =>
+          Reflect.apply(original, this.#unwrap(self), given),
+        ),
+      construct: (_, args) =>
+        this.#call(original, undefined, args, (given) => new original(...given)) ?? {},
+    });
+    this.#foreign.add(proxy);
+    return this.#note(original, proxy);
+  }
+
+  #unwrap(value: any): unknown {
+    return this.isForeign(value) ? this.originalOf(value) : value;
+  }
+
+  #call(code: object, self: unknown, args: unknown[], call: (args: unknown[]) => unknown): any {
+    const receiver = this.#unwrap(self);
+    if (receiver === console) return undefined;
+    const source = this.#sources.get(this.#closures.of(code).target ?? code);
+    const owner = this.#closures.packageOf(code) ?? code;
+    if (this.#isInEffect) {
+      if (source === undefined) this.#stale.add(owner);
+      if (
+        this.isForeign(self) &&
+        receiver !== globalThis &&
+        !isModule(receiver) &&
+        source === undefined
+      )
+        this.#stale.add(receiver);
+      // The user's own code may assign any of the copied variables.
+      this.isUnreliable ||=
+        owner === code &&
+        !isNative(code) &&
+        !Object.values(globalThis).includes(code) &&
+        /[^=!<>]=[^=>]|\+\+/u.test(textOf(code));
+      this.isUnreliable ||= args.some((it) => Object(it) === it && isActor(it as object));
+      const isTimer = code === setTimeout || code === setInterval;
+      return this.#skip(isTimer && !this.firesTimers ? [] : args);
+    }
+    this.isUnreliable ||=
+      this.#stale.has(owner) || (source === 'the clock' && !this.isForeign(self));
+    const result = call(args.map((it) => this.#unwrap(it)));
+    return this.copy(
+      source === 'a random number' ? (this.#draws[this.drawCount++] ??= result) : result,
+    );
+  }
+
+  #skip(args: readonly unknown[]): unknown {
+    if (!this.#isInEffect) this.isUnreliable = true;
+    if (++this.#skipCount > skipsMax) throw new RangeError('too many skipped calls');
+    if (this.#surroundings === 'busy')
+      for (const it of args)
+        if (typeof it === 'function' && it !== this.placeholder)
+          ignoringErrors(() => it(this.placeholder, this.placeholder));
+    return this.#surroundings === 'idle' ? undefined : this.placeholder;
+  }
+}
+
+function ignoringErrors(run: () => unknown): void {
+  try {
+    run();
+  } catch {
+    // The error of a callback or of a promise does not reach the caller.
+  }
+}
