@@ -199,9 +199,11 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   if (model.isUntrusted) restore();
   const confirmation = new Confirmation(machine, options as never, model, explored);
   let counterexample: Counterexample<M> | undefined;
-  const tried = candidates
-    .filter((it, index) => index < candidatesMax || ('key' in it && it.doubtfulKey === undefined))
-    .slice(0, 2 * candidatesMax);
+  let stepCount = 0;
+  const tried = candidates.filter(
+    ({ path }) => (stepCount += path.length + 1) <= candidateStepsMax + path.length,
+  );
+  tried.push(...deadEnds.filter(({ doubtfulKey }) => doubtfulKey === undefined).slice(0, 1));
   for (const failure of tried) {
     const snapshot = confirmation.snapshotOf(failure);
     counterexample = snapshot && counterexampleOf(failure, model.lines, snapshot);
@@ -226,8 +228,8 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   };
 }
 
-/** The most failures of an incomplete search that are replayed. Certain dead ends count apart. */
-const candidatesMax = 1_000;
+/** The failures of an incomplete search are replayed until their paths have this many steps. */
+const candidateStepsMax = 5_000;
 
 /** Whether an invariant that holds would fail if an action threw. */
 function forbidsErrors(condition: Condition, paths: Iterable<SearchPath>): boolean {

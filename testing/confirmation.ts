@@ -56,7 +56,7 @@ interface Replay {
 
 const seeds = Array.from({ length: 32 }, (_, index) => index + 1);
 /** The most replays with which one search explores dead ends. */
-const deadEndReplaysMax = 5_000;
+const deadEndReplaysMax = 2_000;
 /** The most states of a dead end that are explored on real actors. */
 const deadEndStatesMax = 100;
 

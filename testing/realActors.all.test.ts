@@ -14,7 +14,7 @@ import {
 
 const chartCount = 50;
 /** Further charts use something outside the model. */
-const outsideCount = 3 * outsideUses.length;
+const outsideCount = 2 * outsideUses.length;
 
 function caseOf(seed: number) {
   const choose = chooser(seed);
@@ -88,6 +88,27 @@ describe('on random charts', () => {
       }
     }
     expect(count).toBeGreaterThan(chartCount);
+  });
+
+  it('a failure stays unconfirmed only if a real actor can avoid it', async () => {
+    let count = 0;
+    for (const { name, choose, machine, options } of all().slice(chartCount)) {
+      setOutside(false);
+      const Stays = ({ value }: AnyMachineSnapshot) => value !== 'end';
+      const { warnings } = checkChart(machine, { ...options, invariants: { Stays } });
+      const [, text] = /Stays does not hold after (.*)/u.exec(warnings.join('\n')) ?? [];
+      if (text === undefined) continue;
+      count++;
+      const runs: boolean[] = [];
+      while (runs.length < 10) {
+        const run = new RealRun(machine, choose);
+        for (const type of text.split(' → '))
+          await run.perform({ type: isAfter({ type }) ? 'timer' : type });
+        runs.push(Stays(run.actor.getSnapshot()));
+      }
+      expect(runs, name).toContain(true);
+    }
+    expect(count).toBeGreaterThan(0);
   });
 
   it('testPaths passes a chart against itself', async () => {

@@ -71,6 +71,18 @@ export function isPureBuiltIn(value: unknown): boolean {
   return pureValues.has(value);
 }
 
+const pureOfLodash =
+  /^(?:is[A-Z]\w+|get|has|size|clamp|inRange|clone(?:Deep)?|(?:sum|min|max|uniq|order)(?:By)?|head|last|map(?:Values)?|filter|some|every|includes|compact)$/u;
+
+/** Whether a function of an installed package is pure, although its source does not show that. */
+export function isPureInPackage(packageName = '', functionName = ''): boolean {
+  if (/^lodash(?:-es)?$/u.test(packageName)) return pureOfLodash.test(functionName);
+  // XState's other functions run a machine, whose guards the search has not examined.
+  if (packageName === 'xstate')
+    return !/createActor|ransition$|Snapshot|Microsteps/u.test(functionName);
+  return packageName === 'immer';
+}
+
 export function isActorLogic(value: object): boolean {
   return 'getInitialSnapshot' in value && 'transition' in value;
 }

@@ -19,6 +19,7 @@ const pure = [
   '"a b".replace(spaces, "") === "ab" && word.test("a")',
   'rules.every((rule) => rule(n))',
   'below(n)',
+  '_.isEqual([n], [0])',
   'new Money(n).isZero()',
   'factorial(5) > Math.max(n, 1)',
   'produce({ n }, (draft) => void draft.n++).n > 0',
@@ -43,6 +44,7 @@ const impure = [
   ['process.env.ON === "1"', 'process.env.ON'],
   ['existsSync("none")', 'existsSync'],
   ['globalThis.later === 1', 'later'],
+  ['n > 0 && _.uniqueId() > 9', 'uniqueId'],
   ['deep()', 'deep'],
 ] as const;
 
@@ -68,6 +70,7 @@ const files = {
     import { isDeepStrictEqual } from 'node:util';
     import { deep } from 'flags';
     import { produce } from 'immer';
+    import _ from 'lodash';
     import { checkChart } from 'raftchart/testing';
     import { assign, createMachine, matchesState } from 'xstate';
     import { Color, connect, double, FROZEN, handler, MAX, OPEN, online, priceOf, RENAMED, SHALLOW }
@@ -104,6 +107,7 @@ const files = {
       return ok ? '' : warnings[0];
     });
     writeFileSync('causes.json', JSON.stringify(causes));`,
+  'vitest.config.js': 'export default { test: { server: { deps: { external: [/dist/] } } } };',
   'main.test.ts': "import './main.js'; it('loads', () => {});",
 };
 
@@ -115,7 +119,7 @@ beforeAll(() => {
     writeFileSync(path.join(folder, name), text);
   }
   symlinkSync(path.resolve(), path.join(folder, 'node_modules/raftchart'));
-  for (const name of ['xstate', 'immer', '.bin'])
+  for (const name of ['xstate', 'immer', 'lodash', '.bin'])
     symlinkSync(path.resolve('node_modules', name), path.join(folder, 'node_modules', name));
 });
 

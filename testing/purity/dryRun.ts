@@ -12,7 +12,14 @@ import { implementationsOf } from '../../machines/xstateInternals.js';
 import { isNative } from '../model/argumentUses.js';
 import { builtInKeys, isBuiltIn } from '../model/chartFunctions.js';
 import { isActor, isMachine } from '../model/childActors.js';
-import { classesOf, coverageCounter, isPureBuiltIn, pureGlobals, textOf } from './builtIns.js';
+import {
+  classesOf,
+  coverageCounter,
+  isPureBuiltIn,
+  isPureInPackage,
+  pureGlobals,
+  textOf,
+} from './builtIns.js';
 import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
 
 /**
@@ -27,7 +34,7 @@ const stringOrAsync =
   /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*")|(?<![.\w$])(?:async|await)\b(?!\s*:)/gu;
 
 /** Returns a function that takes any property, and allows `new`. */
-const blankFunction = (): any => function () {}.bind(undefined);
+const blankFunction = (): any => Object.bind(undefined);
 
 export class DryRun {
   /** Whether a step has used something that a skipped call may have changed. */
@@ -347,13 +354,15 @@ export class DryRun {
     if (receiver === console) return undefined;
     const source = this.#sources.get(this.#closures.of(code).target ?? code);
     const owner = this.#closures.packageOf(code) ?? code;
+    const isPure = isPureInPackage(this.#closures.packageOf(code), Object(code).name);
     if (this.#isInEffect) {
       if (source === undefined) this.#stale.add(owner);
       if (
+        source === undefined &&
+        typeof receiver === 'object' &&
         this.isForeign(self) &&
         receiver !== globalThis &&
-        !isModule(receiver) &&
-        source === undefined
+        !isModule(receiver)
       )
         this.#stale.add(receiver);
       // The user's own code may assign any of the copied variables.
@@ -367,11 +376,13 @@ export class DryRun {
       return this.#skip(isTimer && !this.firesTimers ? [] : args);
     }
     this.isUnreliable ||=
-      this.#stale.has(owner) || (source === 'the clock' && !this.isForeign(self));
+      (this.#stale.has(owner) && !isPure) || (source === 'the clock' && !this.isForeign(self));
     const result = call(args.map((it) => this.#unwrap(it)));
-    return this.copy(
-      source === 'a random number' ? (this.#draws[this.drawCount++] ??= result) : result,
-    );
+    // A call such as `uuid()` is taken for a random source.
+    const isDraw =
+      source === 'a random number' ||
+      (args.length === 0 && (!this.isForeign(self) || isModule(receiver)));
+    return this.copy(isDraw ? (this.#draws[this.drawCount++] ??= result) : result);
   }
 
   #skip(args: readonly unknown[]): unknown {

@@ -107,7 +107,7 @@ export function isModule(value: any): boolean {
 }
 
 export function isProxy(value: unknown): boolean {
-  return globalThis.process?.getBuiltinModule?.('node:util')?.types.isProxy(value) === true;
+  return globalThis.process?.getBuiltinModule?.('node:util')?.types.isProxy(value) ?? false;
 }
 
 /** Returns Node's functions that compare or format values. */

@@ -2,7 +2,7 @@
  * Decides whether functions are pure. The analysis fails closed: a function may read its arguments
  * and the following, and anything else is reported by name, as is code that cannot be analysed.
  *
- * - The built-ins of builtIns.ts, and the functions of XState and Immer.
+ * - The built-ins of builtIns.ts, which also lists the pure functions of a few packages.
  * - Variables that are never assigned again, if they hold a primitive, a pure function, or an object
  *   that cannot change: it is frozen, an `enum`, or confined (confinement.ts).
  */
@@ -14,6 +14,7 @@ import {
   coverageCounter,
   isActorLogic,
   isPureBuiltIn,
+  isPureInPackage,
   pureGlobals,
   textOf,
 } from './builtIns.js';
@@ -147,7 +148,7 @@ export class OutsideReads {
     const { target = value } = this.#closures.of(value);
     return (
       Object.values(console).includes(value) ||
-      (/^(?:xstate|immer)$/u.test(this.#closures.packageOf(target as object) ?? '') &&
+      (isPureInPackage(this.#closures.packageOf(target as object), value.name) &&
         (target === value || !isActor(Object(this.#closures.of(value).receiver))))
     );
   }
@@ -233,6 +234,13 @@ export class OutsideReads {
     )
       return 'variable';
     if (isModule(value)) return this.#ofModule(value, access, origin);
+    // tsc wraps the default import of a CommonJS module in an object of its own.
+    if (binding.path.node.init?.callee?.name === '__importDefault')
+      return this.#ofAccess(
+        Object(value).default,
+        { ...access, keys: access.keys.slice(1) },
+        () => false,
+      );
     if (isImport) return this.#ofExport(value, importedNameOf(binding), access, origin);
     let isConfined: boolean | undefined;
     const doubt = this.#ofAccess(value, access, () => (isConfined ??= confines(binding, value)));
@@ -288,7 +296,8 @@ export class OutsideReads {
     if (
       isFunction &&
       (doubt !== undefined ||
-        (this.#closures.packageOf(value) !== undefined && this.#isTrusted(value)))
+        (this.#closures.packageOf(value) !== undefined &&
+          (name === 'default' || this.#isTrusted(value))))
     )
       return doubt;
     const home = isFunction ? this.#closures.of(value).location : undefined;
@@ -310,9 +319,12 @@ export class OutsideReads {
       !('value' in member) ||
       (typeof member.value === 'function' && /\b(?:this|super)\b/u.test(textOf(member.value)));
     if (needsWhole) return this.#ofValue(value, isConfined);
-    const isFixed =
-      isPureBuiltIn(member.value) && this.#closures.packageOf(member.value) !== undefined;
-    if (!isFixed && !isPureBuiltIn(value) && isMutable(value) && !isConfined()) return 'object';
+    // A library may be a function or an object with members, such as `_` or Node's `util`.
+    const library =
+      typeof member.value === 'function' ? this.#closures.packageOf(member.value) : undefined;
+    if (library !== undefined && member.value.name === key && this.#isTrusted(member.value))
+      return undefined;
+    if (!isPureBuiltIn(value) && isMutable(value) && !isConfined()) return 'object';
     return this.#ofAccess(member.value, { ...access, keys }, isConfined);
   }
 
