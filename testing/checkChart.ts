@@ -4,7 +4,7 @@
  *
  * Invariant: without `abstract`, a counterexample is real, even if the search is incomplete. A
  * state that was not explored therefore counts as able to reach every goal, and a path that a real
- * actor may not follow needs a confirmation (confirmation.ts). model/auditedModel.ts defines
+ * actor may not follow needs a confirmation (confirmation.ts). audit/auditedModel.ts defines
  * "complete".
  */
 
@@ -18,6 +18,7 @@ import type {
 } from 'xstate';
 import { activeStateNodes } from '../machines/xstateInternals.js';
 import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { AuditedModel } from './audit/auditedModel.js';
 import {
   type Condition,
   Confirmation,
@@ -28,7 +29,6 @@ import {
 import { CoverageCounter } from './coverage.js';
 import type { SearchPath } from './explore.js';
 import { eventsText, messageOf, stateKeyText } from './formatState.js';
-import { AuditedModel } from './model/auditedModel.js';
 import { transitionsOf } from './model/chartFunctions.js';
 import { isMachine } from './model/childActors.js';
 import { statesIn } from './model/model.js';
@@ -203,7 +203,8 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   const tried = candidates.filter(
     ({ path }) => (stepCount += path.length + 1) <= candidateStepsMax + path.length,
   );
-  tried.push(...deadEnds.filter(({ doubtfulKey }) => doubtfulKey === undefined).slice(0, 1));
+  const deadEnd = deadEnds.find(({ doubtfulKey }) => doubtfulKey === undefined);
+  if (deadEnd !== undefined) tried.push(deadEnd);
   for (const failure of tried) {
     const snapshot = confirmation.snapshotOf(failure);
     counterexample = snapshot && counterexampleOf(failure, model.lines, snapshot);

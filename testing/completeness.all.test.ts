@@ -73,7 +73,7 @@ describe('a complete search', () => {
   const folder = mkdtempSync(`${tmpdir()}/raftchart-dry-`);
   afterAll(() => rmSync(folder, { recursive: true }));
   const count = ({ context }: any) => context.count++;
-  /** Charts whose real actor takes `go` if `max` is 1, but not if it is 0. The model always does. */
+  /** Charts whose real actor takes `go` if `max` is 1, but not if 0. The model always does. */
   const skipping: Record<string, (max: number) => object> = {
     'a write to the context': (max) => ({
       entry: count,

@@ -2,7 +2,7 @@
  * Decides whether a failure that an incomplete search has found also happens on a real actor.
  *
  * If the model has skipped nothing on the path, it repeats the path with other seeds. Otherwise the
- * path is replayed on XState's own actors, whose actions run as a dry run (purity/dryRun.ts). The
+ * path is replayed on XState's own actors, whose actions run as a dry run (audit/dryRun.ts). The
  * failure must then happen whether the skipped calls of that run do nothing or all that they can.
  */
 import type {
@@ -19,18 +19,18 @@ import {
   parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
 import { valueKey } from '../sim/valueKey.js';
+import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
+import { DryRun } from './audit/dryRun.js';
+import { referencesIn } from './audit/hiddenEffects.js';
 import type { PathStep, SearchPath } from './explore.js';
 import { ActorTree, TransitionNames } from './model/actorTreeModel.js';
 import { argumentUsesOf, freeUsesOf } from './model/argumentUses.js';
-import type { AuditedModel, AuditedState } from './model/auditedModel.js';
 import { ignoresData, transitionsOf } from './model/chartFunctions.js';
 import { isActor, isMachine } from './model/childActors.js';
 import { createModel } from './model/createModel.js';
-import { referencesIn } from './model/hiddenEffects.js';
 import { clockAtNextTimer, statesIn } from './model/model.js';
 import { ModelPlatform } from './model/modelPlatform.js';
 import type { ModelSearch, SearchOptions } from './modelSearch.js';
-import { DryRun } from './purity/dryRun.js';
 import { stepOf } from './replay.js';
 import { waitOf } from './systemUnderTest.js';
 
@@ -127,7 +127,7 @@ export class Confirmation {
     return { ...snapshot, context: Object.fromEntries(members) };
   }
 
-  /** Whether real actors follow each step of the model from a dead end, until they repeat a state. */
+  /** Whether real actors follow each step of the model from a dead end, until a state repeats. */
   #staysInDeadEnd(failure: Failure, start: Replay, seed: number): boolean {
     if (failure.doubtfulKey === undefined) return true;
     const { graph, shortestPaths, inferred } = this.#search;

@@ -11,14 +11,14 @@ import type {
 import { activeNodes, activeStateNodes, parseBuiltInEvent } from '../machines/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
 import { type OptionNames, suggestion, type Warnings } from '../properties/warnings.js';
+import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
+import { InferredEvents } from './audit/inferredEvents.js';
 import { type ExploredPaths, type ExploreModelOptions, exploreModel } from './explore.js';
 import { historyText, stateKeyText } from './formatState.js';
 import { toChildType } from './model/actorTreeModel.js';
-import type { AuditedModel, AuditedState } from './model/auditedModel.js';
 import { guardsAnyEvent } from './model/chartFunctions.js';
 import { isGeneratedId } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
-import { InferredEvents } from './model/inferredEvents.js';
 import { type ModelState, statesIn, transitionNames } from './model/model.js';
 import type { RunOptions, TestEvent } from './systemUnderTest.js';
 

@@ -2,10 +2,10 @@
 import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
+import { guardsAnyEvent } from '../model/chartFunctions.js';
+import { isGeneratedId } from '../model/childActors.js';
+import { type Model, type ModelState, statesIn } from '../model/model.js';
 import { type AuditedModel, isPromise } from './auditedModel.js';
-import { guardsAnyEvent } from './chartFunctions.js';
-import { isGeneratedId } from './childActors.js';
-import { type Model, type ModelState, statesIn } from './model.js';
 
 /** Replaces the `*` of a wildcard, to stand for the events that the chart does not name. */
 const unnamedType = '(other)';

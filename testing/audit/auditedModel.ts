@@ -8,7 +8,7 @@
  * - Child machines that run, promises, callbacks of the root, and actors whose events are listed.
  * - Actions, promises and callbacks whose source only reads actors and the context. The model
  *   cannot run them, because they have side effects. An action must also pass a dry run.
- * - Steps whose functions are known to be pure, as purity/outsideReads.ts defines it.
+ * - Steps whose functions are known to be pure, as audit/outsideReads.ts defines it.
  */
 import type {
   AnyActor,
@@ -28,17 +28,17 @@ import {
 import { namesText } from '../../properties/warnings.js';
 import { type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText, messageOf } from '../formatState.js';
-import { isMutable } from '../purity/confinement.js';
-import { DryRun } from '../purity/dryRun.js';
-import { Closures, withoutMock } from '../purity/nodeClosures.js';
-import { type Doubt, OutsideReads } from '../purity/outsideReads.js';
-import { hasThrow } from './argumentUses.js';
-import { readsInput, runningFunctionsOf } from './chartFunctions.js';
-import { isActor, isGeneratedId, isMachine, type PendingChild } from './childActors.js';
-import { type ChildrenOptions, createModel } from './createModel.js';
+import { hasThrow } from '../model/argumentUses.js';
+import { readsInput, runningFunctionsOf } from '../model/chartFunctions.js';
+import { isActor, isGeneratedId, isMachine, type PendingChild } from '../model/childActors.js';
+import { type ChildrenOptions, createModel } from '../model/createModel.js';
+import { type Model, type ModelStart, type ModelState, statesIn } from '../model/model.js';
+import { ModelPlatform } from '../model/modelPlatform.js';
+import { isMutable } from './confinement.js';
+import { DryRun } from './dryRun.js';
 import { effectOf, referencesIn } from './hiddenEffects.js';
-import { type Model, type ModelStart, type ModelState, statesIn } from './model.js';
-import { ModelPlatform } from './modelPlatform.js';
+import { Closures, withoutMock } from './nodeClosures.js';
+import { type Doubt, OutsideReads } from './outsideReads.js';
 
 interface AuditOptions extends ModelStart, ChildrenOptions {
   readonly events?: unknown;
@@ -62,13 +62,17 @@ const repeatsPerTransition = 50;
 const provideRemedy = 'replace the code with `machine.provide`';
 const doubtMessages: Readonly<Record<Doubt, (names: string) => string>> = {
   variable: (names) =>
-    `the chart reads ${names}, which may be assigned; use a constant, or move it into the context or input`,
+    `the chart reads ${names}, which may be assigned; ` +
+    `use a constant, or move it into the context or input`,
   object: (names) =>
-    `the chart reads ${names}, which other code may change; freeze the object and its parts, or move it into the context or input`,
+    `the chart reads ${names}, which other code may change; ` +
+    `freeze the object and its parts, or move it into the context or input`,
   platform: (names) =>
-    `the chart uses ${names}, which is not known to be pure; pass the value in an event or the input, or ${provideRemedy}`,
+    `the chart uses ${names}, which is not known to be pure; ` +
+    `pass the value in an event or the input, or ${provideRemedy}`,
   unreadable: (names) =>
-    `the search cannot see ${names}; run it in Node, move the value into the input, or ${provideRemedy}`,
+    `the search cannot see ${names}; ` +
+    `run it in Node, move the value into the input, or ${provideRemedy}`,
   'the clock': (names) => `the chart reads the clock with ${names}; pass the value in an event`,
   'a random number': (names) =>
     `the chart reads a random number with ${names}; pass the value in an event`,
@@ -215,7 +219,8 @@ export class AuditedModel implements Model {
     effects.addMembersOf(held);
     if (effects.doubts.size > 0 && forbidsErrors())
       this.proofGaps.add(
-        `an invariant forbids errors, but code that does not run uses ${namesText([...effects.doubts.keys()])}, ` +
+        `an invariant forbids errors, but code that does not run uses ` +
+          `${namesText([...effects.doubts.keys()])}, ` +
           `and so may throw; ${provideRemedy}`,
       );
     for (const logic of logics) effects.add(Object(logic).config);
@@ -247,7 +252,8 @@ export class AuditedModel implements Model {
       if (referencesIn(value).some((it) => changeable.has(it))) {
         this.isUntrusted = true;
         this.gaps.add(
-          `code that does not run may change the context through ${name}; freeze it, or give the chart a copy`,
+          `code that does not run may change the context through ${name}; ` +
+            `freeze it, or give the chart a copy`,
         );
       }
   }
@@ -385,7 +391,8 @@ export class AuditedModel implements Model {
       });
     } catch (error) {
       this.maySkipEvents = true;
-      const message = `the action ${type} may throw "${messageOf(error)}"; correct it, or ${provideRemedy}`;
+      const message =
+        `the action ${type} may throw "${messageOf(error)}"; ` + `correct it, or ${provideRemedy}`;
       if (!this.#errorGaps.has(type)) this.#errorGaps.set(type, message);
       this.#skipEffect(this.#errorGaps.get(type)!);
     }

@@ -3,9 +3,9 @@
  * a changeable part of a context, is used for anything but a read.
  */
 
-import { type Closures, withoutMock } from '../purity/nodeClosures.js';
-import { type ArgumentUse, argumentUsesOf, freeUsesOf } from './argumentUses.js';
-import { isActor, isMachine } from './childActors.js';
+import { type ArgumentUse, argumentUsesOf, freeUsesOf } from '../model/argumentUses.js';
+import { isActor, isMachine } from '../model/childActors.js';
+import { type Closures, withoutMock } from './nodeClosures.js';
 
 /** The methods of built-in classes that give away nothing, and those that give away members. */
 const readingMethod = /^(?:test|includes|indexOf|join|has|get[A-Z]\w+|to\w*String|toJSON)$/u;

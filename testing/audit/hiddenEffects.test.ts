@@ -1,8 +1,8 @@
 import { runInThisContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine } from 'xstate';
-import { Closures } from '../purity/nodeClosures.js';
 import { effectOf } from './hiddenEffects.js';
+import { Closures } from './nodeClosures.js';
 
 const self = createActor(createMachine({}));
 const context = { id: 'a', tags: ['x'], items: [{ count: 1 }], fixed: Object.freeze({ max: 1 }) };

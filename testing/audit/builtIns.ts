@@ -71,8 +71,13 @@ export function isPureBuiltIn(value: unknown): boolean {
   return pureValues.has(value);
 }
 
-const pureOfLodash =
-  /^(?:is[A-Z]\w+|get|has|size|clamp|inRange|clone(?:Deep)?|(?:sum|min|max|uniq|order)(?:By)?|head|last|map(?:Values)?|filter|some|every|includes|compact)$/u;
+/** Returns a pattern that matches a whole text by one of the patterns in a list of words. */
+export function oneOf(words: TemplateStringsArray): RegExp {
+  return new RegExp(`^(?:${words.raw[0]!.split(/\s+/u).join('|')})$`, 'u');
+}
+
+const pureOfLodash = oneOf`is[A-Z]\w+ get has size clamp inRange clone cloneDeep head last map
+  mapValues (?:sum|min|max|uniq|order)(?:By)? filter some every includes compact`;
 
 /** Whether a function of an installed package is pure, although its source does not show that. */
 export function isPureInPackage(packageName = '', functionName = ''): boolean {

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 // A thread of its own keeps this profiler apart from that of the test runner.
 it('reads scripts without erasing block coverage, and without pausing', async () => {
-  const source = readFileSync('testing/purity/nodeLoadedScripts.ts', 'utf8');
+  const source = readFileSync('testing/audit/nodeLoadedScripts.ts', 'utf8');
   const { code } = await transformWithOxc(source, 'scripts.ts');
   const program = `${code.replace('export ', '')}
     const profiler = new (require('node:inspector').Session)();

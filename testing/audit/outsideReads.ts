@@ -3,8 +3,8 @@
  * and the following, and anything else is reported by name, as is code that cannot be analysed.
  *
  * - The built-ins of builtIns.ts, which also lists the pure functions of a few packages.
- * - Variables that are never assigned again, if they hold a primitive, a pure function, or an object
- *   that cannot change: it is frozen, an `enum`, or confined (confinement.ts).
+ * - Variables that are never assigned again, if they hold a primitive, a pure function, or an
+ *   object that cannot change: it is frozen, an `enum`, or confined (confinement.ts).
  */
 import { freeUsesOf, isNative } from '../model/argumentUses.js';
 import { functionsIn, isBuiltIn } from '../model/chartFunctions.js';
@@ -57,7 +57,7 @@ interface Access {
 
 /** The global functions that the model's platform observes, and those that return nothing. */
 const harmlessGlobal =
-  /^(?:console\.\w+|performance\.now|crypto\.(?:randomUUID|getRandomValues)|process\.(?:hrtime|uptime))\b/u;
+  /^(?:console\.\w+|performance\.now|crypto\.\w*[rR]andom\w+|process\.(?:hrtime|uptime))\b/u;
 
 export class OutsideReads {
   /** What the functions read that may change, by its name in the user's code. */

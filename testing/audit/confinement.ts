@@ -8,23 +8,23 @@
  */
 import { isNative } from '../model/argumentUses.js';
 import { isBuiltIn } from '../model/chartFunctions.js';
-import { referencesIn } from '../model/hiddenEffects.js';
-import { classesOf, isActorLogic, textOf } from './builtIns.js';
+import { classesOf, isActorLogic, oneOf, textOf } from './builtIns.js';
+import { referencesIn } from './hiddenEffects.js';
 import { type Binding, calleeNameOf, isAssigned, keyOf, type Syntax } from './nodeSyntax.js';
 
 /** Calls that keep nothing of their arguments, and calls that belong to the chart. */
-const readingCall =
-  /^(?:console\.\w+|JSON\.stringify|Object\.(?:keys|hasOwn|is)|Array\.isArray|structuredClone|String|Boolean|expect)$|\.(?:includes|indexOf|has)$/u;
+const readingCall = oneOf`console\.\w+ JSON\.stringify Object\.(?:keys|hasOwn|is) Array\.isArray
+  structuredClone String Boolean expect .*\.(?:includes|indexOf|has)`;
 /** The methods of a string that leave a global pattern as they found it. */
 const patternCall = /\.(?:replace|replaceAll|match|matchAll|split)$/u;
 const chartCall = /(?:^|\.)(?:createMachine|setup|provide|assign|raise|checkChart|testPaths)$/u;
 /** Built-in methods by what they return: no member, one member, or a list of members. */
-const testingMethod =
-  /^(?:includes|(?:i|lastI)ndexOf|join|has|hasOwnProperty|some|every|find\w*Index|forEach|get[A-Z]\w+|to\w*String)$/u;
+const testingMethod = oneOf`includes indexOf lastIndexOf join has hasOwnProperty some every
+  find\w*Index forEach get[A-Z]\w+ to\w*String`;
 const pickingMethod = /^(?:at|get|find|findLast)$/u;
 const listingMethod = /^(?:filter|slice|concat|keys|values|toSorted|toReversed)$/u;
-const creatingCall =
-  /^(?:Map|Set|Date|Array\.from|Object\.(?:keys|values|entries|fromEntries))$|\.(?:map|filter|slice|split|concat|toSorted)$/u;
+const creatingCall = oneOf`Map Set Date Array\.from Object\.(?:keys|values|entries|fromEntries)
+  .*\.(?:map|filter|slice|split|concat|toSorted)`;
 const readingParent =
   /^(?:(?:Binary|Unary)Expression|(?:Expression|If|ForIn|Switch)Statement|SwitchCase)$/u;
 /** The analysis gives up after this many expressions, as it does in a recursion. */

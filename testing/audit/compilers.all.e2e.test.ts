@@ -48,6 +48,7 @@ const impure = [
   ['deep()', 'deep'],
 ] as const;
 
+const expressions = [...pure, ...impure.map(([it]) => it)];
 const files = {
   'node_modules/flags/package.json': '{ "type": "module", "main": "index.js" }',
   'node_modules/flags/index.js': `let on = false; export const set = () => (on = true);
@@ -99,7 +100,7 @@ const files = {
       return [connect, OPEN, SHALLOW];
     };
     const initial = { n: 0, items: [] };
-    const guards = [${[...pure, ...impure.map(([it]) => it)].map((it) => `({ context: { n } }) => ${it}`).join()}];
+    const guards = [${expressions.map((it) => `({ context: { n } }) => ${it}`).join()}];
     const causes = guards.map((guard) => {
       const on = { go: { guard }, reset: { actions: [assign(() => initial), () => double(MAX)] } };
       const options = { invariants: { Any: () => true }, onWarning() {} };

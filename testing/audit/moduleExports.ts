@@ -23,9 +23,9 @@ export function isSettled(binding: Binding, offset: number): boolean {
 
 /** Whether a name is that of a compiled `enum`, whose members TypeScript lets no code assign. */
 export function isEnum({ source }: Script, name: string): boolean {
-  const start = String.raw`\((${name}\d*)\)?\s*(?:=>)?\s*[{(]\s*(?:cov_[^;]*;\s*)*\1\[(?:\1\[)?["']`;
+  const head = String.raw`\((${name}\d*)\)?\s*(?:=>)?\s*[{(]\s*(?:cov_[^;]*;\s*)*\1\[(?:\1\[)?["']`;
   const end = String.raw`[^{}]*(?:\}\)?|\)\))\([^;\n]*\{\}`;
-  return new RegExp(start + end, 'u').test(source);
+  return new RegExp(head + end, 'u').test(source);
 }
 
 /** Returns the script that an `import`, an `export` or a `require` names. */

@@ -242,7 +242,7 @@ export class DryRun {
     for (const expression of [`(${text})`, `({${text}})`]) {
       let result: any;
       ignoringErrors(() => {
-        // oxlint-disable-next-line no-implied-eval, no-new-func -- The text is that of a loaded function.
+        // oxlint-disable-next-line no-implied-eval, no-new-func -- The code is already loaded.
         const create = new Function(
           `with (arguments[0]) return function () { 'use strict'; return ${expression}; }`,
         );
@@ -339,7 +339,7 @@ export class DryRun {
           Reflect.apply(original, this.#unwrap(self), given),
         ),
       construct: (_, args) =>
-        this.#call(original, undefined, args, (given) => new original(...given)) ?? {},
+        this.#call(original, undefined, args, (given) => Reflect.construct(original, given)) ?? {},
     });
     this.#foreign.add(proxy);
     return this.#note(original, proxy);
