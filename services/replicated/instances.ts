@@ -29,7 +29,6 @@ import type { MovePrerequisite, Shardable, ShardPiece } from '../sharding/sharda
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { type SystemCommand } from './activities/systemCommand.js';
 import { WorkerFeed } from './activities/workerFeed.js';
-import { reportDeploy } from './admin/deployReport.js';
 import { Diagnostics } from './admin/diagnostics.js';
 import {
   dropDisabledHistories,
@@ -166,7 +165,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
     const appliedUntilMs = (): number =>
       Math.max(context.logTimeMs, this.#log?.entryAt(this.#lastIndex + 1)?.stampMs ?? wallMs());
-    this.#queries = new Queries({ replica, workerFeed, diagnostics, appliedUntilMs });
+    this.#queries = new Queries({
+      replica,
+      workerFeed,
+      diagnostics,
+      appliedUntilMs,
+      getLog: () => this.#log,
+    });
   }
 
   // ---- entries
@@ -546,8 +551,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void): () => void {
-    if ('inspect' in query && query.inspect === 'deploy' && this.#log !== undefined)
-      return reportDeploy(this.#log, this.#getStore, respond as (response: object) => void);
     return this.#queries.watch(query, respond as (response: object) => void);
   }
 

@@ -46,6 +46,11 @@ export class MachineCode {
     return !this.host.isInEntry && this.release().version === this.host.store.release;
   }
 
+  /** Whether a step's result may end its batch; see `asLastStep`. */
+  get mayEndBatches(): boolean {
+    return true;
+  }
+
   get semantics(): StepSemantics {
     return currentSteps;
   }

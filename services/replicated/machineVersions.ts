@@ -2,7 +2,7 @@
  * Holds the versions of the machines that a server can run. The log determines which version
  * applies to an entry.
  */
-import type { StateValue } from 'xstate';
+import type { EventObject, StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { HostedMachine } from './evaluation/hostedMachine.js';
@@ -18,7 +18,6 @@ import {
 import { inSandbox } from './sandbox/sandbox.js';
 import type { StepContext } from './sandbox/stepContext.js';
 import { type Instance, parseAddress } from './state/instance.js';
-import type { PayloadMigrations } from './upgrades/payloadVersions.js';
 
 /** The state of an instance that was written by an earlier version of the machines. */
 export interface OldInstance {
@@ -60,6 +59,21 @@ export interface OldChild {
  * versions first passes through their `migrate`, as far as `before` has them.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
+
+/** Converts a value that version `from` has made. It must have no side effects. */
+export type ConvertPayload<T = unknown> = (old: any, from: number) => T;
+
+/** The payloads of one machine and its children whose meaning a version has changed. */
+export interface PayloadMigrations {
+  /** Converts the input of `start`. */
+  readonly input?: ConvertPayload;
+  /** Converts events, by their old type. */
+  readonly events?: { readonly [type: string]: ConvertPayload<EventObject> };
+  /** Converts what children take and return, by their name in `setup`, or their inline `id`. */
+  readonly actors?: {
+    readonly [name: string]: { readonly [Part in 'input' | 'output' | 'error']?: ConvertPayload };
+  };
+}
 
 /** The part of a version of the machines that converts the states of earlier versions. */
 export interface Migrations {

@@ -1,7 +1,10 @@
 /** Serves the reads and watches of one server. */
+
+import type { LogAhead } from '../../actors/applying/logAhead.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
 import type { ClaimsQuery } from './activities/workerProtocol.js';
 import { WorkerReport } from './activities/workerReport.js';
+import { reportDeploy } from './admin/deployReport.js';
 import type { Diagnostics } from './admin/diagnostics.js';
 import { type InspectQuery, inspect } from './admin/inspectQueries.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
@@ -22,6 +25,7 @@ export type WireQuery = RequestOptions &
     | UpgradeQuery
     | InspectQuery
     | { readonly inspect: 'workers' }
+    | { readonly inspect: 'deploy' }
   );
 
 type Query =
@@ -30,14 +34,16 @@ type Query =
   | { readonly kind: 'claims'; readonly request: ClaimsQuery }
   | { readonly kind: 'upgrade'; readonly request: UpgradeQuery }
   | { readonly kind: 'inspect'; readonly request: InspectQuery }
-  | { readonly kind: 'workers' };
+  | { readonly kind: 'workers' | 'deploy' };
 
 function decodeQuery(request: WireQuery): Query {
   if ('upgrade' in request) return { kind: 'upgrade', request };
   if ('scan' in request) return { kind: 'scan', request };
   if ('claimsOf' in request) return { kind: 'claims', request };
   if ('inspect' in request)
-    return request.inspect === 'workers' ? { kind: 'workers' } : { kind: 'inspect', request };
+    return request.inspect === 'workers' || request.inspect === 'deploy'
+      ? { kind: request.inspect }
+      : { kind: 'inspect', request };
   return { kind: request.watch === true ? 'changes' : 'instance', request };
 }
 
@@ -47,6 +53,7 @@ export interface QuerySources {
   readonly diagnostics: Diagnostics;
   /** The time up to which this server has applied the heartbeats of workers. */
   appliedUntilMs(): number;
+  getLog(): LogAhead<unknown> | undefined;
 }
 
 export class Queries {
@@ -71,6 +78,8 @@ export class Queries {
     const { replica, workerFeed } = this.#sources;
     const query = decodeQuery(request);
     if (query.kind === 'claims') return workerFeed.watch(query.request, respond);
+    const log = query.kind === 'deploy' && this.#sources.getLog();
+    if (log) return reportDeploy(log, () => replica.context.store, respond);
     if (query.kind !== 'changes') throw new Error('only a query with watch: true can be watched');
     const address = replica.context.addressOf(query.request);
     return this.#changeFeed.waitForChange(address, validateAfter(query.request), respond);
@@ -94,6 +103,8 @@ export class Queries {
         return replica.upgrader.check(query.request);
       case 'inspect':
         return withoutBareTags(inspect(views, diagnostics, query.request, this.#workerReport()));
+      case 'deploy':
+        throw new Error('the progress of a deploy must be watched');
       default: {
         const report = this.#workerReport();
         return { inspected: report.workers(), waiting: report.waiting() };

@@ -61,6 +61,7 @@ import {
   type MachineRelease,
   type Migrate,
   type Migrations,
+  type PayloadMigrations,
   publicAddressOf,
   publicNameOf,
   Releases,
@@ -79,7 +80,6 @@ import { parseAddress } from './state/instance.js';
 import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
 import { shardCount } from './state/shardMapping.js';
 import { activityTextsOf } from './upgrades/outdatedWorkers.js';
-import type { PayloadMigrations } from './upgrades/payloadVersions.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { activitiesByKey, chartSetOf } from './upgrades/skeleton.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';

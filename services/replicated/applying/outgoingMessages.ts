@@ -109,7 +109,7 @@ export class OutgoingMessages {
     return message.release !== undefined || !release ? message : { ...message, release };
   }
 
-  /** Gives an instance's version to the messages that wait for it since an earlier feature level. */
+  /** Gives an instance's version to its waiting messages that name none. */
   beforeMigration(instance: Instance): void {
     const { store, logTimeMs } = this.context;
     const { address, pause, failure, release } = instance;

@@ -13,6 +13,10 @@ export class LegacyCode extends MachineCode {
     return store.logsResults ? super.release() : releases.get(store.release || senderVersion);
   }
 
+  override get mayEndBatches(): boolean {
+    return supports(this.host.store.rules, 'shortBatches');
+  }
+
   override get semantics(): StepSemantics {
     return stepSemanticsOf(this.host.store.rules);
   }

@@ -1,7 +1,6 @@
 /** The leader's side of logged results: it runs the machines, and builds the seals. */
 
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
-import { supports } from '../../../actors/capabilities.js';
 import { type InvokedActivity, withClaim } from '../activities/activityClaims.js';
 import type { ResultsCommand } from '../activities/systemCommand.js';
 import type { Logged } from '../results/decisions.js';
@@ -172,8 +171,8 @@ export class Evaluator implements StepRunner {
       clientMs >= batchMsMax &&
       (calls.isDivisible === true || storedKindOf(calls.commands[0]) === 'send');
     if (!isLong && bytes < limits.resultBytesPerEntryMax / 2) return false;
-    const { store, isFromClient } = this.#host.view.context;
-    return isFromClient && supports(store.rules, 'shortBatches');
+    const { code, isFromClient } = this.#host.view.context;
+    return isFromClient && code.mayEndBatches;
   }
 
   /** Adds the leader's decisions to a result: the limit on memory, and claims of new activities. */

@@ -154,7 +154,7 @@ describe('migratePayloads', () => {
     });
   });
 
-  it("gives a later attempt the converted input, and a paused instance an action's event", async () => {
+  it("converts a paused instance's input, and an action's event for it", async () => {
     const { world, v1, send, repair, upgrade, finish, sum } = await start();
     for (const type of ['charge', 'act']) await send(v1, { type });
     await repair('pause');

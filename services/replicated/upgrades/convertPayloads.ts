@@ -8,8 +8,10 @@
  */
 import { isPromiseLogic, parseBuiltInEvent } from '../../../machines/xstateInternals.js';
 import {
+  type ConvertPayload,
   type MachineRelease,
   type Migrations,
+  type PayloadMigrations,
   publicNameOf,
   storedNameOf,
   withPlaceholders,
@@ -21,14 +23,7 @@ import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
 import { type Activity, parseAddress, payloadDigestOf, type Timer } from '../state/instance.js';
 import { activityEventTypes } from '../stepResult.js';
-import {
-  type ConvertPayload,
-  ownField,
-  type PayloadMigrations,
-  payloadMigrationsOf,
-  typeOfPacked,
-  unknownVersion,
-} from './payloadVersions.js';
+import { ownField, payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
 type Fields = Readonly<Record<string, Packed>>;
 

@@ -1,23 +1,7 @@
 /** The option `migratePayloads`, and what a client must say about the version of its payloads. */
-import type { EventObject } from 'xstate';
-import type { Migrations } from '../machineVersions.js';
+import type { Migrations, PayloadMigrations } from '../machineVersions.js';
 import { fieldsOf, type Packed } from '../packing/pack.js';
 import type { SendCommand, SenderVersion } from '../state/instanceCommand.js';
-
-/** Converts a value that version `from` has made. It must have no side effects. */
-export type ConvertPayload<T = unknown> = (old: any, from: number) => T;
-
-/** The payloads of one machine and its children whose meaning a version has changed. */
-export interface PayloadMigrations {
-  /** Converts the input of `start`. */
-  readonly input?: ConvertPayload;
-  /** Converts events, by their old type. */
-  readonly events?: { readonly [type: string]: ConvertPayload<EventObject> };
-  /** Converts what children take and return, by their name in `setup`, or their inline `id`. */
-  readonly actors?: {
-    readonly [name: string]: { readonly [Part in 'input' | 'output' | 'error']?: ConvertPayload };
-  };
-}
 
 /** Stands for the version of a sender that has not named one. */
 export const unknownVersion = 0;

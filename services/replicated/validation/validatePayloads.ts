@@ -1,7 +1,7 @@
 /** Validates the option `migratePayloads`. A misspelt name would leave a payload unconverted. */
 import type { AnyStateMachine } from 'xstate';
+import type { PayloadMigrations } from '../machineVersions.js';
 import { childLogicsOf, inlinePlacesOf, isMachine } from '../packing/childLogic.js';
-import type { PayloadMigrations } from '../upgrades/payloadVersions.js';
 
 /** Returns the option by the stored names of the machines. */
 export function validatePayloads(

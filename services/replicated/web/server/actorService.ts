@@ -144,7 +144,7 @@ export class ActorService {
     };
   }
 
-  /** `authorize` has seen the payloads as they are, so those of another version are not converted. */
+  /** `authorize` has seen the payloads as they are, so those of another version must stay so. */
   #versionOf(
     { version = 0 }: SendRequest,
     machine: string,
