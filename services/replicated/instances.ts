@@ -459,7 +459,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const stopDigests = this.#digests.lead(leaderContext, this.#options.compareEveryMs);
     const stopHandOver = this.#interruptions.lead({
       leaderContext,
-      activeCharts: () => this.#context.store.charts?.packed.active.id,
+      activeCharts: () => {
+        const { charts, logsResults } = this.#context.store;
+        // A group records its charts only with its first step.
+        const own = logsResults ? chartSetOf(this.#options.releases.newest) : undefined;
+        return (charts?.packed.active ?? own)?.id;
+      },
       handOver: (to) => this.#log?.handOver(to),
     });
     return () => {

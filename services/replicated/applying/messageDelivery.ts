@@ -9,7 +9,7 @@ import { describeEvent, parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { handlersOf } from '../state/codeIdentity.js';
-import { addressOf, parseAddress } from '../state/instance.js';
+import { addressOf, type HeldMessage, parseAddress } from '../state/instance.js';
 import { unpackEvent } from '../state/instanceCommand.js';
 import {
   channelOf,
@@ -150,7 +150,7 @@ export class MessageDelivery {
     const { store, logTimeMs } = this.parts.context;
     store.work += lengthOf(message);
     if (store.get(message.to)?.pause !== undefined) {
-      const isHeld = holdMessage(store, message, logTimeMs);
+      const isHeld = holdMessage(store, this.withIdentity(message), logTimeMs);
       if (isHeld) this.#deliveredCount++;
       return isHeld;
     }
@@ -168,6 +168,11 @@ export class MessageDelivery {
     } finally {
       outgoing.setOutboxLimit(outerLengthMax);
     }
+  }
+
+  /** Delivers a message from the inbox of a resumed instance, whose chart may have changed. */
+  deliverHeld(message: HeldMessage): boolean {
+    return this.deliver(this.admit(message, undefined)!, message.atMs);
   }
 
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */

@@ -79,7 +79,7 @@ export class Repairs {
       if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
       else if (operation === 'pause') pauseInstance(store, instance, { atMs, inbox: [] });
       else {
-        const remaining = resumeInstance(store, instance, (it) => messages.deliver(it, it.atMs));
+        const remaining = resumeInstance(store, instance, (it) => messages.deliverHeld(it));
         if (remaining > 0) return { outcome: 'done', remaining };
       }
     }

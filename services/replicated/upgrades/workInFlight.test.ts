@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine, spawnChild } from 'xstate';
 import { exactClock } from '../../../sim/time/exactClock.js';
 import { activity } from '../activities/activity.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Instances } from '../instances.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { definitionOf, type Replicated, replicate } from '../replicate.js';
@@ -124,6 +125,20 @@ it('an event that the chart does not know keeps its id until a deploy adds it', 
     handled: true,
     snapshot: { context: { count: 1 } },
   });
+});
+
+it('a message for a paused instance returns if a rollback removes its transition', async () => {
+  const tell = { actions: sendToInstance('m', 'to', { type: 'add' }) };
+  const edition = (on: object) =>
+    machinesOf({ context: { count: 0 }, on: { tell, '@undelivered': count, ...on } });
+  const { deployment, send } = await start(edition({ add: count }));
+  const [admin, receiver] = [actorAdmin(deployment.connection), { machine: 'm', key: 'to' }];
+  await send('tell');
+  await deployment.settle(admin.pause(receiver));
+  await send('tell');
+  await deployment.deploy(edition({}));
+  await deployment.settle(admin.resume(receiver));
+  expect((await send('other')).snapshot.context).toEqual({ count: 1 });
 });
 
 describe('a message from another group', () => {
