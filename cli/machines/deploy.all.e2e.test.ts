@@ -1,15 +1,27 @@
-/** Rolling deploys and rollbacks of ordinary edits on three processes, under checked load. */
+/** Rolling deploys and rollbacks of ordinary edits on servers and a worker, under checked load. */
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import process from 'node:process';
+import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { sleep } from '../../actors/time/retry.js';
 import { identityArgs } from '../../bench/harness/clusterLayout.js';
 import { buildRelease, hasRelease } from '../../bench/harness/release.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
+import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
+import { shardCount } from '../../services/replicated/state/shardMapping.js';
+import { CommandRun, mainPath } from '../testSupport/commandRun.fixture.js';
 import { machineCluster, serverNumbers } from '../testSupport/machineCluster.fixture.js';
 import { outputOf } from '../testSupport/processes.fixture.js';
 import { projectWith } from '../testSupport/project.fixture.js';
+
+/** With two groups, each has one ledger, so every sale sends a message to the other group. */
+const ledgerKeys = [0, 1].map(
+  (half) =>
+    Array.from({ length: 99 }, (_, n) => `ledger${n}`).find(
+      (key) => Math.floor((2 * shardOf('ledger', key)) / shardCount) === half,
+    )!,
+);
 
 const source = `
   import { randomUUID } from 'node:crypto';
@@ -55,10 +67,50 @@ const source = `
   }, { actors: { monitor: createMachine({}) } });
   const total = createMachine({ context: { count: 0 }, on: { add: { actions: count } } });
   const coupon = createMachine({ initial: 'used', states: { used: { type: 'final' } } });
+
+  // Version 1 counts in euros, and version 2 in cents.
+  const euro = has('version') ? 100 : 1;
+  const onWorker = (id, work) => ({
+    id,
+    input: 5 * euro,
+    src: activity(work, { workerOnly: true, interruptionsMax: 99 }),
+  });
+  const charge = onWorker('charge', async ({ input }) => {
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    return input === 5 * euro ? input : 0;
+  });
+  const type = has('message') ? 'credit' : 'book';
+  const bookings = ${JSON.stringify(ledgerKeys)}.map((key) =>
+    sendToInstance('ledger', key, ({ event }) => ({ type, amount: event.output })));
+  const till = createMachine({
+    initial: 'idle',
+    on: {
+      '@undelivered': {
+        actions: sendToInstance('ledger', ({ event }) => event.key, ({ event }) => ({ ...event.event, type })),
+      },
+    },
+    states: {
+      idle: { on: { sell: 'charging' } },
+      charging: {
+        invoke: [
+          ...(has('audit') ? [onWorker('audit', async () => 0)] : []),
+          { ...charge, onDone: { target: 'idle', actions: bookings } },
+        ],
+      },
+    },
+  });
+  const book = { actions: assign(({ context, event }) => ({ euros: context.euros + event.amount / euro })) };
+  const ledger = createMachine({ context: { euros: 0 }, on: { book, [type]: book } });
+  const toCents = (amount) => 100 * amount;
+  const migratePayloads = {
+    till: { actors: { charge: { input: toCents, output: toCents } } },
+    ledger: { events: { book: (old) => ({ ...old, amount: toCents(old.amount) }) } },
+  };
+
   const migrate = (old) => (old.value === 'open' ? { ...old, value: open } : old);
   export const machines = replicate(
-    { account, total, ...(has('machine') && { coupon }) },
-    has('version') ? { version: 2, migrate } : {},
+    { account, total, till, ledger, ...(has('machine') && { coupon }) },
+    has('version') ? { version: 2, migrate, migratePayloads } : {},
   );
   export const access = {
     authorize: () => true,
@@ -92,6 +144,47 @@ function startLoad({ clients }: Cluster): (otherCount: number) => Promise<void> 
     const count = (await senders).reduce((sum, part) => sum + part, otherCount);
     const total = clients[0]!.actor('total', 'all');
     await eventually(async () => expect((await total.read()).context).toEqual({ count }));
+  };
+}
+
+/** Keeps three tills busy. The returned function ends that, and checks both ledgers. */
+function startSales({ clients }: Cluster): () => Promise<void> {
+  const stopping = new AbortController();
+  let saleCount = 0;
+  const sellers = Promise.all(
+    clients.map(async (client, n) => {
+      for (; !stopping.signal.aborted; await sleep(systemClock(), 400)) {
+        const { handled } = await client
+          .actor('till', `till${n}`)
+          .execute({ type: 'sell' }, patiently);
+        if (handled) saleCount++;
+      }
+    }),
+  );
+  sellers.catch(() => stopping.abort());
+  return async () => {
+    stopping.abort();
+    await sellers;
+    expect(saleCount).toBeGreaterThan(clients.length);
+    for (const ledger of ledgerKeys.map((key) => clients[0]!.actor('ledger', key)))
+      await eventually(async () =>
+        expect((await ledger.read()).context).toEqual({ euros: 5 * saleCount }),
+      );
+  };
+}
+
+/** Returns the function that starts a worker, and stops the previous one. */
+function workerOf(folder: string, { layout }: Cluster): (env: NodeJS.ProcessEnv) => Promise<void> {
+  const runs: CommandRun[] = [];
+  onTestFinished(async () => void (await Promise.all(runs.map((run) => run.kill()))));
+  return async (env) => {
+    const previous = runs.at(-1);
+    const args = ['worker', 'machines.js', `--servers=${layout.members.join()}`];
+    runs.push(new CommandRun(folder, args, [process.execPath, mainPath], env));
+    await eventually(() => expect(runs.at(-1)!.output()).toContain('runs the activities'));
+    previous?.assertRunning();
+    previous?.signal('SIGTERM');
+    expect((await previous?.ended) ?? 0, previous?.output()).toBe(0);
   };
 }
 
@@ -131,10 +224,10 @@ function describeIdle(http: Cluster['http']): Promise<any> {
 
 it.skipIf(!hasRelease('0.4.0')).each([
   // Each deploy rolls the edits of the previous one back.
-  { groups: 1, editsPerDeploy: 6 },
-  { groups: 2, editsPerDeploy: 3 },
+  { groups: 1, editsPerDeploy: 12 },
+  { groups: 2, editsPerDeploy: 6 },
 ])(
-  '$groups groups go from 0.4.0 through twelve edits and back',
+  '$groups groups go from 0.4.0 through fourteen edits and back',
   async ({ groups, editsPerDeploy }) => {
     const release = await buildRelease('0.4.0');
     const workspace = projectWith({ 'machines.js': source, 'old/machines.js': source });
@@ -147,26 +240,32 @@ it.skipIf(!hasRelease('0.4.0')).each([
     await cluster.clients[0]!.actor('account', 'idle').start(patiently);
     const [{ dueAtMs }] = (await describeIdle(cluster.http)).timers;
     const finishLoad = startLoad(cluster);
+    const replaceWorker = workerOf(workspace.folder, cluster);
     let [deployCount, keyCount] = [0, 0];
-    const deploy = async (names: readonly string[]) => {
-      // The servers restart in each of the six orders in turn.
+    const deploy = async (names: readonly string[], worker: 'first' | 'last') => {
+      const env = { EDITS: names.join() };
+      if (worker === 'first') await replaceWorker(env);
+      // The servers restart in another order each time.
       const [first, stride] = [deployCount, 1 + (deployCount++ % 2)];
       for (const n of serverNumbers.map((position) => (first + stride * position) % 3)) {
-        await cluster.restart(n, { env: { EDITS: names.join() } });
+        await cluster.restart(n, { env });
         await cluster.untilReady(n);
       }
+      if (worker === 'last') await replaceWorker(env);
     };
 
-    await deploy([]);
+    await deploy([], 'last');
     await eventually(async () => {
       const status = await outputOf(workspace.run('status', cluster.connect));
       expect(status.match(/version 1 is active$/gmu), status).toHaveLength(groups);
       expect(status).not.toContain('unchanged machines');
     });
     await outputOf(workspace.run('backup', 'first.backup', cluster.connect));
+    const finishSales = startSales(cluster);
     for (let from = 0; from <= edits.length; from += editsPerDeploy) {
       const names = edits.slice(from, from + editsPerDeploy);
-      await deploy(names);
+      if (from === 0) await deploy([...names, 'audit', 'message'], 'first');
+      else await deploy(names, 'last');
       await eventually(async () =>
         expect(await visibleEdits(cluster, `probe${keyCount++}`, dueAtMs)).toEqual(names),
       );
@@ -182,9 +281,9 @@ it.skipIf(!hasRelease('0.4.0')).each([
       expect(cluster.runs[0]!.output()).toContain('cannot take over');
     });
     deployCount = 0;
-    await deploy(['rename', 'version']);
+    await deploy(['rename', 'version'], groups === 1 ? 'last' : 'first');
     await eventually(async () => expect((await describeIdle(cluster.http)).value).toBe('active'));
-    await finishLoad(keyCount);
+    await Promise.all([finishLoad(keyCount), finishSales()]);
     for (const run of cluster.runs) run.assertRunning();
 
     await Promise.all(cluster.runs.map((run) => run.kill()));
