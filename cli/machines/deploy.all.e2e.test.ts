@@ -86,7 +86,8 @@ const source = `
     initial: 'idle',
     on: {
       '@undelivered': {
-        actions: sendToInstance('ledger', ({ event }) => event.key, ({ event }) => ({ ...event.event, type })),
+        actions: sendToInstance('ledger', ({ event }) => event.key, ({ event }) =>
+          ({ ...event.event, type })),
       },
     },
     states: {
@@ -99,7 +100,9 @@ const source = `
       },
     },
   });
-  const book = { actions: assign(({ context, event }) => ({ euros: context.euros + event.amount / euro })) };
+  const book = {
+    actions: assign(({ context, event }) => ({ euros: context.euros + event.amount / euro })),
+  };
   const ledger = createMachine({ context: { euros: 0 }, on: { book, [type]: book } });
   const toCents = (amount) => 100 * amount;
   const migratePayloads = {

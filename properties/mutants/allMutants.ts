@@ -19,6 +19,7 @@ import { causeMutants } from './causes.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
+import { deployMutants } from './deploys.js';
 import { jobMutants } from './jobs.js';
 import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
@@ -48,6 +49,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Router, hosting and Redis front end': keyValueMutants,
   'Collections, scripts and blocking pops': dataTypeMutants,
   'Replicated actors': replicatedMutants,
+  'Deploys and work in flight': deployMutants,
   'Needless disruptions': causeMutants,
   MapReduce: jobMutants,
   Backups: backupMutants,

@@ -21,10 +21,13 @@ import { schedules } from '../search/schedules.js';
 import { shardCampaign } from '../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../testSupport/actorSearch/actorSearch.js';
 import { playClients } from '../testSupport/actorSearch/clientSearch.js';
+import { peerEditions } from '../testSupport/actorSearch/messagingMachines.js';
 import { commandFor, lawNames, laws, recipes } from '../testSupport/actorSearch/recipeSearch.js';
 import { busyFailovers } from '../testSupport/causes/busyFailover.js';
 import { withCalmRuns } from '../testSupport/causes/calmRuns.js';
 import { checkCauses } from '../testSupport/causes/causeLaws.js';
+import { playDeploys } from '../testSupport/deploySearch/deploySearch.js';
+import { playHandOvers } from '../testSupport/deploySearch/handOvers.js';
 import { withAdministration } from '../testSupport/kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../testSupport/kvSearch/kvSearch.js';
 import { withOutages } from '../testSupport/kvSearch/outages.js';
@@ -54,6 +57,8 @@ export interface ScheduleSearch {
   features?(): readonly string[];
   /** Short runs that await promises. Several of them come before each schedule. */
   readonly programs?: SeedSearch;
+  /** With `programs`, one run in this many plays a schedule. Default: 20. */
+  readonly schedulePeriod?: number;
 }
 
 /** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
@@ -111,9 +116,14 @@ function kvSearch(groups: number): ScheduleSearch {
 function actorSearch(): ScheduleSearch {
   const dense = withBusyMoves(peerSchedules({ isDense: true }));
   const withWorkers = fc
-    .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2))
-    .map(([schedule, workers]) => ({ ...schedule, workers }));
-  return { schedules: withSignals(withWorkers), play: playPeers };
+    .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2), peerEditions())
+    .map(([schedule, workers, editions]) => ({ ...schedule, workers, editions }));
+  return {
+    schedules: withSignals(withWorkers),
+    play: playPeers,
+    programs: (seed) => (seed % 11 === 0 ? playHandOvers(seed) : playDeploys(seed)),
+    schedulePeriod: 4,
+  };
 }
 
 function shardSearch(): ScheduleSearch {
@@ -196,7 +206,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   shards: { share: 2, create: () => withCauses(shardSearch()) },
   // Mutations would spend most of the time on the two workloads that count the most situations.
   layers: { share: 6, isUnguided: true, create: () => withCauses(layerSearch()) },
-  actors: { share: 3, create: () => withCauses(actorSearch()) },
+  actors: { share: 5, create: () => withCauses(actorSearch()) },
   clients: { share: 4, create: () => playClients },
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },

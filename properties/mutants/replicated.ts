@@ -13,7 +13,7 @@ const { events, messages, timers, activities, progress } = actorLawNames;
 const transferFile = 'sharding/shardTransfer.ts';
 
 /** Builds a mutant from one text replacement. `file` is relative to `services/replicated`. */
-function mutant(
+export function mutant(
   id: string,
   bug: string,
   breaks: readonly string[],

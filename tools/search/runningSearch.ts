@@ -23,9 +23,6 @@ export interface RunningSearchOptions {
   readonly shrinkRunsMax: number;
 }
 
-/** In a search with both programs and schedules, one run in this many plays a schedule. */
-const schedulePeriod = 20;
-
 /** What determines a run: a schedule with a seed, or only a seed if the search awaits promises. */
 export type SearchCase = Case<unknown> | number;
 
@@ -75,6 +72,7 @@ export class RunningSearch {
 
   draw(): SearchCase {
     const { runs } = this.counts;
+    const { schedulePeriod = 20 } = this.#search as ScheduleSearch;
     const isSchedule = this.#programs === undefined || runs % schedulePeriod === schedulePeriod - 1;
     return (isSchedule ? this.#cases?.next() : undefined) ?? this.#options.seed + runs;
   }

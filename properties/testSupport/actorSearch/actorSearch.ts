@@ -41,13 +41,7 @@ import { clusterFaults, draftTime } from '../../shards/clusterFaults.js';
 import { operatorLoad } from '../../shards/machineWorkload.js';
 import { actorLaws } from './actorLaws.js';
 import { hazardCommand, hazardCostsMs, withTightLimits } from './hazards.js';
-import {
-  editionCount,
-  idleKeys,
-  peerActivities,
-  peerKeys,
-  peerMachines,
-} from './messagingMachines.js';
+import { idleKeys, peerActivities, peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 import { repairCommands, withResumes } from './repairs.js';
 import { ReplicaAudit } from './replicaAudit.js';
@@ -149,6 +143,8 @@ export interface PeerSchedule extends GroupsSchedule<Requests> {
   readonly emptyChunks?: number;
   /** The number of workers that run the activities. */
   readonly workers?: number;
+  /** The editions from which each start of a server draws. Default: the first three. */
+  readonly editions?: readonly number[];
 }
 
 /**
@@ -245,7 +241,8 @@ function play(testCase: Case<Requests>): Run {
   const chunkBytesMax = isChunked ? 1 : Number.POSITIVE_INFINITY;
   const latestDeliveries = new Map<unknown, unknown>();
   const random = serverRandom(seed, 0);
-  const editionOf = () => random.integer(editionCount, 'edition');
+  const { editions = [0, 1, 2] } = testCase.schedule as PeerSchedule;
+  const editionOf = () => editions[random.integer(editions.length, 'edition')]!;
   const isOld = Math.abs(seed % 11) < 2;
   const search: PlayedSearch<any> = {
     machines: peerMachines(createInterrupter, seed % 7 === 0, isOld ? undefined : editionOf),

@@ -32,12 +32,26 @@ export const peerVersions = {
   3: { timedState: 'pausing', peerDelayMs: 240, childDelayMs: 20 },
 } as const;
 
-/** Edition 1 adds a transition. Edition 2 adds a state, and this many ms to each delay. */
-export const editionCount = 3;
+/**
+ * An edition is a sum of these edits, which every instance fits. `../deploySearch` has the others.
+ */
+const edits = { transition: 1, delays: 2, stateOrder: 4, logic: 8 } as const;
+const has = (edition: number, edit: keyof typeof edits): boolean => (edition & edits[edit]) !== 0;
+
+/** Generates the editions of one run. */
+export function peerEditions(): fc.Arbitrary<readonly number[]> {
+  return fc.array(fc.noBias(fc.nat(2 ** Object.keys(edits).length - 1)), {
+    minLength: 3,
+    maxLength: 4,
+  });
+}
+
+/** The edit `delays` adds a state, and this many ms to each delay. */
 export const editedDelayMs = 35;
 export const addedState = 'archived';
 
-const delayIn = (edition: number, ms: number): number => (edition === 2 ? ms + editedDelayMs : ms);
+const delayIn = (edition: number, ms: number): number =>
+  has(edition, 'delays') ? ms + editedDelayMs : ms;
 
 /** Differs in every evaluation of a step, as a random id does. Each run starts it over. */
 let lastMark = 0;
@@ -163,7 +177,7 @@ function createPeer(
       }),
       initial: 'idle',
       on: {
-        ...(edition === 1 && { ping: {} }),
+        ...(has(edition, 'transition') && { ping: {} }),
         work: {
           actions: [
             update(({ context, event }) => ({
@@ -179,7 +193,8 @@ function createPeer(
         paying: { actions: update(({ context }) => ({ announced: context.announced + 1 })) },
       },
       states: {
-        ...(edition === 2 && { [addedState]: {} }),
+        ...(has(edition, 'stateOrder') && ({ working: {}, [timedState]: {} } as object)),
+        ...(has(edition, 'delays') && { [addedState]: {} }),
         idle: {
           always: {
             guard: ({ context }) => context.tokens.length < context.jobs.length,
@@ -206,7 +221,7 @@ function createPeer(
         },
       },
     },
-    { actors: { child: createChild(version, edition) } },
+    { actors: { ...(has(edition, 'logic') && { pay }), child: createChild(version, edition) } },
   );
 }
 

@@ -27,6 +27,7 @@ import { drawIdPlan } from '../actorSearch/idPrograms.js';
 import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
 import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
 import { drawWebPlan } from '../actorSearch/webPrograms.js';
+import { drawEditions } from '../deploySearch/editions.js';
 import { Dice } from '../runs/dice.js';
 import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
 
@@ -40,6 +41,7 @@ const activity = drawnBy((dice) => drawActivityPlan(dice).options);
 const retry = drawnBy((dice) => drawActivityPlan(dice).options.retry);
 const worker = drawnBy((dice) => drawActivityPlan(dice).workers[0]);
 const deploy = drawnBy(drawDeployPlan);
+const editions = drawnBy(drawEditions);
 const lease = drawnBy(drawLeasePlan);
 const value = drawnBy(drawValuePlan);
 const web = drawnBy(drawWebPlan);
@@ -51,7 +53,7 @@ const label = notDrawn('It is only a name for people.');
 const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   input: account((it) => it.hasInput),
   indexes: account((it) => it.indexes),
-  migratePayloads: notDrawn('Test: convertPayloads.'),
+  migratePayloads: editions((it) => it.at(-1)!.version > 1),
   storedAs: account((it) => it.storedAs),
   history: account((it) => it.history === false),
   entries: account(({ history }) => history && history.entries === 1),
@@ -176,7 +178,7 @@ type Processes = Omit<
 >;
 
 const processes: CoverageTable<Processes> = {
-  version: notDrawn('Test: connect.all.e2e.'),
+  version: editions((it) => it.at(-1)!.version),
   bootstrap: notDrawn('It initializes a real folder. Test: connect.all.e2e.'),
   timeoutMs: notDrawn('It limits the first wait for a real socket, before any event.'),
 };

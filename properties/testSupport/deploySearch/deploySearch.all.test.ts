@@ -1,0 +1,37 @@
+/** For a longer search, run `npm run search -- --only actors`. */
+import { expect, it } from 'vitest';
+import { playDeploys } from './deploySearch.js';
+import { playHandOvers } from './handOvers.js';
+
+const payloadKinds = [
+  'event',
+  'start input',
+  'message',
+  'bounce',
+  'timer',
+  'child',
+  'child event',
+  'activity input',
+  'activity output',
+  'activity error',
+];
+const situations = [
+  ...payloadKinds.map((kind) => `converted: ${kind}`),
+  'the check has refused an edit',
+  'a rollback has finished',
+  'an unknown event was sent again',
+  'all work has ended',
+];
+
+it('gives work in flight to the right code, through random deploys and rollbacks', async () => {
+  const reached = new Set<string>();
+  const missed = () => situations.filter((situation) => !reached.has(situation));
+  for (let seed = 1; seed <= 100 && missed().length > 0; seed++)
+    expect(await playDeploys(seed, reached), `seed ${seed}`).toBeUndefined();
+  expect(missed()).toEqual([]);
+});
+
+it('moves the leaders away from processes whose steps were interrupted', async () => {
+  for (let seed = 1; seed <= 4; seed++)
+    expect(await playHandOvers(seed), `seed ${seed}`).toBeUndefined();
+});
