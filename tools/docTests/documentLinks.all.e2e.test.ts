@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { manualPages } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const folders = ['docs', 'examples', 'properties'];
+const folders = ['docs', 'examples', 'machines', 'actors', 'services', 'sim', 'properties'];
 const rootPages = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];
 const pages = [...rootPages, ...folders.flatMap(pagesBelow)];
 
