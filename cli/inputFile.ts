@@ -31,7 +31,7 @@ export function inputText(file: string, bytesMax = defaultBytesMax): string {
   try {
     return new TextDecoder(likelyEncoding(bytes), { fatal: true }).decode(bytes);
   } catch (error) {
-    throw inputError('it is no text in UTF-8 or UTF-16; save it as one of them', error);
+    throw inputError('it is not text in UTF-8 or UTF-16; save it as one of them', error);
   }
 }
 

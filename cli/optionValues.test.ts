@@ -156,8 +156,8 @@ describe('option parsers', () => {
 describe('kinds of faults', () => {
   it('are given by name, or by their row in the catalogue', () => {
     expect(faultKindsValue('crash,N8,isolate')).toEqual(['crash', 'isolate', 'flap']);
-    expect(() => faultKindsValue('rain')).toThrow('"rain" is no kind of fault');
-    expect(() => faultKindsValue('X1')).toThrow('"X1" is no kind of fault');
+    expect(() => faultKindsValue('rain')).toThrow('"rain" is not a kind of fault');
+    expect(() => faultKindsValue('X1')).toThrow('"X1" is not a kind of fault');
   });
 });
 

@@ -195,14 +195,14 @@ function faultKindsNamed(name: string): readonly FaultKind[] {
   const row = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined;
   if (row?.kinds !== undefined) return row.kinds;
   const validKinds = Object.keys(faultRules).join(', ');
-  throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${validKinds}.`);
+  throw new InvalidArgumentError(`"${name}" is not a kind of fault. The kinds are ${validKinds}.`);
 }
 
 /** Parses `i/n`, which selects part i (counted from 0) of a batch that is split into n parts. */
 export function shardValue(text: string): { readonly index: number; readonly of: number } {
   const [, index = '', of = ''] = /^(\d{1,6})\/(\d{1,6})$/u.exec(text) ?? [];
   if (of !== '' && Number(index) < Number(of)) return { index: Number(index), of: Number(of) };
-  throw new InvalidArgumentError('Give the number of a part, from 0 on, and of how many: 0/4.');
+  throw new InvalidArgumentError('Give the number of a part, from 0, and the total, such as 0/4.');
 }
 
 /** Parses a field separator. The two characters `\t` stand for a tab. */

@@ -95,7 +95,7 @@ describe('raftchart check', () => {
     expect(await runCheck(folder)).toEqual([2, `${folder}: it is a folder; ${remedy}`]);
     const bytes = join(folder, 'bytes');
     writeFileSync(bytes, new Uint8Array([0x68, 0xe4]));
-    const line = `${bytes}: it is no text in UTF-8 or UTF-16; save it as one of them`;
+    const line = `${bytes}: it is not text in UTF-8 or UTF-16; save it as one of them`;
     expect(await runCheck(bytes)).toEqual([2, line]);
   });
 
@@ -109,7 +109,7 @@ describe('raftchart check', () => {
 
   it('exits with 3 if the check is undecided', async () => {
     expect(await runCheck(fileOf(first, validRead), { ...kv, states: 1 })).toBe(3);
-    expect(printed[0]).toContain('undecided: gave up after 1 configurations');
+    expect(printed[0]).toContain('undecided: gave up after 1 state;');
   });
 
   it('prints the verdict as JSON with --json', async () => {

@@ -124,7 +124,7 @@ function verdictLines(
   if (verdict.verdict === 'undecided') {
     const { states } = verdict;
     const remedy = 'allow more with --states, or check a shorter history';
-    return [`undecided: gave up after ${states} configurations; ${remedy}`];
+    return [`undecided: gave up after ${countText(states, 'state')}; ${remedy}`];
   }
   const { explanation, longest, stuckAt } = verdict;
   const operationLine = (index: number): string =>

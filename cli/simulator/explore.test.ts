@@ -22,7 +22,7 @@ describe('the report of an exploration', () => {
   it('says that the search is complete, and gives its size', () => {
     expect(explorationLines(exhausted)).toEqual([
       'No invariant was violated in 83,389 states: the search is complete within its bounds.',
-      '83,389 states of 178 server states and 71 messages, 1,520,590 actions, depth 40; ' +
+      '83,389 cluster states from 178 server states and 71 messages, 1,520,590 actions, depth 40; ' +
         '1.3 s, 66,711 states/s, 28 bytes per state, 3 MiB in total.',
     ]);
   });
@@ -38,9 +38,7 @@ describe('the report of an exploration', () => {
       'No invariant was violated in 83,389 states: stopped at the state limit.',
     );
     expect(lines[1]).toBe('Pruned by bounds: 1,200 by newTerms, 7 by messages.');
-    expect(lines[3]).toBe(
-      'It never happened that a leader was elected, or that an entry was committed.',
-    );
+    expect(lines[3]).toBe('Never seen: a leader was elected; an entry was committed.');
   });
 
   it('shows a violation with its counterexample', () => {

@@ -1,5 +1,6 @@
 /** `raftchart explore`: searches a small cluster's states for the shortest path to a violation. */
 import process from 'node:process';
+import { situationText } from '../../properties/laws/situationText.js';
 import type { Bounds } from '../../sim/explore/bounds.js';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
 import { badInput } from '../cliError.js';
@@ -46,7 +47,7 @@ function searchSizeLine(exploration: Exploration): string {
   const { statesPerSecond, tableBytes, frontierBytes } = exploration;
   const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);
   return (
-    `${formatNumber(states)} states of ${formatNumber(serverStates)} server states and ` +
+    `${formatNumber(states)} cluster states from ${formatNumber(serverStates)} server states and ` +
     `${formatNumber(messages)} messages, ${formatNumber(steps)} actions, depth ${depth}; ` +
     `${(milliseconds / 1_000).toFixed(1)} s, ${formatNumber(statesPerSecond)} states/s, ` +
     `${Math.round(tableBytes / states)} bytes per state, ${megabytes} MiB in total.`
@@ -55,7 +56,7 @@ function searchSizeLine(exploration: Exploration): string {
 
 function coverageLines({ sometimes }: Exploration): string[] {
   const missed = Object.entries(sometimes).flatMap(([name, count]) => (count === 0 ? name : []));
-  return missed.length === 0 ? [] : [`It never happened that ${missed.join(', or that ')}.`];
+  return missed.length === 0 ? [] : [`Never seen: ${missed.map(situationText).join('; ')}.`];
 }
 
 /** The initial state and the limits of the search; see {@link Bounds}. */

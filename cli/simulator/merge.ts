@@ -44,9 +44,7 @@ function combinedScope(files: readonly string[], shards: readonly CampaignResult
     const file = files[position]!;
     const difference = differingOption(result, first!);
     if (difference !== undefined) {
-      throw badInput(
-        `${file} and ${files[0]} differ in ${difference}: give shards of one campaign`,
-      );
+      throw badInput(`${file} and ${files[0]} differ in ${difference}: give shards of one search`);
     }
     const { index } = result.scope.shard;
     const earlierFile = fileByShard.get(index);

@@ -148,7 +148,7 @@ describe('raftchart simulate', () => {
       [['replay', 'none.json'], 'none.json: there is no such file'],
       [['simulate', '--schedule', 'bad.json'], 'bad.json, line 3'],
       [['merge', 'bad.json'], 'bad.json, line 1: ok is missing'],
-      [['simulate', '--faults', 'rain'], '"rain" is no kind of fault'],
+      [['simulate', '--faults', 'rain'], '"rain" is not a kind of fault'],
       [['simulate', '--shard', '4/4'], 'Give the number of a part'],
     ];
     for (const [args, message] of sampleOf(bad, 2)) {

@@ -3,7 +3,13 @@ import { unreachable } from '../../properties/laws/unreachableTransitions.js';
 import { type Campaign, campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
-import { campaignLines, transitionLines, verdictExitCode } from './simulationReport.js';
+import type { CampaignScope } from './runBatchOptions.js';
+import {
+  campaignLines,
+  campaignResult,
+  transitionLines,
+  verdictExitCode,
+} from './simulationReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */
 function campaignWith(overrides: Partial<Campaign> = {}): Campaign {
@@ -23,12 +29,21 @@ describe('the report of a campaign', () => {
     expect(lines).toContain('Progress: broken by 2 runs');
   });
 
+  it('rewords situations for people, and keeps their keys in JSON', () => {
+    const sometimes = { 'a client moved': 1, 'a successor was told': 0 };
+    const campaign = campaignWith({ sometimes, missed: ['a successor was told'] });
+    const text = campaignLines(campaign, 1).join('\n');
+    expect(text).toContain('a client switched to another server');
+    expect(text).toContain('Never seen:\n  a leader sent TimeoutNow to its successor');
+    expect(campaignResult(campaign, 1, {} as CampaignScope).sometimes).toEqual(sometimes);
+  });
+
   it('lists missed coverage separately', () => {
     const sometimes = { 'a leader was elected': 1_200, 'a session had expired': 0 };
     const lines = campaignLines(campaignWith({ sometimes, missed: ['a session had expired'] }), 1);
     const index = lines.indexOf('Never seen:');
     expect(lines.slice(index - 2, index + 3)).toEqual([
-      'SOMETIMES             TIMES',
+      'SITUATION             TIMES',
       'a leader was elected  1,200',
       'Never seen:',
       '  a session had expired',

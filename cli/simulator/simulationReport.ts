@@ -1,5 +1,6 @@
 /** Formats the results of `simulate` and `replay`, as text and as JSON. */
 
+import { situationText } from '../../properties/laws/situationText.js';
 import { unreachable } from '../../properties/laws/unreachableTransitions.js';
 import type { Campaign, Case, Failure } from '../../properties/search/campaign.js';
 import type { Violation } from '../../sim/law.js';
@@ -94,7 +95,7 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
     `${formatNumber(faultCount)} faults`,
   ];
   const violationCount = Object.values(campaign.broken).reduce((sum, count) => sum + count, 0);
-  if (violationCount > 0) parts.push(`${formatNumber(violationCount)} BROKEN`);
+  if (violationCount > 0) parts.push(`${formatNumber(violationCount)} FAILED`);
   return parts.join(', ');
 }
 
@@ -111,7 +112,9 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
       : [`Faults that never had an effect: ${ineffectiveFaults.join(', ')}`]),
     '',
     ...coverageTable(campaign),
-    ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((name) => `  ${name}`)]),
+    ...(missed.length === 0
+      ? []
+      : ['Never seen:', ...missed.map((name) => `  ${situationText(name)}`)]),
     '',
     ...transitionLines(campaign.transitions),
     `Undecided histories: ${formatNumber(broken[undecidedLawName] ?? 0)}`,
@@ -139,7 +142,7 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
     formatNumber(fired),
     formatNumber(mattered),
   ]);
-  return countTable(['FAULT', 'FIRED', 'MATTERED'], rows);
+  return countTable(['FAULT', 'INJECTED', 'HAD AN EFFECT'], rows);
 }
 
 /**
@@ -149,8 +152,8 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
  */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seenSituations = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
-  const rows = seenSituations.map(([name, count]) => [name, formatNumber(count)]);
-  return countTable(['SOMETIMES', 'TIMES'], rows);
+  const rows = seenSituations.map(([name, count]) => [situationText(name), formatNumber(count)]);
+  return countTable(['SITUATION', 'TIMES'], rows);
 }
 
 function countTable(titles: readonly string[], rows: readonly string[][]) {

@@ -69,7 +69,7 @@ function addReplay(raftchart: Command, actions: Actions): void {
     .command('replay <schedule>')
     .description('run one schedule, from a file or a link of the playground, and show its trace')
     .option('--until <ms>', 'stop at this virtual time', durationValue('ms'))
-    .option('--lines <number>', 'show only the last this many lines of the diagram', countValue, 60)
+    .option('--lines <number>', 'show this many lines from the end of the diagram', countValue, 60)
     .option('--html <file>', 'write an HTML page for stepping through the run')
     .option(
       '--futures <number>',

@@ -36,7 +36,7 @@ export function addWorker(raftchart: Command, actions: Actions): void {
     )
     .option(
       '--lease-ms <ms>',
-      'after this long a silence, other workers take over; default: 15000',
+      'other workers take over if this one is silent for this long; default: 15000',
       countValue,
     )
     .option(

@@ -86,7 +86,10 @@ describe('an invalid change', () => {
   it.each([
     [['move', '7', 'main/9'], /^main\/9 is no group here; these are: main, main\/2, main\/3$/u],
     [['remove', 'main/9'], /^main\/9 is no group here/u],
-    [['remove', 'main/2', '--accept-loss'], /^main\/2 answers: remove it without a loss$/u],
+    [
+      ['remove', 'main/2', '--accept-loss'],
+      /^main\/2 responds, so remove it without --accept-loss$/u,
+    ],
   ])('is rejected in one line, and changes nothing: %j', async (args, reason) => {
     const { plan } = await report();
     const { exitCode, stderr } = await shards(...args);

@@ -90,7 +90,7 @@ function decidabilityLaw(verdictOf: VerdictOf): Law {
   return undecidedLaw((history) => {
     const verdict = verdictOf(history);
     if (verdict.verdict !== 'undecided') return undefined;
-    return `the check gave up after ${verdict.states} configurations`;
+    return `the check gave up after ${verdict.states} states`;
   });
 }
 

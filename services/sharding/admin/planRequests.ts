@@ -113,7 +113,7 @@ function validateLeave(groups: readonly string[], survey: ClusterSurvey): string
   const silent = silentGroups(survey);
   const silentLeavingGroup = groups.find((name) => silent.includes(name));
   if (silentLeavingGroup !== undefined) {
-    const hint = 'if it is lost for good, add --accept-loss: what only it has is lost, too';
+    const hint = 'if it is lost for good, add --accept-loss: its data is then lost too';
     return `${planErrors.groupUnreachable(silentLeavingGroup)}; ${hint}`;
   }
   const { planner = '', groups: activeGroups } = survey.plan;
@@ -127,7 +127,8 @@ function loseEvent(groups: readonly string[], survey: ClusterSurvey): ShardsEven
   const { plan, responses } = survey;
   const silent = silentGroups(survey);
   const respondingGroup = groups.find((name) => responses.has(name) && !silent.includes(name));
-  if (respondingGroup !== undefined) return `${respondingGroup} answers: remove it without a loss`;
+  if (respondingGroup !== undefined)
+    return `${respondingGroup} responds, so remove it without --accept-loss`;
   const survives = (name: string) => !groups.includes(name);
   const survivors = Object.keys(plan.groups).filter(survives);
   const reinstate = survivors.length > 0 ? [] : Object.keys(plan.leaving ?? {}).filter(survives);

@@ -133,7 +133,7 @@ describe('a change of the plan', () => {
       'that declares a reachable group lost',
       allUp,
       { type: 'lose', groups: ['main/2'] },
-      /^main\/2 answers: remove it without a loss$/u,
+      /^main\/2 responds, so remove it without --accept-loss$/u,
     ],
     [
       'by a group that does not run',
