@@ -248,6 +248,13 @@ describe('the program', () => {
     expect(exitCode).toBe(0);
   });
 
+  it('lists every command under the heading of a job', async () => {
+    const { printed } = await run('--help');
+    expect(printed).toMatch(/^Replicated actors:\n {2}dev /mu);
+    expect(printed).not.toContain('Commands:');
+    expect((await run('member', '--help')).printed).not.toContain('Help:');
+  });
+
   it('prints its version', async () => {
     expect(await run('--version')).toMatchObject({ printed: '1.2.3\n', exitCode: 0 });
   });

@@ -73,7 +73,8 @@ const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 export function program(version: string, actions: Actions): Command {
   const raftchart: Command = new Command('raftchart')
     .description(
-      'A replicated key-value store for Redis clients, and a simulator for its Raft protocol.',
+      'Raft as XState statecharts, with replicated actors, a Redis-compatible store, a fault ' +
+        'simulator, and tools that test and draw statecharts.',
     )
     .version(version, '--version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
@@ -89,30 +90,40 @@ export function program(version: string, actions: Actions): Command {
         write(text.replace(/^error: /u, 'raftchart: '));
       },
     });
-  addStart(raftchart, actions);
+  raftchart.commandsGroup('Replicated actors:');
   addDev(raftchart, actions);
   addWorker(raftchart, actions);
+  addActorsCommands(raftchart, actions);
+  raftchart.commandsGroup('Run servers:');
+  addStart(raftchart, actions);
   addInit(raftchart, actions);
   addServe(raftchart, actions);
+  raftchart.commandsGroup('Administer a cluster:');
   addAdminCommands(raftchart, actions);
   addMemberCommands(raftchart, actions, addConnectOptions);
   addShardsCommands(raftchart, actions, addConnectOptions);
+  raftchart.commandsGroup('Back up, copy and recover data:');
+  addBackupCommands(raftchart, actions, addConnectOptions);
   addRecover(raftchart, actions);
   addSkip(raftchart, actions);
-  addBackupCommands(raftchart, actions, addConnectOptions);
+  raftchart.commandsGroup('Read and write keys:');
   addKeyCommands(raftchart, actions);
-  addActorsCommands(raftchart, actions);
-  addSimulatorCommands(raftchart, actions);
-  addMapReduce(raftchart, actions);
+  raftchart.commandsGroup('Draw and check statecharts:');
   addDiagram(raftchart, actions);
   addLint(raftchart, actions);
+  raftchart.commandsGroup('Simulate faults:');
+  addSimulatorCommands(raftchart, actions);
+  raftchart.commandsGroup('Process files:');
+  addMapReduce(raftchart, actions);
+  // The subcommands have inherited the first help command, and list it without this heading.
+  raftchart.commandsGroup('Help:').helpCommand('help [command]', 'show the help of a command');
   return useEnvironment(raftchart);
 }
 
 function addStart(raftchart: Command, actions: Actions): void {
   const start = raftchart
     .command('start')
-    .description('run a cluster on this machine, one process for each server; Ctrl-C stops it')
+    .description('run a cluster of the Redis-compatible store on this machine, until Ctrl-C')
     .option('--data <folder>', 'folder for the data of all servers', folderValue, './data')
     .option(
       '--port <number>',
@@ -193,7 +204,8 @@ const joinOption = () =>
   ).argParser(addressesValue);
 
 function addServe(raftchart: Command, actions: Actions): void {
-  const serve = addServerCommand(raftchart, 'serve', 'run one server of a cluster in this process')
+  const description = 'run one server of the store or, with --machines, of replicated actors';
+  const serve = addServerCommand(raftchart, 'serve', description)
     .option(
       '--servers <list>',
       'all servers: s1=host:port,s2=...; default: as stored in the data folder, which ' +
@@ -314,7 +326,7 @@ function addAdminCommands(raftchart: Command, actions: Actions): void {
     .action((options: ServersOptions) => actions.snapshot(options));
   adminCommand(
     'finalize',
-    'end the --hold-level of all servers; no downgrade is possible then',
+    'complete an upgrade that --hold-level has held; this prevents a downgrade',
   ).action((options: ServersOptions) => actions.finalize(options));
 }
 

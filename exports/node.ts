@@ -1,4 +1,7 @@
-/** `raftchart/node`: the adapters for Node: file storage, TCP with TLS, metrics and logs. */
+/**
+ * `raftchart/node`: servers, clients and workers of replicated actors, and the adapters for files,
+ * TCP with TLS, metrics and logs.
+ */
 
 export {
   type DiagnosticsMessage,

@@ -234,6 +234,32 @@ export function assertActorLaws<Ms extends MachinesByName>(
 /**
  * Replays one case, to its end or to the first violation. It takes the `case` of a failure, or the
  * parsed JSON from the message of {@link LawBroken}.
+ *
+ * @example
+ * ```ts
+ * import * as fc from 'fast-check';
+ * import { replicate } from 'raftchart';
+ * import { type ActorSearch, assertActorLaws, LawBroken, playActors } from 'raftchart/properties';
+ * import { createMachine } from 'xstate';
+ *
+ * const door = createMachine({
+ *   initial: 'shut',
+ *   states: { shut: { on: { push: 'open' } }, open: {} },
+ * });
+ * const search: ActorSearch<{ door: typeof door }> = {
+ *   machines: replicate({ door }),
+ *   command: fc.constant({ machine: 'door', key: 'a', event: { type: 'push' } }),
+ *   invariants: { Shut: ({ instances }) => instances.every((it) => it.snapshot.matches('shut')) },
+ *   failuresMax: 1,
+ * };
+ * try {
+ *   assertActorLaws(search);
+ * } catch (error) {
+ *   if (!(error instanceof LawBroken)) throw error;
+ *   const { violations } = playActors(search, error.found.case); // or JSON.parse(savedSchedule)
+ *   console.log(violations[0]?.law); // Shut
+ * }
+ * ```
  */
 export function playActors<Ms extends MachinesByName>(
   search: PlayedSearch<Ms>,

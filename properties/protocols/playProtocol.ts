@@ -27,6 +27,27 @@ const jsonMessages: MessageCodec = {
 /**
  * Runs one case, such as the one that a failed search has printed, until its end or its first
  * violation. The same protocol and case always give the same run.
+ *
+ * @example
+ * ```ts
+ * import { playProtocol } from 'raftchart/properties';
+ * import { parseSchedule } from 'raftchart/sim';
+ * import { createMachine } from 'xstate';
+ *
+ * const lamp = createMachine({
+ *   initial: 'dark',
+ *   states: { dark: { after: { 100: 'lit' } }, lit: {} },
+ * });
+ * const saved = '{ "servers": 1, "seed": 7, "forMs": 500 }'; // a report's schedule.json
+ * const { violations } = playProtocol(
+ *   {
+ *     nodes: { lamp: { machine: lamp } },
+ *     always: { Dark: ([it]) => it.snapshot.matches('dark') },
+ *   },
+ *   parseSchedule(saved, 'schedule.json'),
+ * );
+ * console.log(violations[0]?.law); // Dark
+ * ```
  */
 export function playProtocol(protocol: Protocol, testCase: Case<unknown>): Run {
   return new ProtocolSimulation(protocol, testCase).finish();

@@ -16,7 +16,7 @@ import { commandsOf, documentBlocks } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const ports = [7001, 7101, 7301, 7401];
+const ports = [7001, 7101, 7300, 7301, 7401];
 
 /** The expected output of some commands. All others only have to exit with 0. */
 const expectedOutputs: Readonly<Record<string, RegExp>> = {
@@ -32,6 +32,7 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'cat revenue/mr-out-0': /^ann 42\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
   'npx raftchart actors show order 8 --http 127.0.0.1:7202': /\bopen\b/u,
+  'node pay.js': /^paid\n$/u,
   'node client.js': /^1\n$/u,
   'node shipOrder.js':
     /^order 7 is paid\nthe leader has stopped\nbooking a courier\norder 7 is shipped\n$/u,
@@ -41,8 +42,18 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
 const queriesCluster =
   /^(?:redis-cli|curl) |\braftchart (?:actors|get|member|set|shards|snapshot|status|transfer)\b/u;
 
+/** Returns a pattern for the abridged output in the README: its pieces, in their order. */
+function readmeOutput(): RegExp {
+  const { text } = documentBlocks().find(
+    ({ page, language }) => page === 'README.md' && language === 'txt',
+  )!;
+  const escaped = text.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&');
+  return new RegExp(escaped.replaceAll(/\n|…/gu, '[^]*'), 'u');
+}
+
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {
+  'node examples/ownRaft/check.js --bug figure8': readmeOutput(),
   'node --test login.test.js':
     /ended with 1: [^]*after wrong → right → logOut → wrong → right: isIn is false/u,
   'npx raftchart check stale.jsonl --model kv':

@@ -2,13 +2,29 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import type { Actions } from '../../cli/actions.js';
+import { program } from '../../cli/program.js';
+import { recommendedNames } from '../reference/commonNames.js';
 import { documentBlocks, importsOf, manualPages } from './documentBlocks.fixture.js';
 
 const textOf = (page: string) => readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8');
 const userPages = manualPages().filter((page) => !page.startsWith('docs/internals/'));
 
-it('the README has at most 120 lines', () => {
-  expect(textOf('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(120);
+it('the README has at most 150 lines', () => {
+  expect(textOf('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(150);
+});
+
+it('the README, the manual and the help open with the summary of the package', () => {
+  const { description } = JSON.parse(textOf('package.json')) as { description: string };
+  for (const page of ['README.md', 'docs/README.md'])
+    expect(textOf(page).split('\n\n')[1]!.replaceAll('\n', ' ')).toBe(description);
+  expect(program('', {} as Actions).description()).toBe(description);
+});
+
+it('the README quotes the follower’s statechart as it is', () => {
+  const codeOf = (text: string) => text.replaceAll(/\/\/.*|\s/gu, '');
+  const [quote] = /^AppendEntriesRequest: [^`]+/mu.exec(textOf('README.md'))!;
+  expect(codeOf(textOf('machines/follower.ts'))).toContain(codeOf(quote));
 });
 
 describe('the user’s part of the manual', () => {
@@ -30,22 +46,6 @@ it('the comments of the manual hold only directives for its tests, and no code',
   const directive = /^<!-- (?:file: \S+|checked only: [\w ]+) -->$/u;
   expect(comments.filter((comment) => !directive.test(comment))).toEqual([]);
 });
-
-/** All that a newcomer imports. To add a name, move the material of another to the reference. */
-const recommendedNames: Readonly<Record<string, string>> = {
-  raftchart:
-    'replicate activity sendToInstance createCluster RaftError ' +
-    'fromReducer bootstrapServer createServer createClient',
-  'raftchart/node':
-    'connect serveMachines createMonitoringHandler tlsFiles ' +
-    'directoryStore tcpTransport tcpClientPort',
-  'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
-  'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
-  'raftchart/testing': 'testPaths paths propertyTest coverageText checkChart createTestCluster',
-  'raftchart/properties': 'assertActorLaws assertLaws assertProtocol assertRaftAsync',
-  'raftchart/sim': 'reducerModel',
-  'raftchart/mapreduce/node': 'runMapReduce',
-};
 
 describe('the README, the quickstarts, the guides and the examples', () => {
   const listing = ['ls-files', '-co', '--exclude-standard', 'examples', ':!examples/reference'];

@@ -27,6 +27,7 @@ const joiningId = 's4';
 
 /** Long-running commands, each with the output that shows that it is ready. */
 const longRunning: readonly (readonly [RegExp, RegExp])[] = [
+  [/^npm ci && npm start$/u, /leads .*in term/u],
   [/^(?:npm|npx raftchart|raftchart) start(?: --groups \d| --http \S+)?$/u, /leads .*in term/u],
   [/^node server\.js /u, / is up/u],
   [/^(?:npx )?raftchart (?:mapreduce )?serve /u, /: up; /u],

@@ -1,10 +1,26 @@
 /**
- * The names that most programs need, in the order in which the API reference shows them. The
- * reference marks every other export as advanced, and the manual imports only names of this table.
- * The guides use fewer still, which `tools/docTests/manualRules.test.ts` lists.
+ * The names that the manual uses. The guides import exactly `recommendedNames`, which the index of
+ * the API reference lists. `commonNames` adds those of the pages for specialists, in the order in
+ * which the reference shows their examples. It marks every other export as advanced.
  */
 
 import { defaultSettings } from '../../machines/settings.js';
+
+/** All that a newcomer imports. To add a name, move the material of another to the reference. */
+export const recommendedNames: Readonly<Record<string, string>> = {
+  raftchart:
+    'replicate activity sendToInstance createCluster RaftError ' +
+    'fromReducer bootstrapServer createServer createClient',
+  'raftchart/node':
+    'connect serveMachines createMonitoringHandler tlsFiles ' +
+    'directoryStore tcpTransport tcpClientPort',
+  'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
+  'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
+  'raftchart/testing': 'testPaths paths propertyTest coverageText checkChart createTestCluster',
+  'raftchart/properties': 'assertActorLaws assertLaws assertProtocol assertRaftAsync',
+  'raftchart/sim': 'reducerModel',
+  'raftchart/mapreduce/node': 'runMapReduce',
+};
 
 /** A name whose doc comment has an example, with the names that stand below it. */
 export interface Topic {
@@ -132,7 +148,9 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       topic('assertLaws', 'Search', 'allLaws'),
       topic('raftLaws'),
       topic('assertActorLaws', 'ActorSearch ActivityModel'),
+      topic('playActors'),
       topic('assertProtocol', 'ProtocolSearch NodeDefinition'),
+      topic('playProtocol'),
       topic('assertRaftAsync', 'AsyncRaftHost AsyncRaftPeer'),
       topic('assertRaft', 'RaftTestOptions RaftHost RaftPeer'),
       topic('assertShardLaws', 'ShardSearch'),

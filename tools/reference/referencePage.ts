@@ -47,7 +47,7 @@ export function entryPage(
   const paragraphs = [
     `# ${entry}`,
     prose(purpose),
-    `Common names: ${links.join(', ')}.`,
+    `Names with examples: ${links.join(', ')}.`,
     'The names in the sections marked as advanced are equally stable, but few programs need them.',
     ...topics.flatMap((topic) => formatTopic(topic, items)),
     ...sections,

@@ -13,7 +13,7 @@ import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/ap
 import type { Actions } from '../../cli/actions.js';
 import { program } from '../../cli/program.js';
 import type { ApiItem } from './apiItem.js';
-import { commonNames } from './commonNames.js';
+import { commonNames, recommendedNames } from './commonNames.js';
 import { metricsPage } from './metricsPage.js';
 import { optionsPage } from './optionsPage.js';
 import { redisCommandsPage } from './redisCommandsPage.js';
@@ -65,9 +65,9 @@ function fileOf(entry: string): string {
 
 function indexPage(): string {
   const rows = entryPoints().map(({ name, types: typesPath }) => {
-    const { runsIn, guide, topics } = commonNames[name]!;
-    const links = topics.map(
-      (topic) => `[\`${topic.name}\`](${fileOf(name)}#${topic.name.toLowerCase()})`,
+    const { runsIn, guide } = commonNames[name]!;
+    const links = (recommendedNames[name]?.split(' ') ?? []).map(
+      (exported) => `[\`${exported}\`](${fileOf(name)}#${exported.toLowerCase()})`,
     );
     const cells = [
       `[\`${name}\`](${fileOf(name)})`,
@@ -79,11 +79,11 @@ function indexPage(): string {
   });
   return `# API reference
 
-Each entry point of the package has a page. It starts with the common names, each with an example,
+Each entry point of the package has a page. It starts with the names that have examples,
 and marks the rest as advanced. The [compatibility promise](../compatibility.md) covers all names.
 An entry point that runs "anywhere" imports no module of Node, so it also runs in a browser.
 
-| entry point | runs in | contents | common names |
+| entry point | runs in | contents | names that the guides use |
 | --- | --- | --- | --- |
 ${rows.join('\n')}
 

@@ -21,9 +21,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const srcDir = path.join(root, 'tools/site/.build/pages');
 const outDir = path.join(root, 'tools/site/.build/site');
 const base = process.env.SITE_BASE ?? '/';
-const summary =
-  'A Raft library for TypeScript: replicated XState actors, a Redis-compatible store, ' +
-  'and tests and diagrams from statecharts.';
+const summary = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')).description;
 
 const read = (file) => readFileSync(path.join(root, file), 'utf8');
 const urlOf = (file) => `/${pageOf(file).replace(/(?<=^|\/)index\.md$|\.md$/u, '')}`;
@@ -61,7 +59,7 @@ function writePages() {
   }
 }
 
-/** Returns the README with a banner and a card for each quickstart in place of its title. */
+/** Returns the README with a banner and the quickstarts in place of its title and summary. */
 function homePage(readme) {
   const features = linksIn(sections.slice(0, 1)).map(({ text, file, description = '' }) => ({
     title: text,
@@ -79,7 +77,7 @@ function homePage(readme) {
   };
   const hero = { name: 'raftchart', tagline: summary, actions, image };
   const frontmatter = JSON.stringify({ layout: 'home', hero, features });
-  return `---\n${frontmatter}\n---\n${readme.replace(/^# .*\n/u, '')}`;
+  return `---\n${frontmatter}\n---\n${readme.replace(/^# .*\n\n(?:.+\n)+/u, '')}`;
 }
 
 /** Returns an item of the sidebar. The groups inside it start collapsed. */
