@@ -4,7 +4,7 @@
  * Node spends most of a start on finding, reading and linking modules, so the package has a few
  * shared chunks instead. All entry points are bundled together, so no module exists twice, and the
  * command line shares its classes and state with a user's module that imports the library. Nothing
- * is minified: a stack trace names the functions, and a `#region` comment names each source file.
+ * is minified: a stack trace names the functions, with the lines of the bundle.
  * Code that no entry point reaches, such as the lab scenarios, stays out of the package.
  */
 import { readFileSync } from 'node:fs';
