@@ -35,7 +35,7 @@ describe('an input file', () => {
   it('is rejected with advice if it has another encoding', () => {
     const path = join(folder, 'text');
     writeFileSync(path, 'h\u00e4user', 'latin1');
-    expect(() => inputText(path)).toThrow('no text in UTF-8 or UTF-16; save it as one of them');
+    expect(() => inputText(path)).toThrow('not text in UTF-8 or UTF-16; save it as one of them');
   });
 
   it('is rejected beyond the limit even if its size is unknown', () => {
