@@ -22,8 +22,8 @@ describe('the report of an exploration', () => {
   it('says that the search is complete, and gives its size', () => {
     expect(explorationLines(exhausted)).toEqual([
       'No invariant was violated in 83,389 states: the search is complete within its bounds.',
-      '83,389 cluster states from 178 server states and 71 messages, 1,520,590 actions, depth 40; ' +
-        '1.3 s, 66,711 states/s, 28 bytes per state, 3 MiB in total.',
+      '83,389 cluster states from 178 server states and 71 messages, 1,520,590 actions, ' +
+        'depth 40; 1.3 s, 66,711 states/s, 28 bytes per state, 3 MiB in total.',
     ]);
   });
 
