@@ -62,7 +62,7 @@ const exitCodesHelp =
   'undecided.';
 
 const groupsHelp =
-  `number of Raft groups that share the keys, up to ${hostedGroupsMax}, ` +
+  `number of Raft groups that share the data, up to ${hostedGroupsMax}, ` +
   'each on ports 10 above the previous';
 
 /** The default of `--connect` and `--redis`: the first server of `raftchart start`. */

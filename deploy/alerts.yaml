@@ -25,7 +25,8 @@ groups:
           summary: "Prometheus has no raftchart server to scrape"
           runbook: docs/2-guides/operations/troubleshooting.md#no-leader
       # A group that reported within a day is silent. It was removed on purpose if the other groups
-      # of its cluster have all 16,384 slots.
+      # of its cluster have all 16,384 slots. A shard of actors, whose servers report timers, counts
+      # as 64 slots.
       - alert: RaftchartGroupDown
         expr: >-
           label_replace(
@@ -34,7 +35,8 @@ groups:
             "first_group", "$1", "group", "([^/]*).*")
           unless on (job, namespace, first_group)
           sum by (job, namespace, first_group) (label_replace(
-            max by (job, namespace, group) (raftchart_shards),
+            max by (job, namespace, group) (
+              (raftchart_shards * 64 and raftchart_timers) or raftchart_shards),
             "first_group", "$1", "group", "([^/]*).*")) >= 16384
         for: 1m
         labels: { severity: critical }

@@ -18,6 +18,8 @@ x-server: &server
 
 x-environment: &environment
   RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to the password for Redis clients}
+  # For the console and "raftchart actors". The store needs none.
+  RAFTCHART_HTTP_ADMIN_TOKEN: ${ADMIN_TOKEN:-}
   # The Raft port is not published. Every container on this network has full control through it.
   RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
 

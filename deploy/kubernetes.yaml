@@ -45,10 +45,23 @@ spec:
     matchLabels: { app.kubernetes.io/name: raftchart }
   policyTypes: [Ingress]
   ingress:
-    # Without TLS a Raft port gives full control, so only the servers may reach these ports.
+    # Without TLS a Raft port gives full control, so few pods may reach these ports: the servers,
     - from:
         - podSelector:
             matchLabels: { app.kubernetes.io/name: raftchart }
+    # and the clients and workers of replicated actors. Each further group is 10 ports higher.
+    - from:
+        - podSelector:
+            matchLabels: { raftchart-client: "true" }
+      ports:
+        - { port: 7101, protocol: TCP }
+        - { port: 7111, protocol: TCP }
+        - { port: 7121, protocol: TCP }
+        - { port: 7131, protocol: TCP }
+        - { port: 7141, protocol: TCP }
+        - { port: 7151, protocol: TCP }
+        - { port: 7161, protocol: TCP }
+        - { port: 7171, protocol: TCP }
     - ports:
         - { port: 7001, protocol: TCP }
         - { port: 7201, protocol: TCP }
@@ -111,6 +124,10 @@ spec:
             - name: RAFTCHART_PASSWORD
               valueFrom:
                 secretKeyRef: { name: raftchart, key: password }
+            # For the console and "raftchart actors". The store needs none.
+            - name: RAFTCHART_HTTP_ADMIN_TOKEN
+              valueFrom:
+                secretKeyRef: { name: raftchart, key: admin-token, optional: true }
             - name: RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK
               value: "true"
             - name: RAFTCHART_LOG_FORMAT

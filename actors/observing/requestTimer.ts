@@ -24,6 +24,13 @@ export class RequestTimer {
     };
   }
 
+  /** Also reports the requests that another timer measures. */
+  include(other: RequestTimer): void {
+    other.listen((kind, outcome, ms) => {
+      for (const listener of this.#listeners) listener(kind, outcome, ms);
+    });
+  }
+
   /** Wraps `done` to time the request. Returns `done` unchanged if there are no listeners. */
   time<O extends { readonly type: string }>(kind: RequestKind, done: OnOutcome<O>): OnOutcome<O> {
     if (this.#listeners.length === 0) return done;

@@ -77,6 +77,8 @@ const deposedLeaderGraceMs = 100;
 
 export class Router {
   readonly timer: RequestTimer;
+  /** Times only the requests that native clients send to this server. */
+  readonly clientTimer: RequestTimer;
   readonly #options: RouterOptions;
   readonly #timeoutMs: number;
   readonly #localHandler: RequestHandler;
@@ -98,6 +100,7 @@ export class Router {
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     const { actor, clock, encodeValue } = options;
     this.timer = new RequestTimer(clock);
+    this.clientTimer = new RequestTimer(clock);
     this.#queries = new QueryEvaluator({ actor, clock, encodeValue });
     this.#localHandler = new RequestHandler({ ...options, queries: this.#queries });
     this.#forwarded = new ForwardedCommands({ ...options, queries: this.#queries });
@@ -108,7 +111,9 @@ export class Router {
       else
         this.request(
           clientRequest,
-          (response) => clientRequest.answer(response),
+          this.clientTimer.time(clientRequest.kind === 'query' ? 'read' : 'write', (response) =>
+            clientRequest.answer(response),
+          ),
           backpressureOf(clientRequest),
         );
     });

@@ -13,10 +13,12 @@ const {
   PORT = '8000',
   PAGE = 'page/dist',
   PLAIN_TEXT,
+  TOKEN,
 } = process.env;
 
 const client = await connect<typeof machines>(SERVERS, {
   plainTextBeyondLoopback: PLAIN_TEXT === 'true',
+  ...(TOKEN && { token: TOKEN }),
   timeoutMs: 60_000,
 });
 const app = Fastify();

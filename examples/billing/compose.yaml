@@ -10,59 +10,68 @@ x-process: &process
 
 x-server: &server
   <<: *process
-  # The Raft ports are not published. Every container on this network has full control through them.
-  command: >-
-    raftchart serve --machines machines.ts --wait-for-init --plain-text-beyond-loopback
-    --listen 0.0.0.0:7101 --http 0.0.0.0:7201 --web 0.0.0.0:7301
-  environment:
-    RAFTCHART_DATA: /data/server
+  command: serve --machines machines.ts --wait-for-init
+  environment: &environment
+    # The second group listens on 7111. The Raft ports are not published, but every container on
+    # this network has full control through them.
+    RAFTCHART_LISTEN: 0.0.0.0:7101
+    RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
+    # For backups and changes of the members. Workers and the API tier send the password as a token.
+    RAFTCHART_REDIS: 0.0.0.0:7001
+    RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to a long random password}
+    # For probes, metrics, the console and "raftchart actors". Only the admin token allows repairs.
+    RAFTCHART_HTTP: 0.0.0.0:7201
     RAFTCHART_HTTP_TOKEN: ${CONSOLE_TOKEN:?set it to 16 or more letters and digits}
+    RAFTCHART_HTTP_ADMIN_TOKEN: ${ADMIN_TOKEN:?set it to 16 or more letters and digits}
+    RAFTCHART_WEB: 0.0.0.0:7301
     APP_ORIGIN: http://127.0.0.1:8000
   mem_limit: 1g
-  healthcheck:
-    test:
-      [
-        CMD,
-        node,
-        -e,
-        "fetch('http://127.0.0.1:7201/ready').then(({ ok }) => process.exit(ok ? 0 : 1))",
-      ]
-    interval: 5s
-    start_period: 60s
 
 services:
   s1:
     <<: *server
+    environment: { <<: *environment, RAFTCHART_ANNOUNCE: s1 }
     ports: ["127.0.0.1:8005:7201", "127.0.0.1:8008:7301"]
     volumes: ["s1:/data"]
   s2:
     <<: *server
+    environment: { <<: *environment, RAFTCHART_ANNOUNCE: s2 }
     ports: ["127.0.0.1:8006:7201", "127.0.0.1:8009:7301"]
     volumes: ["s2:/data"]
   s3:
     <<: *server
+    environment: { <<: *environment, RAFTCHART_ANNOUNCE: s3 }
     ports: ["127.0.0.1:8007:7201", "127.0.0.1:8010:7301"]
     volumes: ["s3:/data"]
   worker:
     <<: *process
-    command: raftchart worker machines.ts --servers s1:7101,s2:7101,s3:7101 --plain-text-beyond-loopback
+    command: >-
+      worker machines.ts --servers s1:7101,s2:7101,s3:7101 --plain-text-beyond-loopback
+      --client-token-file /run/secrets/password --http 0.0.0.0:7201
+    secrets: [password]
     environment:
       BANK_URL: http://bank:8001
     scale: 2
   api:
     <<: *process
-    command: jiti api.ts
+    entrypoint: jiti api.ts
+    healthcheck: { disable: true }
     environment:
       HOST: 0.0.0.0
       SERVERS: s1:7101,s2:7101,s3:7101
       PLAIN_TEXT: "true"
+      TOKEN: ${RAFTCHART_PASSWORD}
       WEB_URLS: http://127.0.0.1:8008,http://127.0.0.1:8009,http://127.0.0.1:8010
     ports: ["127.0.0.1:8000:8000"]
   bank:
     <<: *process
-    command: jiti bank.ts
+    entrypoint: jiti bank.ts
+    healthcheck: { disable: true }
     environment:
       HOST: 0.0.0.0
+
+secrets:
+  password: { environment: RAFTCHART_PASSWORD }
 
 volumes:
   s1:

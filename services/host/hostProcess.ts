@@ -346,6 +346,11 @@ export class HostProcess implements KvServer, HasMonitoredSource {
     return groupNamesOf(newestPlan(this.#activeGroups), this.#activeGroups);
   }
 
+  /** Adds the requests of native clients, to any hosted group, to a timer. */
+  protected timeNativeClients(timer: RequestTimer): void {
+    for (const group of this.#groups) timer.include(group.clientTimer);
+  }
+
   monitoredSource(): MonitoredSource {
     const phases = {
       new: 'starting',

@@ -4,20 +4,24 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { groupAddress } from '../../cli/cluster/client/groupPorts.js';
+import { hostedGroupsMax } from '../../cli/optionValues.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
 import {
   deployPath,
   deployText,
+  folders,
   imageInstructions,
   kubernetesObjects,
   maintenancePod,
+  secrets,
   statefulSet,
 } from './deployFiles.fixture.js';
 
 /** Returns the output of a program that must succeed. */
 function runTool([program, ...args]: readonly string[], input = ''): string {
-  const env = { ...process.env, RAFTCHART_PASSWORD: 'secret' };
+  const env = { ...process.env, ...secrets.actors };
   const result = spawnSync(program!, args, { cwd: deployPath(''), env, input, encoding: 'utf8' });
   expect(result.status, result.stdout + result.stderr).toBe(0);
   return result.stdout + result.stderr;
@@ -86,6 +90,13 @@ describe('the files', () => {
   it('pass docker compose config', needs('docker-compose'), () => {
     const output = runTool(['docker-compose', '--file', 'compose.yaml', 'config']);
     expect(Object.keys(parse(output).services)).toEqual(['s1', 's2', 's3']);
+    const billing = runTool([
+      'docker-compose',
+      '--file',
+      `${folders.actors}compose.yaml`,
+      'config',
+    ]);
+    expect(parse(billing).services.worker.secrets).toMatchObject([{ source: 'password' }]);
   });
 
   // The package is large, so it is not a development dependency.
@@ -100,8 +111,8 @@ describe('the files', () => {
     }
   });
 
-  it('agree on ports, user and version', () => {
-    const { ENV, EXPOSE, USER } = imageInstructions();
+  it.each(['store', 'actors'] as const)('agree on ports, user and version: %s', (service) => {
+    const { ENV, EXPOSE, USER } = imageInstructions(service);
     const { containers, securityContext } = statefulSet().spec.template.spec;
     const [{ ports, image, startupProbe, livenessProbe, readinessProbe, volumeMounts }] =
       containers;
@@ -114,6 +125,17 @@ describe('the files', () => {
     expect(image).toBe(`raftchart:${JSON.parse(deployText('../package.json')).version}`);
     const { spec } = maintenancePod();
     expect(spec).toMatchObject({ securityContext, containers: [{ image, volumeMounts }] });
+  });
+
+  it('let clients and workers reach every group', () => {
+    const { spec } = kubernetesObjects().find(({ kind }) => kind === 'NetworkPolicy');
+    const { ports } = spec.ingress.find(
+      ({ from }: any) => from?.[0].podSelector.matchLabels['raftchart-client'],
+    );
+    const first = { host: 's1', port: 7101 };
+    expect(ports.map(({ port }: any) => port)).toEqual(
+      Array.from({ length: hostedGroupsMax }, (_, n) => groupAddress(first, n + 1).port),
+    );
   });
 
   it('let pods find each other before they are ready', () => {

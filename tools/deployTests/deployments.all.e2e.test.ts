@@ -1,24 +1,27 @@
 /**
- * Runs the command lines and environments of the files in `deploy` as plain processes, and
- * performs the procedures of the manual on them.
+ * Runs the command lines and environments of the deployment files as plain processes, and performs
+ * the procedures of the manual on them. The actors are those of `examples/billing`.
  */
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import process from 'node:process';
-import type { Redis } from 'ioredis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { ioredisClient } from '../../bench/harness/ioredisClient.js';
-import { eventually, shortSleep } from '../../properties/testSupport/eventually.js';
+import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
 import {
   composeHosts,
+  type Environment,
+  folders,
+  type HostSpec,
   imageInstructions,
   kubernetesHosts,
   password,
+  type Service,
   statefulSet,
   systemdHosts,
 } from './deployFiles.fixture.js';
 import { type Host, Network } from './hosts.fixture.js';
+import { ActorLoad, KeyLoad, type Load } from './loads.fixture.js';
 import { isWaiting, manualBlock, perform } from './manualSteps.fixture.js';
 
 let network: Network;
@@ -29,49 +32,55 @@ afterEach(async () => {
   await network.remove();
 });
 
-function connect({ ip, spec }: Host): Redis {
-  const port = Number(spec.env['RAFTCHART_REDIS']!.split(':')[1]);
-  return ioredisClient(port, { host: ip, password, retryStrategy: null });
+function createNetwork(specs: readonly HostSpec[], env: Environment = { TOKEN: password }): void {
+  const client = { ...specs[0]!, names: ['client'], env };
+  network = new Network(specs.slice(0, 3), [client, ...specs.slice(3)]);
 }
 
-/** Writes new keys through every server, and remembers those that were acknowledged. */
-class Load {
-  readonly #acknowledged: string[] = [];
-  readonly #writers = network.hosts.map((host) => this.#write(host));
-  #isStopped = false;
+const hasActors = (): boolean => network.hosts[0]!.spec.service === 'actors';
+const startLoad = (): Load => (hasActors() ? new ActorLoad(network) : new KeyLoad(network));
+const withTwoGroups = (block: string): string => block.replaceAll(' init ', ' init --groups 2 ');
 
-  async progress(): Promise<void> {
-    const count = this.#acknowledged.length;
-    await eventually(() => expect(this.#acknowledged.length).toBeGreaterThan(count + 20));
-  }
+async function bothGroupsReady(): Promise<void> {
+  await allReady();
+  const share = new RegExp(`_shards\\{.*/2"\\} ${hasActors() ? 128 : 8_192}\n`, 'u');
+  for (const host of network.hosts) await host.responds('/metrics', share);
+}
 
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#writers);
-  }
+const authority = createAuthority('servers');
 
-  async expectNothingLost(hosts = network.hosts): Promise<void> {
-    await this.stop();
-    for (const host of hosts) {
-      const read = () => {
-        const client = connect(host);
-        return client.mget(this.#acknowledged).finally(() => client.disconnect());
-      };
-      expect(await eventually(read)).toEqual(this.#acknowledged);
-    }
+/** Gives a host the certificate for an id, if it uses TLS. */
+function certify(host: Host, id: string): void {
+  const { cert, key } = authority.issue({ uris: [`raftchart://north/${id}`] });
+  for (const [name, text] of Object.entries({ CA: authority.cert, CERT: cert, KEY: key })) {
+    const file = host.spec.env[`RAFTCHART_TLS_${name}`];
+    if (file !== undefined) host.writeFile(file, text);
   }
+}
 
-  async #write(host: Host): Promise<void> {
-    let client = connect(host);
-    for (let number = 0; ; number++) {
-      await shortSleep();
-      if (this.#isStopped) return client.disconnect();
-      const key = `${host.spec.names[0]} ${number}`;
-      const isDone = (await client.set(key, key).catch(() => undefined)) === 'OK';
-      if (isDone) this.#acknowledged.push(key);
-      else if (client.status === 'end') client = connect(host);
-    }
-  }
+async function startUnits(service: Service, adapt = (block: string) => block): Promise<void> {
+  const specs = systemdHosts(service);
+  createNetwork(specs, specs[0]!.env);
+  for (const [i, host] of network.hosts.entries()) certify(host, `s${i + 1}`);
+  certify(network.host('client'), 'client');
+  await perform(network, adapt(manualBlock('systemd', 'sudo')));
+}
+
+/** Pays an invoice through the API tier, the worker and the bank of the billing example. */
+async function payInvoice(): Promise<void> {
+  const [api, worker] = [network.host('api'), network.host('worker')];
+  const tiers = [api, worker, network.host('bank')];
+  for (const file of ['index.html', 'assets/main.js']) api.writeFile(`/page/dist/${file}`, '');
+  for (const host of tiers) host.start();
+  await worker.responds('/ready', /^200 /u);
+  await api.main.waitForOutput(/listening/u, hangTimeoutMs);
+  const headers = { authorization: 'Bearer ann', 'content-type': 'application/json' };
+  const call = async (path: string, init?: RequestInit): Promise<string> =>
+    (await fetch(`http://${api.ip}:8000/api/invoices${path}`, { headers, ...init })).text();
+  await call('/1', { method: 'PUT', body: '{"title":"Tea","cents":5}' });
+  await call('/1/pay', { method: 'POST', body: '{}' });
+  await eventually(async () => expect(await call('')).toContain('Receipt R-1001'));
+  for (const { main } of tiers) await main.kill();
 }
 
 async function allReady(path = '/ready'): Promise<void> {
@@ -79,7 +88,7 @@ async function allReady(path = '/ready'): Promise<void> {
 }
 
 async function rollingRestart(between = (_host: Host) => {}): Promise<void> {
-  load = new Load();
+  load = startLoad();
   for (const host of network.hosts) {
     await load.progress();
     await host.main.kill('SIGTERM');
@@ -89,7 +98,7 @@ async function rollingRestart(between = (_host: Host) => {}): Promise<void> {
     await host.responds('/ready', /^200 /u);
   }
   await load.progress();
-  await load.expectNothingLost();
+  await load.expectNothingLost(network.hosts);
 }
 
 async function loseVolume(host: Host): Promise<void> {
@@ -104,14 +113,15 @@ async function loseVolume(host: Host): Promise<void> {
 const addition = (program: string, id: string): string =>
   manualBlock('A lost volume', program).replace('replace s3', 'add').replaceAll('s4', id);
 
-/** Performs the manual's three repairs. `certify` gives a host the certificate for an id. */
-async function repair(program: string, certify = (_host: Host, _id: string) => {}): Promise<void> {
+/** Performs the manual's three repairs. */
+async function repair(program: string): Promise<void> {
   const [first, second, third] = network.hosts as [Host, Host, Host];
+  if (hasActors()) await perform(network, manualBlock('Replicated actors', program));
   await loseVolume(third);
   certify(third, 's4');
   await perform(network, manualBlock('A lost volume', program));
   await allReady();
-  await load!.expectNothingLost();
+  await load!.expectNothingLost(network.hosts);
 
   // Two empty servers would be the majority of a second cluster.
   await Promise.all([second, third].map(loseVolume));
@@ -124,13 +134,10 @@ async function repair(program: string, certify = (_host: Host, _id: string) => {
   await load!.expectNothingLost([first, third]);
 
   await perform(network, manualBlock('Back up', program));
-  const client = connect(first);
-  await eventually(() => client.flushall());
-  client.disconnect();
   certify(third, 's3');
   await perform(network, manualBlock('Restore', program));
-  await allReady();
-  await load!.expectNothingLost();
+  await bothGroupsReady();
+  await load!.expectNothingLost(network.hosts);
   // Nothing was written outside the volume, into the working directory.
   for (const host of network.hosts)
     expect(readdirSync(host.pathOf('/')).join()).toMatch(/^(?:data|etc,var)$/u);
@@ -138,8 +145,10 @@ async function repair(program: string, certify = (_host: Host, _id: string) => {
 
 describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
   it('from compose.yaml passes its health check, gets a second group and is repaired', async () => {
-    network = new Network(composeHosts());
-    const check: string[] = JSON.parse(imageInstructions()['HEALTHCHECK']!.split(' CMD ')[1]!);
+    createNetwork(composeHosts('store'));
+    const check: string[] = JSON.parse(
+      imageInstructions('store')['HEALTHCHECK']!.split(' CMD ')[1]!,
+    );
     const first = network.hosts[0]!;
     const [start, inits] = manualBlock('Docker Compose', 'docker').split(/^(?=servers=)/mu);
     await perform(network, start!);
@@ -147,42 +156,72 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
     await perform(network, inits!);
     await allReady();
     await eventually(async () => expect(await first.spawn(check).ended).toBe(0));
-    await perform(network, inits!.replaceAll(' init ', ' init --groups 2 '));
+    await perform(network, withTwoGroups(inits!));
     await rollingRestart();
     await allReady('/ready?group=main/2');
-    await first.responds('/metrics', /_shards\{server="s1",group="main"\} 8192\n/u);
+    await bothGroupsReady();
     await repair('docker');
   });
 
-  it('from raftchart.service uses TLS, survives a rolling restart, and is repaired', async () => {
-    network = new Network(systemdHosts());
-    const authority = createAuthority('servers');
-    const certify = (host: Host, id: string): void => {
-      const { cert, key } = authority.issue({ uris: [`raftchart://north/${id}`] });
-      const files = { TLS_CA: authority.cert, TLS_CERT: cert, TLS_KEY: key };
-      mkdirSync(host.pathOf('/etc/raftchart'), { recursive: true });
-      for (const [name, text] of Object.entries({ ...files, PASSWORD_FILE: `${password}\n` }))
-        writeFileSync(host.pathOf(host.spec.env[`RAFTCHART_${name}`]!), text);
-    };
-    for (const [i, host] of network.hosts.entries()) certify(host, `s${i + 1}`);
-    await perform(network, manualBlock('systemd', 'sudo'));
+  it('from the billing example charges an invoice, restarts and is repaired', async () => {
+    createNetwork(composeHosts('actors'));
+    await perform(network, manualBlock('In containers', 'docker', `${folders.actors}README.md`));
+    await bothGroupsReady();
+    await payInvoice();
+    for (const command of ['status', 'shards status', 'shards remove main/2 --dry-run'])
+      expect(
+        await eventually(() => network.host('s1').run(`raftchart ${command} --connect s1:7001`)),
+      ).toContain('INSTANCES');
+    await rollingRestart();
+    await repair('docker');
+  });
+
+  it.each([
+    [
+      'compose.yaml also serves actors',
+      async () => {
+        createNetwork(composeHosts('actors', folders.store));
+        await perform(network, withTwoGroups(manualBlock('Docker Compose', 'docker')));
+        await bothGroupsReady();
+        await perform(network, manualBlock('Replicated actors', 'docker'));
+      },
+    ],
+    ['raftchart.service also serves keys', () => startUnits('store')],
+    [
+      'kubernetes.yaml also serves keys',
+      () => {
+        createNetwork(kubernetesHosts('store'));
+        return perform(network, manualBlock('Kubernetes', 'kubectl'));
+      },
+    ],
+  ])('from %s', async (_, start) => {
+    await start();
     await allReady();
+    load = startLoad();
+    await load.progress();
+    await load.expectNothingLost(network.hosts);
+  });
+
+  it('from raftchart.service uses TLS, survives a rolling restart, and is repaired', async () => {
+    await startUnits('actors', withTwoGroups);
+    await bothGroupsReady();
     const expiry = /^raftchart_certificate_expiry_timestamp_seconds\{.*"server"\} (\d+)$/mu;
     const [, seconds] = expiry.exec(await network.hosts[0]!.get('/metrics'))!;
     expect(Number(seconds)).toBeGreaterThan(Date.now() / 1_000);
     await rollingRestart();
-    await repair('sudo', certify);
+    await repair('sudo');
   });
 
   it('from kubernetes.yaml survives new IP addresses, is repaired, shrinks and grows', async () => {
-    network = new Network(kubernetesHosts());
+    createNetwork(kubernetesHosts('actors'));
     const [container] = statefulSet().spec.template.spec.containers;
     const [start, inits] = manualBlock('Kubernetes', 'kubectl').split(/^(?=servers=)/mu);
     await perform(network, start!);
     await allReady(container.startupProbe.httpGet.path);
     await allReady(container.livenessProbe.httpGet.path);
-    await perform(network, inits!);
+    await perform(network, withTwoGroups(inits!));
     await allReady(container.readinessProbe.httpGet.path);
+    await bothGroupsReady();
     await rollingRestart((host) => network.assignNewIp(host));
     await repair('kubectl');
 
@@ -201,7 +240,10 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
       expect(main.exitStatus).toBe(0);
       expect(main.stdout).toContain('stopped, because it received SIGTERM');
       for (const line of main.output().trim().split('\n'))
-        expect(JSON.parse(line)).toMatchObject({ group: 'main', level: expect.any(String) });
+        expect(JSON.parse(line)).toMatchObject({
+          group: expect.stringMatching(/^main/u),
+          level: expect.any(String),
+        });
     }
   });
 });

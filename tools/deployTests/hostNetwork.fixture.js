@@ -11,6 +11,7 @@ const { TEST_HOST_IP: ownIp, TEST_HOSTS_FILE: hostsFile } = process.env;
 for (const [prototype, method, host] of [
   [Server.prototype, 'listen', '0.0.0.0'],
   [Socket.prototype, 'connect', '127.0.0.1'],
+  [Socket.prototype, 'connect', '0.0.0.0'],
 ]) {
   const original = prototype[method];
   prototype[method] = function (...args) {

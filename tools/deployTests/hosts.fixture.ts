@@ -7,7 +7,7 @@ import process from 'node:process';
 import { ManagedProcess } from '../../cli/managedProcess.js';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import type { HostSpec } from './deployFiles.fixture.js';
+import { deployPath, folders, type HostSpec } from './deployFiles.fixture.js';
 
 const preloadUrl = new URL('hostNetwork.fixture.js', import.meta.url).href;
 
@@ -16,20 +16,24 @@ export class Network {
   readonly hostsFile = path.join(this.folder, 'hosts.json');
   /** The first three bytes of all addresses. They are random, so that tests can run together. */
   readonly subnet = `127.${randomInt(2, 255)}.${randomInt(256)}.`;
+  /** The hosts that are not servers. */
+  readonly clients: readonly Host[];
   readonly hosts: readonly Host[];
   readonly processes: ManagedProcess[] = [];
   #lastAddress = 0;
 
-  constructor(specs: readonly HostSpec[]) {
+  constructor(specs: readonly HostSpec[], clients: readonly HostSpec[] = []) {
     symlinkSync(process.execPath, path.join(this.folder, 'node'));
     const launcher = `#!/bin/sh\nexec node '${mainPath}' "$@"\n`;
     writeFileSync(path.join(this.folder, 'raftchart'), launcher, { mode: 0o755 });
+    symlinkSync(deployPath('../node_modules/.bin/jiti'), path.join(this.folder, 'jiti'));
     this.hosts = specs.map((spec) => new Host(spec, this, this.#nextIp()));
+    this.clients = clients.map((spec) => new Host(spec, this, this.#nextIp()));
     this.#publishNames();
   }
 
   host(name: string): Host {
-    return this.hosts.find(({ spec }) => spec.names.includes(name))!;
+    return [...this.hosts, ...this.clients].find(({ spec }) => spec.names.includes(name))!;
   }
 
   assignNewIp(host: Host): void {
@@ -47,7 +51,9 @@ export class Network {
   }
 
   #publishNames(): void {
-    const entries = this.hosts.flatMap(({ spec, ip }) => spec.names.map((name) => [name, ip]));
+    const entries = [...this.hosts, ...this.clients].flatMap(({ spec, ip }) =>
+      spec.names.map((name) => [name, ip]),
+    );
     writeFileSync(`${this.hostsFile}.new`, JSON.stringify(Object.fromEntries(entries)));
     renameSync(`${this.hostsFile}.new`, this.hostsFile);
   }
@@ -65,6 +71,12 @@ export class Host {
     this.#network = network;
     this.ip = ip;
     this.replaceVolume();
+    for (const [name, text] of Object.entries(spec.files ?? {})) this.writeFile(name, text);
+  }
+
+  writeFile(hostPath: string, text: string): void {
+    mkdirSync(path.dirname(this.pathOf(hostPath)), { recursive: true });
+    writeFileSync(this.pathOf(hostPath), text);
   }
 
   /** Returns where a path of the host is on this machine. */
@@ -106,6 +118,7 @@ export class Host {
       TMPDIR: hostsFile,
       HOME: hostsFile,
       NODE_OPTIONS: `${variables['NODE_OPTIONS'] ?? ''} --import=${preloadUrl}`,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       TEST_HOST_IP: this.ip,
       TEST_HOSTS_FILE: hostsFile,
     };
@@ -133,7 +146,10 @@ export class Host {
   }
 
   #local(text: string): string {
-    if (text.startsWith(this.spec.volume) || text.startsWith('/etc/')) return this.pathOf(text);
+    const source = /^(?:\/app\/|\/opt\/shop\/)?(\w+\.ts)$/u.exec(text)?.[1];
+    if (source !== undefined) return deployPath(folders.actors + source);
+    if (text.startsWith(this.spec.volume) || /^\/(?:etc|run)\//u.test(text))
+      return this.pathOf(text);
     return text.replaceAll('10.0.0.', this.#network.subnet);
   }
 }

@@ -12,10 +12,12 @@ import type { Host, Network } from './hosts.fixture.js';
 export const isWaiting = /^503 .*waits for "raftchart init"/u;
 
 /** Returns the shell block under a heading that uses `program`. */
-export function manualBlock(heading: string, program: string): string {
-  const section = deployText('../docs/2-guides/operations/deployment.md')
-    .split(`# ${heading}\n`)[1]!
-    .split('\n## ')[0]!;
+export function manualBlock(
+  heading: string,
+  program: string,
+  page = '../docs/2-guides/operations/deployment.md',
+): string {
+  const section = deployText(page).split(`# ${heading}\n`)[1]!.split('\n## ')[0]!;
   const blocks = [...section.matchAll(/```shell\n([^]*?)```/gu)].map(([, text]) => text!);
   return blocks.find((text) => text.includes(program))!;
 }
@@ -61,7 +63,7 @@ async function performLine(network: Network, machines: readonly Host[], line: st
       (command) =>
         network
           .host(persistentVolumeClaim.claimName.replace('data-', ''))
-          .run(command, imageEnvironment()),
+          .run(command, imageEnvironment(machines[0]!.spec.service)),
     ],
     [
       /^(?:kubectl exec( -i)? (\S+) --|docker compose exec( -T)? (\S+)) (.*)/u,
@@ -106,6 +108,6 @@ async function performLine(network: Network, machines: readonly Host[], line: st
 async function runCommand(host: Host, command: string, env = host.spec.env): Promise<void> {
   const run = () => host.run(command, env);
   // An operator repeats a command that needs the cluster if it meets an election.
-  await (/ (?:member|backup|--join) /u.test(command) ? eventually(run) : run());
+  await (/ (?:member|actors|backup|--join) /u.test(command) ? eventually(run) : run());
   if (command.includes(' --join ')) await host.responds('/ready', /is not a member yet/u);
 }

@@ -141,6 +141,12 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'LEVEL', align: 'left', cellOf: levelText },
 ];
 
+/** Only the servers of replicated actors report `versions`. */
+function columnsFor(results: readonly Pick<ReportResult, 'report'>[]): readonly Column[] {
+  if (results.every(({ report }) => report?.versions === undefined)) return statusColumns;
+  return statusColumns.map((it) => (it.title === 'KEYS' ? { ...it, title: 'INSTANCES' } : it));
+}
+
 const addressColumn = leftColumn('REDIS CLIENTS');
 
 /** Returns a table with a header and one line per server. Unknown values appear as dashes. */
@@ -150,7 +156,7 @@ export function statusTable(results: readonly ReportResult[]): string[] {
     addressText(address),
     ...cellsOf(report, leader),
   ]);
-  return textTable([addressColumn, ...statusColumns], rows);
+  return textTable([addressColumn, ...columnsFor(results)], rows);
 }
 
 /** Returns a table with one line per server and group. */
@@ -170,7 +176,7 @@ function groupsTable({ seedProcesses, groups }: ClusterView): string[] {
   const unlistedRows = seedProcesses
     .filter((process) => !listedProcesses.has(process))
     .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
-  const columns = [leftColumn('GROUP'), addressColumn, ...statusColumns];
+  const columns = [leftColumn('GROUP'), addressColumn, ...columnsFor(seedProcesses)];
   return textTable(columns, [...rows, ...unlistedRows]);
 }
 

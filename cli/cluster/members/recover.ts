@@ -168,7 +168,7 @@ function lossLines({ survey }: InspectedFolder): string[] {
       `${otherMembersText(survey)} can never come back ` +
         `under the same id; new servers can join ${id}`,
       'in a cluster of several groups, this group serves nothing until all others have told it ' +
-        'which slots they own; "raftchart shards check" then lists the slots that have lost keys',
+        'which slots they own; "raftchart shards check" then lists the slots that have lost data',
     ]),
   ];
 }

@@ -17,6 +17,7 @@ import {
   type ProcedureOutcome,
   ShardsProcedure,
 } from '../../../services/sharding/admin/shardsProcedure.js';
+import { itemsOf } from '../../../services/sharding/admin/shardsProgress.js';
 import {
   type ShardsReport,
   unsettledSlots,
@@ -53,7 +54,8 @@ export async function changeShards(request: PlanRequest, options: ShardsOptions)
       const preview = await fetchPreview(client, request);
       const previewWithRate =
         rate === undefined ? preview : { ...preview, bytesPerSecond: rate || null };
-      return printResult(options, previewWithRate, previewTable(previewWithRate));
+      const report = (await requestJson(client, ['RAFTCHART', 'SHARDS'])) as ShardsReport;
+      return printResult(options, previewWithRate, previewTable(previewWithRate, itemsOf(report)));
     }
     if (rate !== undefined) {
       // Fetch a preview first, so that an invalid change fails before the rate limit is set.

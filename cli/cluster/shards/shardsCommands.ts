@@ -19,7 +19,7 @@ export function addShardsCommands(
 ): void {
   const shards = raftchart
     .command('shards')
-    .description('show or change how the keys are divided among groups of servers');
+    .description('show or change how keys or instances are divided among groups of servers');
   const addSubcommand = (name: string, description: string): Command =>
     addConnectOptions(shards.command(name).description(description)).option(
       '--json',
@@ -46,7 +46,7 @@ export function addShardsCommands(
     'move all slots of a group to the others, remove it, and stop its servers',
   )
     .argument('<group...>', 'name of the group, such as main/2, or several', groupsValue)
-    .option('--accept-loss', 'the group is permanently lost: abandon its keys')
+    .option('--accept-loss', 'the group is permanently lost: abandon its data')
     .action((groups: readonly string[], { acceptLoss, ...options }: RemoveOptions) =>
       actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups }, options),
     );

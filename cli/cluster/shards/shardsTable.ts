@@ -1,7 +1,7 @@
 /** Formats the assignment of slots to groups, and the progress of moves. */
 import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
 import type { PlanRequest } from '../../../services/sharding/admin/planRequests.js';
-import { areSlotsMoving } from '../../../services/sharding/admin/shardsProgress.js';
+import { areSlotsMoving, itemsOf } from '../../../services/sharding/admin/shardsProgress.js';
 import {
   isPlanned,
   type ShardGroupReport,
@@ -13,7 +13,8 @@ import { countText } from '../../terminal/formatCount.js';
 import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 
 /** Returns a line for each group, unreachable group, slot move and blocked transaction. */
-export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] {
+export function shardsTable(report: ShardsReport): string[] {
+  const { groups, bytesPerSecond } = report;
   const rows = groups.map(({ name, leaderId, slots, keys, servers }) => [
     name,
     leaderId ?? '-',
@@ -23,7 +24,7 @@ export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] 
   ]);
   const columns = [
     ...['GROUP', 'LEADER'].map(leftColumn),
-    ...['SLOTS', 'KEYS'].map(rightColumn),
+    ...['SLOTS', itemsOf(report).toUpperCase()].map(rightColumn),
     leftColumn('SERVERS'),
   ];
   const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
@@ -111,12 +112,12 @@ export function outcomeLines(
   const lost = request.groups.filter((name) => report.lost?.includes(name));
   return [
     ...lines,
-    ...lost.map((name) => `${name} was given up: the keys that only it had are lost`),
+    ...lost.map((name) => `${name} was given up: the ${itemsOf(report)} that only it had are lost`),
   ];
 }
 
 /** Returns a table with one line for each pair of groups between which slots would move. */
-export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] {
+export function previewTable({ moves, bytesPerSecond }: MovesPreview, items: string): string[] {
   if (moves.length === 0) return ['dry run: no slots would move'];
   const rows = moves.map(({ from, to, slots, keys, bytes, ranges, isLost }) => [
     from,
@@ -125,7 +126,7 @@ export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] 
     ...[keys, bytes].map((figure) => String(figure ?? (isLost ? 'lost' : '-'))),
     ranges.map(rangeText).join(', '),
   ]);
-  const figureColumns = ['SLOTS', 'KEYS', 'BYTES'].map(rightColumn);
+  const figureColumns = ['SLOTS', items.toUpperCase(), 'BYTES'].map(rightColumn);
   const columns = [leftColumn('FROM'), leftColumn('TO'), ...figureColumns, leftColumn('RANGES')];
   const [moved, lost] = [false, true].map((isLost) =>
     moves.filter((move) => move.isLost === isLost),

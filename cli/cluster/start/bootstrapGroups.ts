@@ -80,7 +80,7 @@ export function resolveGroupCount(
   if (requestedCount === undefined || requestedCount >= existingCount)
     return requestedCount ?? existingCount;
   const remedy =
-    'to have fewer, start all of them, move the keys of the last one to the others with ' +
+    'to have fewer, start all of them, move the data of the last one to the others with ' +
     `"raftchart shards remove", and then remove its folders, groups/${existingCount}`;
   throw new CliError(`this cluster has ${existingCount} groups, not ${requestedCount}; ${remedy}`);
 }

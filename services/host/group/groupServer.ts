@@ -174,6 +174,11 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return this.#router;
   }
 
+  /** Times the requests of native clients. */
+  get clientTimer(): Router['clientTimer'] {
+    return this.#router.clientTimer;
+  }
+
   /** The sharded state machine of the service, for monitoring. */
   get stateMachine(): GroupStore['stateMachine'] {
     return this.#store.stateMachine;

@@ -26,6 +26,10 @@ export type InjectedFault =
   | { readonly type: 'disk'; readonly disk: DiskFault }
   /** Blocks the event loop once. */
   | { readonly type: 'stall'; readonly ms: number }
+  /** Advances both clocks, as if the machine had been suspended. */
+  | { readonly type: 'skip'; readonly ms: number }
+  /** Sets the free space that the file system reports. */
+  | { readonly type: 'space'; readonly freeFraction: number }
   /** Offsets the wall clock until the next clock fault. */
   | { readonly type: 'clock'; readonly shiftMs: number };
 

@@ -1,16 +1,18 @@
 /**
  * Fault injection inside a server process, preloaded with `--import`. On IPC messages from the
- * test, it makes the disk slow, hang, fill up or fail, stalls the event loop, or shifts the wall
- * clock.
+ * test, it makes the disk slow, hang, fill up or fail, stalls the event loop, or shifts the
+ * clocks. `MEMORY_BYTES` sets the size of the machine's memory.
  *
  * It is plain JavaScript because it runs beside the compiled code and is not part of the build.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import process from 'node:process';
 
-const { open, write, fsync, fdatasync } = fs;
+const { open, write, fsync, fdatasync, statfs } = fs;
+const realMonotonicNow = performance.now.bind(performance);
 const realNow = Date.now;
 
 /** By descriptor: the path of each open file, and whether it was newly created. */
@@ -18,6 +20,10 @@ const files = new Map();
 /** The current `DiskFault`; see faultyServer.fixture.ts. */
 let disk = { type: 'healthy' };
 let clockShiftMs = Number(process.env.CLOCK_SHIFT_MS ?? 0);
+/** The time for which the machine has seemed suspended. Both clocks include it. */
+let skippedMs = 0;
+/** The part of the disk that is reported as free, if it is not the real one. */
+let freeFraction;
 /** Operations that the hanging disk has not started. */
 const blockedOperations = [];
 const loopDelays = monitorEventLoopDelay({ resolution: 10 });
@@ -42,9 +48,17 @@ fs.fsync = (descriptor, callback) => {
 fs.fdatasync = (descriptor, callback) => {
   runWithFault(descriptor, 'fdatasync', callback, (done) => fdatasync(descriptor, done));
 };
+fs.statfs = (path, callback) =>
+  statfs(path, (error, stats) => {
+    if (!error && freeFraction !== undefined)
+      stats.bavail = Math.floor(stats.blocks * freeFraction);
+    callback(error, stats);
+  });
+if (process.env.MEMORY_BYTES !== undefined) os.totalmem = () => Number(process.env.MEMORY_BYTES);
 // Makes the patches visible to ES module imports of node:fs.
 syncBuiltinESMExports();
-Date.now = () => realNow() + clockShiftMs;
+Date.now = () => realNow() + clockShiftMs + skippedMs;
+performance.now = () => realMonotonicNow() + skippedMs;
 
 /** Runs a disk operation under the current fault, and passes its result to `callback`. */
 function runWithFault(descriptor, syscall, callback, run) {
@@ -85,6 +99,8 @@ function blockEventLoop(ms) {
 
 process.on('message', ({ number, fault }) => {
   if (fault.type === 'clock') clockShiftMs = fault.shiftMs;
+  if (fault.type === 'skip') skippedMs += fault.ms;
+  if (fault.type === 'space') freeFraction = fault.freeFraction;
   if (fault.type === 'disk') {
     disk = fault.disk;
     if (disk.type !== 'hanging') for (const run of blockedOperations.splice(0)) run();

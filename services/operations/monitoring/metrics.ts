@@ -276,7 +276,7 @@ const commandMetrics: readonly Metric<CommandObservation>[] = [
   [
     'command_duration_seconds',
     'The time from the submission of a command to its outcome, by `kind`: write or read. It ' +
-      'covers the commands of Redis clients, or in an app all that go through the server.',
+      'covers Redis clients in the store, and otherwise all calls that go through the server.',
     ({ write, read }) => byLabel('kind', { write, read }),
   ],
   [

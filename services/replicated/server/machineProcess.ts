@@ -56,6 +56,7 @@ export class MachineProcess extends HostProcess {
     const { clock } = platform;
     this.#clock = clock;
     this.#timer = new RequestTimer(clock);
+    this.timeNativeClients(this.#timer);
     const groups = {
       names: () => this.groupNames(),
       connectionTo: (name: string) => this.#clientOf(name),

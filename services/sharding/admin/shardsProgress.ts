@@ -67,6 +67,11 @@ export function areSlotsMoving({ groups, isRecovering = false }: ShardsReport): 
 }
 
 /** A problem that blocks a plan change until an operator intervenes. */
+/** Names what a cluster stores. Only a cluster of replicated actors has 256 slots. */
+export function itemsOf({ slotCount }: Pick<ShardsReport, 'slotCount'>): 'keys' | 'instances' {
+  return slotCount === 256 ? 'instances' : 'keys';
+}
+
 export interface Obstacle {
   readonly type: 'paused' | 'silent';
   /** The cause and its remedies. */
@@ -79,7 +84,9 @@ export function findObstacle(report: ShardsReport): Obstacle | undefined {
     .flatMap(({ leaving }) => leaving)
     .find((move) => move.paused)?.paused;
   if (paused !== undefined) {
-    const remedy = 'raise --maxmemory, delete data, or run "raftchart shards cancel"';
+    const removal = itemsOf(report) === 'keys' ? 'delete keys' : 'forget instances';
+    const forMemory = paused.includes('memory') ? `raise --maxmemory, ${removal}, ` : '';
+    const remedy = `${forMemory}or run "raftchart shards cancel"`;
     return { type: 'paused', text: `${paused}; ${remedy}` };
   }
   const silent = report.groups.filter(({ error }) => error !== null);
