@@ -10,6 +10,7 @@ import type { LeaderContext } from '../../../../actors/applying/leaderContext.js
 import { supports } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
+import type { ProcessMemory } from '../../../operations/memory/processMemory.js';
 import type { IdStatistics } from '../../../operations/monitoring/machineOverview.js';
 import type { InstanceStore } from '../instanceStore.js';
 import { type ExpireIdsCommand, type Receipts, receiptLimits } from './receipts.js';
@@ -18,6 +19,8 @@ export const idKeptMsDefault = 24 * 60 * 60 * 1_000;
 
 /** The part of the limit that early expiry keeps free. */
 const freeFraction = 0.03;
+/** New ids are accepted this far above the limit, like the events that finish accepted work. */
+const overdraftFraction = 1 / 8;
 /** The part of the limit that the ids of all groups may always take. */
 const protectedFraction = 0.1;
 /** The limit for the ids of a group whose process has no `maxmemory`, as under `createServer`. */
@@ -30,6 +33,7 @@ interface IdMemory {
   readonly leastFreeBytes: number;
   /** How many groups share the memory. */
   readonly groupCountMax?: number;
+  readonly own?: ProcessMemory | undefined;
 }
 
 export interface IdExpiryOptions {
@@ -105,14 +109,17 @@ export function nextExpiry(
   memory: IdMemory = { usedBytes: bytes, leastFreeBytes: embeddedBytesMax - bytes },
 ): ExpireIdsCommand | undefined {
   const { keptMsMin, expiredPerEntryMax } = receiptLimits;
-  const { usedBytes, leastFreeBytes, groupCountMax = 1 } = memory;
+  const { usedBytes, own, groupCountMax = 1 } = memory;
+  // Ids are outside the heap, so their expiry does not help if instances have filled that.
+  const isHeapShort = own && own.used.heapBytes > (1 - 2 * freeFraction) * own.limit.heapBytes;
+  const leastFreeBytes = isHeapShort ? own.limit.bytes - usedBytes : memory.leastFreeBytes;
   const limitBytes = usedBytes + leastFreeBytes;
   const unprotectedBytes = bytes - (protectedFraction * limitBytes) / groupCountMax;
   const excessBytes =
     unprotectedBytes > 0 && count > 0
       ? Math.min(unprotectedBytes, freeFraction * limitBytes - leastFreeBytes)
       : 0;
-  const isFull = excessBytes > 0 && leastFreeBytes < 0;
+  const isFull = excessBytes > 0 && -leastFreeBytes > overdraftFraction * limitBytes;
   const usual = { kind: 'expireIds', keptMs: idKeptMs, count: expiredPerEntryMax, isFull } as const;
   if (excessBytes > 0 && ageMs >= keptMsMin && idKeptMs > keptMsMin) {
     const excessCount = Math.min(expiredPerEntryMax, Math.ceil((excessBytes * count) / bytes));

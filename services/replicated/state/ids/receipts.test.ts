@@ -133,14 +133,24 @@ it.each([
   [
     'no id of the last ten minutes, but refuses new ones',
     500,
-    -1,
+    -126,
     9,
     { keptMs: 3_600_000, isFull: true },
   ],
+  ['nothing young within the reserve', 500, -125, 9, undefined],
   ['nothing if instances fill the memory', 100, -1, 30, undefined],
 ])('the leader expires %s', (_, bytes, leastFreeBytes, ageMinutes, expected) => {
   const memory = { usedBytes: Math.max(0, 1_000 - leastFreeBytes), leastFreeBytes };
   const receipts = { bytes, count: bytes / 10, shortage: {} };
   const command = nextExpiry(receipts, ageMinutes * 60_000, 3_600_000, memory);
   expect(command).toEqual(expected && expect.objectContaining(expected));
+});
+
+it('the leader keeps ids if only the heap is full', () => {
+  const [limit, used] = [
+    { bytes: 9_000, heapBytes: 400 },
+    { bytes: 1_000, heapBytes: 500 },
+  ];
+  const memory = { usedBytes: 1_000, leastFreeBytes: -200, own: { limit, used, groupCount: 1 } };
+  expect(nextExpiry({ bytes: 500, count: 9, shortage: {} }, 1e6, 1e7, memory)).toBeUndefined();
 });
