@@ -11,15 +11,13 @@ import {
   stoppedLater,
   temporaryFolder,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { poll } from './poll.fixture.js';
 import { expectAlert, type Scrape, scrape } from './prometheus.fixture.js';
 
 const modulePath = fileURLToPath(new URL('troubledMachines.fixture.js', import.meta.url));
 
 export const withMachines = ['--machines', modulePath] as const;
 export const machineMemoryBytes = 500_000_000;
-
-/** The pause between two evaluations, each of which starts a process, in ms. */
-const scrapeIntervalMs = 500;
 
 export class Server {
   process!: FaultyServer;
@@ -52,7 +50,7 @@ export class Server {
   }
 
   async ready(): Promise<void> {
-    await eventually(async () => expect((await fetch(`http://${this.http}/ready`)).ok).toBe(true));
+    await poll(async () => expect((await fetch(`http://${this.http}/ready`)).ok).toBe(true));
   }
 
   /** Returns the first sample of a metric. */
@@ -123,13 +121,4 @@ export class Site {
       }
     });
   }
-}
-
-function poll<T>(attempt: () => Promise<T>): Promise<T> {
-  return eventually(() =>
-    attempt().catch(async (error) => {
-      await new Promise((resolve) => setTimeout(resolve, scrapeIntervalMs));
-      throw error;
-    }),
-  );
 }

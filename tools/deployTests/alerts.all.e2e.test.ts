@@ -18,6 +18,7 @@ import {
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
 import { toStored } from '../../services/replicated/state/commandCodec.js';
 import { machineMemoryBytes, type Server, Site, withMachines } from './alertSite.fixture.js';
+import { poll } from './poll.fixture.js';
 import { expectAlert, rules } from './prometheus.fixture.js';
 
 const covered: string[] = [];
@@ -184,7 +185,7 @@ scenario('MovesBlocked MoveStuck GroupDown', async (site) => {
     await skipMinutes(first, 2);
   });
   await second.process.setDisk({ type: 'healthy' });
-  await eventually(async () => expect(await first.metric('shards')).toBe(128));
+  await poll(async () => expect(await first.metric('shards')).toBe(128));
   await site.provoke('GroupDown', () => second.process.kill());
 
   // A group that was removed on purpose is not down.
@@ -199,7 +200,7 @@ scenario('TransactionStuck', async (site) => {
   const [first] = await site.startGroup(1);
   const [second] = await site.startGroup(1, '--cluster=main/2');
   await first.plan({ type: 'join', groups: { 'main/2': [second.raft] } });
-  await eventually(async () => expect(await first.metric('shards')).toBe(8_192));
+  await poll(async () => expect(await first.metric('shards')).toBe(8_192));
   const transact = () => first.call('MSET', 'a', '1', 'b', '2');
   await eventually(transact);
   await site.provoke('TransactionStuck', async (round) => {

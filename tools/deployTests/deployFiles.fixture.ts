@@ -61,13 +61,10 @@ function container(service: Service, env: Environment, args?: string[]) {
   return { service, command, env: { ...imageEnvironment(service), ...env } };
 }
 
-/** Returns the containers of the Compose file in a folder, with the image of a service. */
-export function composeHosts(
-  service: Service,
-  folder: string = folders[service],
-): readonly HostSpec[] {
+/** Returns the containers of a service's Compose file. */
+export function composeHosts(service: Service): readonly HostSpec[] {
   const valueOf = (name: string): string => secrets[service][name] ?? '""';
-  const text = deployText(`${folder}compose.yaml`);
+  const text = deployText(`${folders[service]}compose.yaml`);
   const file = parse(
     text.replaceAll(/\$\{(\w+).*\}/gu, (_, name) => valueOf(name)),
     { merge: true },

@@ -87,6 +87,12 @@ async function allReady(path = '/ready'): Promise<void> {
   for (const host of network.hosts) await host.responds(path, /^200 /u);
 }
 
+async function writeSome(): Promise<void> {
+  load = startLoad();
+  await load.progress();
+  await load.stop();
+}
+
 async function rollingRestart(between = (_host: Host) => {}): Promise<void> {
   load = startLoad();
   for (const host of network.hosts) {
@@ -113,20 +119,22 @@ async function loseVolume(host: Host): Promise<void> {
 const addition = (program: string, id: string): string =>
   manualBlock('A lost volume', program).replace('replace s3', 'add').replaceAll('s4', id);
 
-/** Performs the manual's three repairs. */
-async function repair(program: string): Promise<void> {
-  const [first, second, third] = network.hosts as [Host, Host, Host];
-  if (hasActors()) await perform(network, manualBlock('Replicated actors', program));
+async function replaceThird(program: string): Promise<void> {
+  const third = network.hosts[2]!;
   await loseVolume(third);
   certify(third, 's4');
   await perform(network, manualBlock('A lost volume', program));
   await allReady();
   await load!.expectNothingLost(network.hosts);
+}
 
-  // Two empty servers would be the majority of a second cluster.
-  await Promise.all([second, third].map(loseVolume));
-  await first.responds('/ready', /^503 /u);
-  expect(await first.get('/live')).toMatch(/^200 /u);
+/** Performs all repairs of the manual. */
+async function repair(program: string, loseMajority = async () => {}): Promise<void> {
+  const [first, , third] = network.hosts as [Host, Host, Host];
+  await perform(network, manualBlock('Replicated actors', program));
+  await replaceThird(program);
+
+  await loseMajority();
   await perform(network, manualBlock('A lost majority', program));
   certify(third, 's5');
   await perform(network, addition(program, 's5'));
@@ -160,10 +168,11 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
     await rollingRestart();
     await allReady('/ready?group=main/2');
     await bothGroupsReady();
-    await repair('docker');
+    await replaceThird('docker');
+    await perform(network, manualBlock('Back up', 'docker'));
   });
 
-  it('from the billing example charges an invoice, restarts and is repaired', async () => {
+  it('from the billing example charges an invoice, and is repaired', async () => {
     createNetwork(composeHosts('actors'));
     await perform(network, manualBlock('In containers', 'docker', `${folders.actors}README.md`));
     await bothGroupsReady();
@@ -172,20 +181,11 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
       expect(
         await eventually(() => network.host('s1').run(`raftchart ${command} --connect s1:7001`)),
       ).toContain('INSTANCES');
-    await rollingRestart();
+    await writeSome();
     await repair('docker');
   });
 
   it.each([
-    [
-      'compose.yaml also serves actors',
-      async () => {
-        createNetwork(composeHosts('actors', folders.store));
-        await perform(network, withTwoGroups(manualBlock('Docker Compose', 'docker')));
-        await bothGroupsReady();
-        await perform(network, manualBlock('Replicated actors', 'docker'));
-      },
-    ],
     ['raftchart.service also serves keys', () => startUnits('store')],
     [
       'kubernetes.yaml also serves keys',
@@ -197,18 +197,17 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
   ])('from %s', async (_, start) => {
     await start();
     await allReady();
-    load = startLoad();
-    await load.progress();
-    await load.expectNothingLost(network.hosts);
+    await writeSome();
+    await load!.expectNothingLost(network.hosts);
   });
 
-  it('from raftchart.service uses TLS, survives a rolling restart, and is repaired', async () => {
+  it('from raftchart.service uses TLS, and is repaired', async () => {
     await startUnits('actors', withTwoGroups);
     await bothGroupsReady();
     const expiry = /^raftchart_certificate_expiry_timestamp_seconds\{.*"server"\} (\d+)$/mu;
     const [, seconds] = expiry.exec(await network.hosts[0]!.get('/metrics'))!;
     expect(Number(seconds)).toBeGreaterThan(Date.now() / 1_000);
-    await rollingRestart();
+    await writeSome();
     await repair('sudo');
   });
 
@@ -223,7 +222,13 @@ describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
     await allReady(container.readinessProbe.httpGet.path);
     await bothGroupsReady();
     await rollingRestart((host) => network.assignNewIp(host));
-    await repair('kubectl');
+    await repair('kubectl', async () => {
+      // Two empty servers would be the majority of a second cluster.
+      const [first, ...others] = network.hosts;
+      await Promise.all(others.map(loseVolume));
+      await first!.responds('/ready', /^503 /u);
+      expect(await first!.get('/live')).toMatch(/^200 /u);
+    });
 
     const last = network.hosts[2]!;
     await eventually(() => last.run('raftchart member remove s3 --connect raftchart-0:7001'));

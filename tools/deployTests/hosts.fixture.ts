@@ -6,8 +6,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { ManagedProcess } from '../../cli/managedProcess.js';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
-import { eventually } from '../../properties/testSupport/eventually.js';
 import { deployPath, folders, type HostSpec } from './deployFiles.fixture.js';
+import { poll } from './poll.fixture.js';
 
 const preloadUrl = new URL('hostNetwork.fixture.js', import.meta.url).href;
 
@@ -137,7 +137,7 @@ export class Host {
 
   /** Waits until the response for a path matches. */
   async responds(urlPath: string, pattern: RegExp): Promise<void> {
-    await eventually(async () => {
+    await poll(async () => {
       if (!this.main.isRunning) return;
       const response = await this.get(urlPath);
       if (!pattern.test(response)) throw new Error(`${response}\n${this.main.lastLines(10)}`);

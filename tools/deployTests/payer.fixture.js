@@ -22,7 +22,7 @@ async function payForever() {
   for (let number = 0; ; number++) {
     await pay(number);
     process.stdout.write('.');
-    await sleep(50);
+    await sleep(100);
   }
 }
 
