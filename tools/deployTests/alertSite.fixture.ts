@@ -37,7 +37,7 @@ export class Server {
     ];
     const addresses = ['--http', this.http, '--redis', `127.0.0.1:${this.#redisPort}`];
     this.#args = ['--id', id, '--data', temporaryFolder(), ...addresses, ...args];
-    onTestFinished(async () => void (await this.process.kill()));
+    onTestFinished(() => this.process.kill());
   }
 
   async start(...args: readonly string[]): Promise<void> {

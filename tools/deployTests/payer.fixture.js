@@ -1,6 +1,6 @@
 /**
  * A client of the billing machines. It pays a cent into one new account after another, and prints a
- * dot for each. With a count, it instead checks that so many accounts have the cent and know its id.
+ * dot for each. With a count, it checks that this many accounts have the cent and know its id.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';

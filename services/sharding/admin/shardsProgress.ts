@@ -85,7 +85,7 @@ export function findObstacle(report: ShardsReport): Obstacle | undefined {
     .find((move) => move.paused)?.paused;
   if (paused !== undefined) {
     const removal = itemsOf(report) === 'keys' ? 'delete keys' : 'forget instances';
-    const forMemory = paused.includes('memory') ? `raise --maxmemory, ${removal}, ` : '';
+    const forMemory = paused.includes('; finish the ') ? '' : `raise --maxmemory, ${removal}, `;
     const remedy = `${forMemory}or run "raftchart shards cancel"`;
     return { type: 'paused', text: `${paused}; ${remedy}` };
   }

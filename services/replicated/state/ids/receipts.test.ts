@@ -46,7 +46,7 @@ it(
     const hashOf = (n: number) => [0, 1, 2, 3].map((word) => mixBits(4 * n + word));
     const expectWithin = () => expect(queue.allocatedBytes).toBeLessThan(queue.bytes + 400);
     for (let n = 0; n < count; n++) {
-      hashOf(n).forEach((word, i) => void view.setInt32(4 * i, word));
+      for (const [i, word] of hashOf(n).entries()) view.setInt32(4 * i, word);
       queue.push(record);
       if (n % 999 === 0) expectWithin();
     }
