@@ -14,7 +14,9 @@ import {
 import { poll } from './poll.fixture.js';
 import { expectAlert, type Scrape, scrape } from './prometheus.fixture.js';
 
-const modulePath = fileURLToPath(new URL('troubledMachines.fixture.js', import.meta.url));
+const modulePath = fileURLToPath(
+  new URL('../../fixtures/troubledMachines.fixture.js', import.meta.url),
+);
 
 export const withMachines = ['--machines', modulePath] as const;
 export const machineMemoryBytes = 500_000_000;

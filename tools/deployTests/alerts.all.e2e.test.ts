@@ -6,9 +6,9 @@ import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
-import { createClient } from '../../index.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import {

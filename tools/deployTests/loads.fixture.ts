@@ -65,7 +65,7 @@ export class KeyLoad implements Load {
   }
 }
 
-const payerPath = fileURLToPath(new URL('payer.fixture.js', import.meta.url));
+const payerPath = fileURLToPath(new URL('../../fixtures/payer.fixture.js', import.meta.url));
 
 /** Pays into new accounts, from the host `client`, which resolves names as a container does. */
 export class ActorLoad implements Load {
