@@ -21,6 +21,7 @@ import type { Releases } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
 import { decodeRelease, encodeRelease } from '../semanticsVersions.js';
 import { isStoredHistory } from './histories.js';
+import { IdleInstance, recentLengthMax } from './idleInstances.js';
 import {
   type Activity,
   createInstance,
@@ -35,6 +36,7 @@ import {
 import { type FrozenInstanceStore, InstanceStore, type StoreCounters } from './instanceStore.js';
 import { isNumberedMessage, isWatermark } from './outbox.js';
 import { type PackedCharts, StoredCharts } from './storedCharts.js';
+import { utf8Of } from './textSegments.js';
 
 const format = 'raftchart instances';
 const chunkLength = 64 * 1024;
@@ -47,17 +49,60 @@ export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint
 }
 
 function* snapshotChunks(view: FrozenInstanceStore): Generator<Uint8Array> {
-  let chunk = '';
+  const chunk = new ChunkBuilder();
   for (const line of snapshotLines(view)) {
-    chunk += line;
-    if (chunk.length < chunkLength) continue;
-    yield encoder.encode(chunk);
-    chunk = '';
+    if (typeof line === 'string') chunk.addText(line);
+    else chunk.addInstance(line);
+    if (chunk.length >= chunkLength) yield chunk.take();
   }
-  yield encoder.encode(chunk);
+  yield chunk.take();
 }
 
-function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
+/** Collects lines. It copies the UTF-8 of idle states, and encodes the texts between them. */
+class ChunkBuilder {
+  #bytes = new Uint8Array(0);
+  #byteLength = 0;
+  #text = '';
+
+  get length(): number {
+    return this.#byteLength + this.#text.length;
+  }
+
+  addText(text: string): void {
+    this.#text += text;
+  }
+
+  addInstance(instance: Instance): void {
+    const state = instance instanceof IdleInstance ? utf8Of(instance.stored) : undefined;
+    if (state === undefined) return this.addText(`${instanceLine(instance)}\n`);
+    this.addText(`${linePrefix(instance)}\t`);
+    this.#encodeText(state.length);
+    this.#bytes.set(state, this.#byteLength);
+    this.#byteLength += state.length;
+    this.addText('\n');
+  }
+
+  take(): Uint8Array {
+    this.#encodeText(0);
+    const chunk = this.#bytes.slice(0, this.#byteLength);
+    this.#byteLength = 0;
+    return chunk;
+  }
+
+  #encodeText(spareBytes: number): void {
+    const neededBytes = this.#byteLength + 3 * this.#text.length + spareBytes;
+    if (neededBytes > this.#bytes.length) {
+      const larger = new Uint8Array(this.#bytes.length + neededBytes);
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    const rest = this.#bytes.subarray(this.#byteLength);
+    this.#byteLength += encoder.encodeInto(this.#text, rest).written;
+    this.#text = '';
+  }
+}
+
+function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance> {
   const { table, version, lastNumber } = store;
   const { size } = table;
   const release = encodeRelease(store);
@@ -66,7 +111,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
   const header = { format, formatVersion, version, lastNumber, release, size, charts };
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
   yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
-  for (const instance of table.instances()) yield `${instanceLine(instance)}\n`;
+  yield* table.instances();
   for (const line of store.receipts) yield `${line}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
   for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
@@ -159,6 +204,7 @@ export class InstancesSnapshotReader implements IncrementalRestore {
         throw new UnreadableSnapshot('its end is missing');
     });
     this.#error = new Error('The restore is finished.');
+    this.#store.idle.lengthMax = recentLengthMax;
     this.#onRestored(this.#store);
   }
 
@@ -210,6 +256,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
     this.#header = header;
     const charts = header.charts && new StoredCharts(header.charts);
     this.#store = new InstanceStore({ ...header, ...decodeRelease(release), charts });
+    // A restored instance is idle at once, so that its string dies young.
+    this.#store.idle.lengthMax = 0;
     this.#store.indexFields(this.#releases?.newest.indexes);
   }
 

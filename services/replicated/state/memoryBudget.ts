@@ -26,6 +26,7 @@ export function fitIntoBudget(store: InstanceStore, memory: ProcessMemory, count
     historyFillFraction * limit.heapBytes - (used.heapBytes + store.heapBytes - counted.heapBytes),
   );
   store.histories.limitTo(Math.max(0, freeBytes) / bytesPerCharacter / groupCount);
+  if (store !== counted) return;
   // The count of a recent state is not exact, so they may take only a small share.
   const shareBytes = Math.min(limit.bytes, limit.heapBytes) / 64 / groupCount;
   store.idle.lengthMax = Math.min(recentLengthMax, shareBytes);

@@ -31,18 +31,30 @@ const [segmentBytesMin, segmentBytesMax] = [16 * 1024, 1024 * 1024];
 /** A longer text gets a buffer of its own, because it could waste much of a segment. */
 const sharedBytesMax = segmentBytesMax / 16;
 const gapFractionMax = 1 / 8;
+const quote = 0x22;
 const loneSurrogate = /\p{Surrogate}/u;
 
 let scratch = new Uint8Array(0);
-/** The latest result of `readText`, because a step reads its state several times. */
-let latest: { readonly stored: StoredText; readonly text: string } | undefined;
+/** The latest results of `readText`. A leader reads a state to evaluate a step and to apply it. */
+let cache = new Map<StoredText, string>();
+let cachedBytes = 0;
+const cachedBytesMax = 1024 * 1024;
 
 export function readText(stored: StoredText): string {
-  if (typeof stored.source === 'string') return stored.source;
-  if (latest?.stored === stored) return latest.text;
+  const known = typeof stored.source === 'string' ? stored.source : cache.get(stored);
+  if (known !== undefined) return known;
   const decoded = strictDecoder.decode(bytesOf(stored));
-  latest = { stored, text: decoded.startsWith('"') ? (JSON.parse(decoded) as string) : decoded };
-  return latest.text;
+  const text = decoded.startsWith('"') ? (JSON.parse(decoded) as string) : decoded;
+  if (cachedBytes > cachedBytesMax) [cache, cachedBytes] = [new Map(), 0];
+  cache.set(stored, text);
+  cachedBytes += stored.byteLength;
+  return text;
+}
+
+/** Returns a text's UTF-8, if it is stored as such. The result is valid until the next release. */
+export function utf8Of(stored: StoredText): Uint8Array | undefined {
+  const bytes = typeof stored.source === 'string' ? undefined : bytesOf(stored);
+  return bytes?.[0] === quote ? undefined : bytes;
 }
 
 function bytesOf({ source, offset, byteLength }: StoredText): Uint8Array {

@@ -1,0 +1,92 @@
+import { expect, it } from 'vitest';
+import { assign, createMachine, setup } from 'xstate';
+import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
+import { activity } from '../activities/activity.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import { type Replicated, replicate } from '../replicate.js';
+import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
+import { type MachineServer, serveMachines } from './nodeServeMachines.js';
+import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
+
+const dataBytesMax = 200_000;
+const full = { outcome: 'notDone', message: expect.stringContaining('above maxmemory') };
+
+/** Returns the keys of the orders that were accepted. */
+async function start(machines: Replicated<any>, server: MachineServer, count: number) {
+  const keys = Array.from({ length: count }, (_, n) => `o${n}`);
+  const calls = keys.map((key) => machines.actor(server, 'order', key).start(patient));
+  const results = await Promise.allSettled(calls);
+  return keys.filter((_, n) => results[n]!.status === 'fulfilled');
+}
+
+it('full groups end their workflows, run each activity once, and accept work again', async () => {
+  let openBank = (): void => {};
+  const bank = new Promise<void>((resolve) => (openBank = resolve));
+  let chargeCount = 0;
+  const charge = activity(() => bank.then(() => `${++chargeCount}`.padEnd(2_000)));
+  const step = (target: string): any => ({
+    invoke: {
+      src: 'charge',
+      onDone: { target, actions: assign({ [target]: ({ event }: any) => event.output }) },
+    },
+  });
+  const order = setup({ actors: { charge } }).createMachine({
+    initial: 'deposit',
+    states: { deposit: step('rest'), rest: step('paid'), paid: { type: 'final' } },
+  });
+  const machines = replicate({ order }, { finalKeptMs: 1 });
+  const { server, redisPort } = await localServer(machines, { dataBytesMax, groups: 2 });
+  // A move of shards would start their activities again.
+  const redis = redisClient(redisPort);
+  await eventually(async () => {
+    const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
+    expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);
+  });
+  const { length } = await start(machines, server, 600);
+  await expect(machines.actor(server, 'order', 'new').start(patient)).rejects.toMatchObject(full);
+  openBank();
+  await eventually(async () => expect((await machines.count(server)).total).toBe(0));
+  expect(chargeCount).toBe(2 * length);
+  await machines.actor(server, 'order', 'new').start(patient);
+});
+
+it('a full server lets clients move its instances on, and keeps no history', async () => {
+  const order = createMachine({
+    initial: 'open',
+    states: { open: { on: { pay: 'paid' } }, paid: { after: { 3_600_000: 'open' } } },
+  });
+  const machines = replicate({ order });
+  const { server } = await localServer(machines, { dataBytesMax });
+  const keys = await start(machines, server, 600);
+  expect(keys.length).toBeLessThan(600);
+  await machines.actor(server, 'order', keys[0]!).execute({ type: 'pay' }, patient);
+  expect(await actorAdmin(server).history({ machine: 'order', key: keys[0]! })).toEqual({
+    entries: [],
+  });
+});
+
+it('a migration that will not fit is refused by a check, an upgrade and a deploy', async () => {
+  const order = createMachine({ on: { look: {} } });
+  const first = replicate({ order });
+  const adding = (length: number, more = {}): Replicated<any> => {
+    const migrate = (old: any) => ({ ...old, context: { terms: '€'.repeat(length) } });
+    return replicate({ order }, { version: 2, migrate, ...more });
+  };
+  let { server, options } = await localServer(first, { dataBytesMax });
+  const deploy = async (machines: Replicated<any>) => {
+    await server.stop();
+    server = stoppedLater(await serveMachines(machines, options));
+    return machines.actor(server, 'order', 'o1').execute({ type: 'look' }, patient);
+  };
+  await start(first, server, 100);
+  const reason = /need 301100 more bytes of memory.*raise --maxmemory/u;
+  expect((await findUnfitInstances(adding(1_000), actorAdmin(server))).shortage).toMatch(reason);
+  expect(await findUnfitInstances(adding(100), actorAdmin(server))).not.toHaveProperty('shortage');
+  await expect(deploy(adding(1_000))).rejects.toMatchObject({ outcome: 'notDone' });
+  expect(JSON.stringify(server.status())).toMatch(reason);
+  const manual = adding(1_000, { before: first });
+  await deploy(manual);
+  await expect(manual.upgrade(server, patient)).rejects.toThrow(reason);
+  expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
+});
