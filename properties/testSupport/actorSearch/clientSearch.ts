@@ -44,6 +44,7 @@ import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
 import { drawBudgets, overrideLimits } from './limitOverrides.js';
 import { limitScenario } from './limitPrograms.js';
+import { memoryScenario } from './memoryPrograms.js';
 import { valueScenario } from './nodeValuePrograms.js';
 import { operatorScenario } from './operatorPrograms.js';
 import { recipeScenario } from './recipePrograms.js';
@@ -65,6 +66,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   webScenario,
   leaseScenario,
   inputScenario,
+  memoryScenario,
   workerScenario,
   // These have the most variants.
   chartScenario,

@@ -27,7 +27,6 @@ import {
 } from './clientWorld.js';
 import { idScenario } from './idPrograms.js';
 import type { LimitOverrides } from './limitOverrides.js';
-import { memoryScenario } from './memoryPrograms.js';
 import { timeoutScenario } from './timeoutPrograms.js';
 
 const hourMs = 3_600_000;
@@ -298,7 +297,6 @@ async function gatherCrowd(world: World): Promise<void> {
 export function limitScenario(dice: Dice): ClientScenario {
   if (dice.oneIn(6)) return timeoutScenario();
   if (dice.oneIn(5)) return idScenario(dice);
-  if (dice.oneIn(4)) return memoryScenario(dice);
   const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
   const stepLimits: LimitOverrides = Object.fromEntries(
     Object.entries(uses).map(([name, [n]]) => [name, n]),

@@ -17,7 +17,7 @@ import {
 } from './clientWorld.js';
 
 const limitBytes = 20_000;
-const [concurrency, finishersMax] = [4, 2];
+const [concurrency, finishersMax] = [8, 2];
 /** An order takes at most this much more than at its start. */
 const growthBytes = 3_500;
 /** The reserve, the attempts that were running when it ended, and the finishers. */
