@@ -113,8 +113,9 @@ class OverloadRun {
     const { term } = this.#servers[0]!.status();
     await Promise.all([
       load === 'burst' ? this.#sendBurst() : this.#offer(load),
-      hasFaults ? this.#injectFaults() : this.#sendUrgent(),
+      hasFaults ? this.#injectFaults() : this.#sendUrgent(this.#dice.between(3_000, 5_000)),
     ]);
+    if (!hasFaults) await this.#overtakeQueue();
     this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
     await this.#checkLedger();
     await Promise.all(this.#servers.map((server) => server.stop()));
@@ -216,8 +217,18 @@ class OverloadRun {
     await Promise.all(calls);
   }
 
-  async #sendUrgent(): Promise<void> {
-    await sleep(this.#clock, this.#dice.between(3_000, 5_000));
+  /** Sessions take turns anyway, so only commands without one show the priority. */
+  async #overtakeQueue(): Promise<void> {
+    const calls = Array.from({ length: 2_500 / this.#options.stepMs }, async () => {
+      const id = this.#outcomes.push('pending') - 1;
+      const command = { machine: 'ledger', key: '0', event: { type: 'add', id } };
+      this.#outcomes[id] = await sendOnce(this.#servers[0]!, command);
+    });
+    await Promise.all([...calls, this.#sendUrgent(100)]);
+  }
+
+  async #sendUrgent(afterMs: number): Promise<void> {
+    await sleep(this.#clock, afterMs);
     const startMs = this.#clock.monotonicMs();
     const outcome = await sendOnce(this.#dice.pick(this.#servers), toStored({ kind: 'flush' }));
     const ms = this.#clock.monotonicMs() - startMs;
