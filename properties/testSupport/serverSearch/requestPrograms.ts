@@ -167,7 +167,9 @@ export class Requests {
   #isExcused(error: unknown, caller: Caller, { signal, timeoutMs }: DrawnOptions = {}): boolean {
     const { code } = error as RaftError;
     if (error === abortReason || code === 'RAFT_ABORTED') return signal?.aborted === true;
-    if (code === 'RAFT_TIMEOUT' && timeoutMs !== undefined) return true;
+    // A drawn timeout has a few ms, so the leader may also refuse the call as too late.
+    if ((code === 'RAFT_TIMEOUT' || code === 'RAFT_OVERLOADED') && timeoutMs !== undefined)
+      return true;
     const hasStopped = 'status' in caller && (caller as LedgerServer).status().role === 'stopped';
     if (code === 'RAFT_STOPPED') return hasStopped;
     return error instanceof RaftError && (hasStopped || this.#cluster.options.hasFaults);
