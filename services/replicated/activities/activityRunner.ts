@@ -13,7 +13,6 @@ import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
-import type { MemoryGuard } from '../speculation/memoryGuard.js';
 import { parseAddress } from '../state/instance.js';
 import { abortCodeOf } from './abortReason.js';
 import { activityDefinitionOf } from './activity.js';
@@ -25,7 +24,7 @@ import {
   type PendingActivity,
 } from './activityClaims.js';
 import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
-import { MemoryThrottle } from './memoryThrottle.js';
+import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 import type { SettleCommand } from './systemCommand.js';
 import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
@@ -43,7 +42,7 @@ export interface RunnerOptions
   readonly replacesWorkers: boolean;
   /** Whether this server is about to stop, and so starts no further attempt itself. */
   readonly isDraining: () => boolean;
-  readonly memoryGuard?: MemoryGuard;
+  readonly memoryGuard?: FinisherGuard;
 }
 
 interface Lane {

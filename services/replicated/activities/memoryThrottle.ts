@@ -1,11 +1,16 @@
 /** Holds back the start of activities while the memory has no room for their results. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import type { MemoryGuard } from '../speculation/memoryGuard.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 
+/** See `../speculation/memoryGuard.ts`. */
+export interface FinisherGuard {
+  finishers(store: InstanceStore): readonly string[] | undefined;
+  admitFinisher(address: string, store: InstanceStore): boolean;
+}
+
 interface ThrottleHost<Task> {
-  readonly guard: MemoryGuard | undefined;
+  readonly guard: FinisherGuard | undefined;
   readonly clock: Clock;
   /** The tasks by the number of their activity. */
   readonly tasks: ReadonlyMap<number, Task>;

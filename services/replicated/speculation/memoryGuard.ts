@@ -20,6 +20,7 @@ import { liveActivitiesOf } from '../state/instance.js';
 import { bytesOf, bytesPerCharacter, type SizedInstance } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { reserveFraction } from '../state/memoryBudget.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 
@@ -34,7 +35,6 @@ export interface GroupMemory {
   readonly own?: ProcessMemory | undefined;
 }
 
-export const reserveFraction = 1 / 4;
 /** An outbox up to this size, or up to a sixteenth of the limit, is not what fills the memory. */
 const smallOutboxBytes = 64 * 1024;
 

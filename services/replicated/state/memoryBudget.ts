@@ -7,6 +7,9 @@ import { recentLengthMax } from './idleInstances.js';
 import { bytesPerCharacter } from './instanceBytes.js';
 import type { InstanceStore } from './instanceStore.js';
 
+/** The share of the limit that accepted work may add to it. */
+export const reserveFraction = 1 / 4;
+
 /** Histories give way so that all data stays within this share of the budget. */
 const historyFillFraction = 0.95;
 

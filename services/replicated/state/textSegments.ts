@@ -35,20 +35,15 @@ const quote = 0x22;
 const loneSurrogate = /\p{Surrogate}/u;
 
 let scratch = new Uint8Array(0);
-/** The latest results of `readText`. A leader reads a state to evaluate a step and to apply it. */
-let cache = new Map<StoredText, string>();
-let cachedBytes = 0;
-const cachedBytesMax = 1024 * 1024;
+/** The latest result of `readText`, because a step reads its state several times. */
+let latest: { readonly stored: StoredText; readonly text: string } | undefined;
 
 export function readText(stored: StoredText): string {
-  const known = typeof stored.source === 'string' ? stored.source : cache.get(stored);
-  if (known !== undefined) return known;
+  if (typeof stored.source === 'string') return stored.source;
+  if (latest?.stored === stored) return latest.text;
   const decoded = strictDecoder.decode(bytesOf(stored));
-  const text = decoded.startsWith('"') ? (JSON.parse(decoded) as string) : decoded;
-  if (cachedBytes > cachedBytesMax) [cache, cachedBytes] = [new Map(), 0];
-  cache.set(stored, text);
-  cachedBytes += stored.byteLength;
-  return text;
+  latest = { stored, text: decoded.startsWith('"') ? (JSON.parse(decoded) as string) : decoded };
+  return latest.text;
 }
 
 /** Returns a text's UTF-8, if it is stored as such. The result is valid until the next release. */

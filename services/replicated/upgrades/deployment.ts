@@ -24,8 +24,8 @@ import type {
 } from '../../../actors/versionStatus.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
-import { reserveFraction } from '../speculation/memoryGuard.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { reserveFraction } from '../state/memoryBudget.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
 import { FitCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
