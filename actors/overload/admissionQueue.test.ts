@@ -4,7 +4,7 @@ import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { Respond } from '../routing/queryEvaluator.js';
 import { AdmissionQueue } from './admissionQueue.js';
 
-const urgent = 99;
+const [close, urgent] = [98, 99];
 
 /** A leader whose commands take 150 ms each, and whose log is full with two of them. */
 function busyLeader() {
@@ -26,7 +26,8 @@ function busyLeader() {
   });
   const send = (sequence: number, timeoutMs = 5_000, sessionId = 1) => {
     const request = { sessionId, sequence, firstUnacknowledged: 0, bytes: Uint8Array.of(sequence) };
-    queue.submit({ kind: 'command', ...request }, timeoutMs, (response) => {
+    const kind = sequence === close ? 'closeSession' : 'command';
+    queue.submit({ kind, ...request }, timeoutMs, (response) => {
       if (response.type === 'done') return;
       failures.push(`${sequence} ${isOverloadRefusal(response) ? 'overloaded' : response.type}`);
     });
@@ -64,6 +65,13 @@ describe('the admission queue', () => {
     clock.advance(6_000);
     drain();
     expect(log).toEqual([1]);
+  });
+
+  it('closes a session after its waiting commands', () => {
+    const { log, send, drain } = busyLeader();
+    for (const n of [1, close]) send(n);
+    drain();
+    expect(log).toEqual([1, close]);
   });
 
   it('gives a retry the place of its earlier attempt', () => {

@@ -89,6 +89,8 @@ export class AdmissionQueue {
    */
   submit(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
     if (this.#lanes.size > 0) this.#checkLeadership();
+    if (request.kind === 'closeSession' && this.#lanes.has(request.sessionId))
+      return this.#enqueue(request, Infinity, respond);
     if (!isCommandKind(request.kind) || !this.#server.isLeader) return this.#run(request, respond);
     const lacksMemory = this.#lacksMemory(request);
     if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
@@ -111,8 +113,8 @@ export class AdmissionQueue {
     if (term !== this.#term || !isLeader) this.rejectAll('the leader has changed');
   }
 
-  #lacksMemory({ bytes }: ForwardRequest): boolean {
-    return this.#server.stateMachine.shouldDelay?.(bytes) === true;
+  #lacksMemory({ kind, bytes }: ForwardRequest): boolean {
+    return isCommandKind(kind) && this.#server.stateMachine.shouldDelay?.(bytes) === true;
   }
 
   /** The real wait can be a multiple of the backlog, since the leader has other things to do. */
