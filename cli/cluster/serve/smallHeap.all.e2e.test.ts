@@ -10,14 +10,14 @@ import { machineCluster } from '../../testSupport/machineCluster.fixture.js';
 import { projectWith } from '../../testSupport/project.fixture.js';
 
 const source = `
-import { replicate } from 'raftchart';
-import { createMachine } from 'xstate';
-export const access = { authorize: () => true };
-const after = Object.fromEntries(Array.from({ length: 200 }, (_, n) => [1e9 + n, {}]));
-export const machines = replicate({
-  order: createMachine({ context: { note: '€'.padEnd(50_000) } }),
-  alarm: createMachine({ after }),
-});`;
+  import { replicate } from 'raftchart';
+  import { createMachine } from 'xstate';
+  export const access = { authorize: () => true };
+  const after = Object.fromEntries(Array.from({ length: 200 }, (_, n) => [1e9 + n, {}]));
+  export const machines = replicate({
+    order: createMachine({ context: { note: '€'.padEnd(50_000) } }),
+    alarm: createMachine({ after }),
+  });`;
 
 it('a small heap holds wide states through an installation, and never fills up', async () => {
   const workspace = projectWith({ 'machines.js': source });
