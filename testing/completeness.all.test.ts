@@ -256,6 +256,11 @@ describe('a complete search', () => {
     ['may throw', ({ context }: any) => JSON.parse(context.text)],
     ['may throw', ({ context }: any) => assert.ok(context.user)],
     ['may throw', enqueueActions(({ context, enqueue }: any) => enqueue(() => context.user.name))],
+    ['may throw', ({ context, self }: any) => `${self.id} ${context.user.name}`],
+    ['may throw', ({ context, event }: any) => `${event.by} ${context.user.name}`],
+    ['may throw', ({ context }: any) => [existsSync('none'), context.text.toFixed()]],
+    ['may throw', ({ context }: any) => [existsSync('none'), assert.ok(context.text, 'empty')]],
+    ['may throw', ({ context }: any) => ['while saving', new Date(0), context.user.name]],
     ['through store.items', () => store.items.push(1)],
   ])('finds what an action hides: %s (%#)', (reason, action) => {
     const machine = chart(acting(action), { user: null, text: '', items: store.items });
@@ -278,6 +283,65 @@ describe('a complete search', () => {
     const machine = chart(acting(() => readdirSync('none')));
     expect(() => checkChart(machine, { invariants: { Alive }, strict: true })).toThrow(
       'uses readdirSync, and so may throw',
+    );
+  });
+
+  const listening = (body: (args: any) => any) => ({ invoke: { src: fromCallback(body) } });
+  it.each<[boolean, object]>([
+    [false, listening(({ input }) => input.name)],
+    [
+      false,
+      listening(
+        ({ input }) =>
+          () =>
+            input.close(),
+      ),
+    ],
+    [false, acting(({ context, event }: any) => event.kind === 'a' && context.user.name)],
+    [true, listening(({ sendBack }) => sendBack({ type: 'go' }))],
+    [true, acting(({ self }: any) => console.log(`${self.id}`))],
+  ])('rules out errors only after a whole dry run: %s (%#)', (ok, open) => {
+    expect(checkChart(chart(open), { invariants: { Alive }, onWarning }).ok).toBe(ok);
+  });
+
+  it('accepts a resource that each of two paths releases', () => {
+    let request: AbortController | undefined;
+    const entry = () => (request = new AbortController());
+    const exit = () => [request!.abort(), (request = undefined)];
+    const machine = chart({ entry, exit, on: { go: 'sent', skip: 'sent' } });
+    expect(checkChart(machine, { canReach, strict: true }).ok).toBe(true);
+  });
+
+  it.each([false, true])('causes no effect in a replay, with children: %s', (children) => {
+    const calls: unknown[] = [];
+    const note = (value: unknown) => calls.push(value);
+    const other = createActor(createMachine({ on: { go: { actions: note } } })).start();
+    const job = fromPromise(async () => note('job'));
+    // A function that uses a private name cannot be copied.
+    const { steps } = new (class {
+      #id = 'job';
+      steps = [
+        enqueueActions(({ enqueue }) => enqueue(() => note(this.#id))),
+        assign({ job: ({ spawn }) => spawn(job, { id: this.#id } as never) }),
+      ];
+    })();
+    const check = (step: unknown) =>
+      checkChart(chart(acting([count, step])), { invariants, children, onWarning });
+    for (const step of steps) expect(check(step).ok).toBe(false);
+    for (const step of [
+      sendTo(other, { type: 'go' }),
+      enqueueActions(({ enqueue }) => enqueue(() => note(1))),
+    ])
+      expect(check(step).counterexample).toBeDefined();
+    expect(calls).toEqual([]);
+  });
+
+  it('proves nothing of the snapshot of an outside actor', () => {
+    const other = createActor(chart(acting([]))).start();
+    const open = sharing(sendTo(other, { type: 'go' }), () => true);
+    const { on } = guarded(({ context }) => context.other.getSnapshot().value === 'open');
+    expect(() => checkChart(chart({ ...open, on }, { other }), { canReach, strict: true })).toThrow(
+      'outside actor',
     );
   });
 

@@ -209,6 +209,11 @@ export class Confirmation {
       new TransitionNames(),
       {
         isReplaced: ({ id }) => children !== true && listedIds.has(id),
+        sendOutside: (target, event) =>
+          dryRun.runEffect(() => {
+            dryRun.isUnreliable ||= referencesIn(event).some(isActor);
+            dryRun.copy(target).send(event);
+          }),
         substitute: ({ type, exec }) =>
           type.startsWith('xstate.') || exec === undefined
             ? undefined
@@ -218,7 +223,7 @@ export class Confirmation {
                   : args.event;
                 if (actionCount++ > actionsPerStepMax * (steps.length + 1))
                   dryRun.isUnreliable = true;
-                else dryRun.runEffect(() => exec({ ...args, event }, params));
+                else dryRun.runEffect(() => dryRun.callIfCopied(exec, { ...args, event }, params));
               },
       },
     );
@@ -237,7 +242,7 @@ export class Confirmation {
           receive: placeholder,
           sendBack: placeholder,
         };
-        dryRun.runInBackground(() => Object(logic).config(args));
+        dryRun.runInBackground(() => dryRun.callIfCopied(Object(logic).config, args));
         // Other logic, such as an observable, may send or end as soon as it starts.
         const original = dryRun.originalOf(logic);
         dryRun.isUnreliable ||=
@@ -337,7 +342,7 @@ function recursWithOtherSeeds(
 ): boolean {
   const recurs = (seed: number): boolean => {
     const platform = new ModelPlatform({ seed });
-    const model = createModel(machine, options, { platform, allowsCrash: true });
+    const model = createModel(machine, options, { platform, allowsCrash: true, sendOutside() {} });
     let state = model.initialState();
     for (const event of replayOf(path)) state = stepOf(model, state, event);
     const { snapshot } = state;

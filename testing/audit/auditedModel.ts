@@ -35,7 +35,7 @@ import { type ChildrenOptions, createModel } from '../model/createModel.js';
 import { type Model, type ModelStart, type ModelState, statesIn } from '../model/model.js';
 import { ModelPlatform } from '../model/modelPlatform.js';
 import { isMutable } from './confinement.js';
-import { DryRun } from './dryRun.js';
+import { EffectErrors } from './effectErrors.js';
 import { effectOf, referencesIn } from './hiddenEffects.js';
 import { Closures, withoutMock } from './nodeClosures.js';
 import { type Doubt, OutsideReads } from './outsideReads.js';
@@ -99,7 +99,9 @@ export class AuditedModel implements Model {
   /** Whether a step was no pure function of its state. */
   #isImpure = false;
   readonly #reads = new OutsideReads(this.closures);
-  readonly #dryRun = new DryRun(this.closures, 'quiet');
+  readonly #errors = new EffectErrors(this.closures);
+  /** The names of the actions of which a dry run has skipped a part. */
+  readonly #unprovenActions = new Set<string>();
   readonly #errorGaps = new Map<string, string>();
   readonly #machines = new Set<AnyStateMachine>();
   readonly #events = new Set<EventObject>();
@@ -127,6 +129,11 @@ export class AuditedModel implements Model {
         this.#skipEffect(message);
       },
       onAction: (action) => this.#actions.push(action),
+      sendOutside: ({ id }, event) => {
+        if (!referencesIn(event).some(isActor)) return;
+        this.maySkipEvents = true;
+        this.#skipEffect(`${id} runs outside the chart and may reply; invoke it as a child`);
+      },
       onStub: (actor) => this.#watchSnapshot(actor),
     });
   }
@@ -217,15 +224,18 @@ export class AuditedModel implements Model {
     for (const code of this.#skippedActions) effects.add(code);
     for (const logic of logics) if (isCallbackLogic(logic)) effects.add(Object(logic).config);
     effects.addMembersOf(held);
-    if (effects.doubts.size > 0 && forbidsErrors())
-      this.proofGaps.add(
-        `an invariant forbids errors, but code that does not run uses ` +
-          `${namesText([...effects.doubts.keys()])}, ` +
-          `and so may throw; ${provideRemedy}`,
-      );
+    this.#checkErrors(states, [...effects.doubts.keys()], forbidsErrors);
     for (const logic of logics) effects.add(Object(logic).config);
     reads.addMembersOf(held);
     for (const { config } of this.#machines) reads.add(config.context);
+    const runsOutside = (it: object) =>
+      isActor(it) && hostedActor.isRunning(it) && hostedActor.parentOf(it) === undefined;
+    if (reads.mentions('getSnapshot') && held.some(runsOutside)) {
+      this.isUntrusted = true;
+      this.gaps.add(
+        'the chart may read the snapshot of an outside actor; pass the value in an event',
+      );
+    }
     const mayWrite = reads.hasWrites || effects.hasWrites || effects.doubts.size > 0;
     // What a condition reads is part of the question, unless the chart may change it.
     const ofConditions = new OutsideReads(this.closures);
@@ -374,21 +384,47 @@ export class AuditedModel implements Model {
     return [...contextsOf(state), ...this.#reads.confined];
   }
 
-  #checkReturns({ type, exec, info, params }: BoundAction): void {
-    if (exec === undefined || !this.closures.hasInspector) return;
-    const dryRun = this.#dryRun;
-    const { context, event } = Object(info);
+  /** Records a gap if errors are forbidden, and code that does not run is not sure to return. */
+  #checkErrors(
+    states: readonly ModelState[],
+    outsideNames: readonly string[],
+    forbidsErrors: () => boolean,
+  ): void {
+    const unproven = new Set(this.#unprovenActions);
+    const callbacks = states.flatMap(({ pending }) =>
+      pending.filter(({ logic }) => isCallbackLogic(logic)),
+    );
+    if (outsideNames.length + unproven.size + callbacks.length === 0 || !forbidsErrors()) return;
+    if (outsideNames.length > 0) {
+      this.proofGaps.add(
+        `an invariant forbids errors, but code that does not run uses ` +
+          `${namesText(outsideNames)}, and so may throw; ${provideRemedy}`,
+      );
+      return;
+    }
+    for (const child of callbacks) {
+      const input = (child.actor as AnyActor | undefined)?.options?.input;
+      if (
+        !this.closures.hasInspector ||
+        !this.#errors.callbackReturns(Object(child.logic).config, input)
+      )
+        unproven.add(`the callback ${nameOf(child)}`);
+    }
+    if (unproven.size > 0)
+      this.proofGaps.add(
+        `an invariant forbids errors, but ${namesText([...unproven])} may throw; ` +
+          `list the payloads that it reads in \`events\`, or ${provideRemedy}`,
+      );
+  }
+
+  #checkReturns(action: BoundAction): void {
+    const { type, exec, info } = action;
+    if (exec === undefined) return;
+    const { event } = Object(info);
     const isInferred = this.#events.has(event) && !this.listedTypes.has(event.type);
     try {
-      dryRun.runEffect(() => {
-        const args = {
-          context: dryRun.copy(context),
-          event: isInferred ? dryRun.withAnyPayload(dryRun.copy(event)) : dryRun.copy(event),
-          self: dryRun.placeholder,
-          system: dryRun.placeholder,
-        };
-        dryRun.copy<any>(exec)(args, dryRun.copy(params));
-      });
+      if (!this.closures.hasInspector || !this.#errors.actionReturns(action, isInferred))
+        this.#unprovenActions.add(`the action ${type}`);
     } catch (error) {
       this.maySkipEvents = true;
       const message =

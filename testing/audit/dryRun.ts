@@ -59,6 +59,9 @@ export class DryRun {
   });
   /** The copies of the outside state that code has used. */
   readonly outside = new Set<unknown>();
+  /** The names of the outside variables that count as unknown, whatever they hold at present. */
+  readonly unknownNames = new Set<PropertyKey>();
+  readonly #compiled: object[] = [];
   readonly #sources = platformSources();
   readonly #draws: unknown[];
   readonly #closures: Closures;
@@ -83,17 +86,22 @@ export class DryRun {
     this.outside.add(this.#variables);
   }
 
-  /** Runs copied code as an action. Rethrows its error, unless a skipped call explains that. */
-  runEffect(effect: () => unknown): void {
+  /**
+   * Runs copied code as an action, and returns whether all of it ran. Rethrows its error if that
+   * `isCertain`, or if no skipped call explains it.
+   */
+  runEffect(effect: () => unknown, isCertain?: (error: unknown) => boolean): boolean {
     const wasInEffect = this.#isInEffect;
     this.#isInEffect = true;
     this.#skipCount = 0;
     this.#hasInventedValue = false;
     try {
       effect();
+      return this.#skipCount === 0;
     } catch (error) {
-      if (!this.#mayBeCauseOf(error)) throw error;
+      if (isCertain?.(error) === true || !this.#mayBeCauseOf(error)) throw error;
       this.isUnreliable ||= this.#surroundings !== 'idle';
+      return false;
     } finally {
       this.#isInEffect = wasInEffect;
     }
@@ -102,6 +110,20 @@ export class DryRun {
   /** Runs the copied body of a promise or callback, if the surroundings are busy. */
   runInBackground(body: () => unknown): void {
     if (this.#surroundings === 'busy') this.runEffect(() => ignoringErrors(body));
+  }
+
+  /**
+   * Calls a function that a step has handed to XState, if it is a copy or a copy has created it. A
+   * step that could not be copied hands on originals, whose effects would be real.
+   */
+  callIfCopied(code: unknown, ...args: unknown[]): void {
+    if (typeof code !== 'function') return;
+    const scriptOf = (it: object) => this.#closures.of(it).location?.scriptId;
+    const defines = (it: object) =>
+      textOf(it).includes(textOf(code)) && scriptOf(it) === scriptOf(code);
+    if (this.#originals.has(code) || this.#compiled.some(defines))
+      Reflect.apply(code, undefined, args);
+    else this.isUnreliable = true;
   }
 
   /** Returns an event whose missing payload is unknown, instead of undefined. */
@@ -164,7 +186,10 @@ export class DryRun {
     return (
       this.#surroundings === 'idle' ||
       this.#hasInventedValue ||
-      !/\b(?:undefined|null)\b/u.test(error?.message)
+      !(
+        /\b(?:undefined|null)\b/u.test(error?.message) ||
+        (this.#surroundings === 'quiet' && /^(?:Assertion)?Error$/u.test(error?.name))
+      )
     );
   }
 
@@ -193,7 +218,7 @@ export class DryRun {
   #isCopyable(code: object): boolean {
     const text = textOf(code);
     const mayNotEnd =
-      /\bwhile\b|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
+      /\bwhile\s*\(|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
     if (isNative(code) || mayNotEnd || /\bimport\s*\(/u.test(text)) return false;
     const parent = Object.getPrototypeOf(code);
     if (
@@ -222,6 +247,7 @@ export class DryRun {
       );
     const compiled = this.#isCopyable(code) ? this.#compile(code) : undefined;
     if (compiled === undefined) return this.#wrap(code);
+    this.#compiled.push(compiled);
     const runLater = (_: unknown, self: unknown, args: unknown[]): unknown => {
       const result = this.#skip([]);
       if (this.#surroundings === 'busy') ignoringErrors(() => compiled.apply(self, args));
@@ -278,6 +304,7 @@ export class DryRun {
             const value = Reflect.get(this.copy(globalThis), name);
             return value === undefined && !(name in globalThis) ? this.#skip([]) : value;
           }
+          if (this.unknownNames.has(name)) return this.#skip([]);
           const assigned = this.#variables.get(name);
           return assigned?.has(owner[name])
             ? assigned.get(owner[name])
@@ -306,6 +333,7 @@ export class DryRun {
         return (it: unknown) => this.originalOf(it) instanceof original;
       this.isUnreliable ||= !this.#isInEffect && this.#stale.has(original);
       const getter = Reflect.get(Object.prototype, '__lookupGetter__').call(original, key);
+      if (isModule(original) && this.unknownNames.has(key)) return this.#skip([]);
       if (isModule(original))
         return getter && this.#isCopyable(getter)
           ? this.copy(getter)()

@@ -86,6 +86,10 @@ export class OutsideReads {
     if (doubt !== undefined) this.doubts.set(code.name || 'an unnamed function', doubt);
   }
 
+  mentions(word: string): boolean {
+    return this.#words.has(word);
+  }
+
   /** Adds the code that the functions may call through their arguments, which hold `objects`. */
   addMembersOf(objects: readonly object[]): void {
     const isUsed = (key: string) => this.#words.has(key) || this.#words.has('[');

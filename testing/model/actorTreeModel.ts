@@ -309,12 +309,20 @@ export class ActorTree implements SystemHost {
     }
   }
 
+  /** Gives an event for an outside actor to the hook for it, and returns whether it did. */
+  #divert(target: AnyActorRef, event: EventObject): boolean {
+    if (target === this.#parent || this.#actors.includes(target)) return false;
+    this.#hooks.sendOutside?.(target, event);
+    return this.#hooks.sendOutside !== undefined;
+  }
+
   relay(target: AnyActorRef, event: EventObject): void {
+    if (this.#divert(target, event)) return;
     if (!hostedActor.isStopped(target)) hostedActor.enqueue(target, event);
   }
 
   schedule({ source, target, event, delay, id }: ScheduledEvent): void {
-    if (target === this.#parent) return;
+    if (target === this.#parent || this.#divert(target, event)) return;
     const [owner, receiver] = [this.#actors.indexOf(source), this.#actors.indexOf(target)];
     this.clock = withTimer(this.clock, { event, id, delayMs: delay, owner, target: receiver });
   }

@@ -144,6 +144,8 @@ export interface ModelHooks {
   onAction?(action: BoundAction): void;
   /** Called, perhaps repeatedly, for each child that does not run. */
   onStub?(actor: AnyActorRef): void;
+  /** Replaces the delivery of an event from a tree of actors to an actor outside it. */
+  sendOutside?(target: AnyActorRef, event: EventObject): void;
 }
 
 /** Throws the error of a machine that has failed on `event`, unless the hooks allow it. */
