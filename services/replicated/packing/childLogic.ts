@@ -22,6 +22,8 @@ export interface InlinePlace {
   readonly trigger: string;
   /** The child's id, if the chart gives a fixed one. */
   readonly id?: string;
+  /** If an earlier place has the very same logic, its `src`, which the child stores. */
+  readonly storedAs?: string;
 }
 
 interface Children {
@@ -71,9 +73,15 @@ function collectLogics(machine: AnyStateMachine): Children {
           `xstate.spawn.${index++}.${state}`,
           Reflect.get(action, 'id') as unknown,
         ];
+        const storedAs = [...places.keys()].find((other) => logics.get(other) === action.src);
         logics.set(src, action.src);
         uses.set(src, [Reflect.get(action, 'input'), id]);
-        places.set(src, { state, trigger, ...(typeof id === 'string' && { id }) });
+        places.set(src, {
+          state,
+          trigger,
+          ...(typeof id === 'string' && { id }),
+          ...(storedAs && { storedAs }),
+        });
       }
     }
   };

@@ -41,8 +41,20 @@ function stableNamesIn(skeleton: ChartSkeleton): ReadonlyMap<string, string> {
   if (namesBySkeleton.has(skeleton)) return namesBySkeleton.get(skeleton)!;
   const names = new Map(Object.keys(skeleton.actors).map((src) => [src, src]));
   const alike = new Map<string, string[]>();
-  for (const [src, { state, trigger, id, code }] of inlineSitesIn(skeleton)) {
-    const name = JSON.stringify([state, trigger, id, code]);
+  const sites = [...inlineSitesIn(skeleton)];
+  const nameOf = ({ state, trigger, id, code }: InlineSite): string => {
+    // Without an id or a text, logic is known only as the one that its neighbours are not.
+    const neighbours = sites.filter(([, it]) => it.state === state && it.trigger === trigger);
+    const others = (id ?? code) === undefined ? neighbours.flatMap(([, it]) => it.id ?? []) : [];
+    return JSON.stringify([state, trigger, id, code, ...others.sort()]);
+  };
+  for (const [src, { storedAs = src }] of sites) {
+    // A child of shared logic may come from any of its places.
+    const places = sites.filter(([other, it]) => (it.storedAs ?? other) === storedAs);
+    const name = places
+      .map(([, it]) => nameOf(it))
+      .sort()
+      .join();
     alike.set(name, [...(alike.get(name) ?? []), src]);
   }
   // Only their order tells closures of one function apart, and only while their number is the same.

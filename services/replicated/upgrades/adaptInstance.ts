@@ -49,7 +49,7 @@ import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
 import { MissingState } from '../stepRunner.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
-import { inlineSitesOf, matchInlineSites } from './inlineLogic.js';
+import { hashOfUse, inlineSitesOf, matchInlineSites, twinsIn } from './inlineLogic.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
@@ -245,11 +245,21 @@ class InstanceUpgrade {
     const sites = inlineSitesOf(before.original);
     if (!sites.has(src)) return src;
     // Logic that is used in several places has the `src` of the first.
-    const named = [...sites.keys()].filter((other) => sites.get(other)!.id === id);
-    const ownSrc = named.length === 1 && sites.get(src)!.id !== undefined ? named[0]! : src;
-    const { state } = sites.get(ownSrc)!;
-    const match = matchInlineSites(before.original, state, after.original, state).get(ownSrc);
-    if (match !== undefined || hasEnded === true) return match ?? '';
+    const places = [...sites].filter(
+      ([other, { storedAs = other }]) => storedAs === src || other === src,
+    );
+    const named = places.filter(([, site]) => site.id === id);
+    const origins = named.length > 0 ? named : places;
+    const matches = origins.flatMap(
+      ([other, it]) =>
+        matchInlineSites(before.original, it.state, after.original, it.state).get(other) ?? [],
+    );
+    const logics = new Set(matches.map((match) => childLogic(after, match)));
+    // A later deploy must again find all places from which the child may come.
+    if (matches.length === origins.length && logics.size === 1)
+      return inlineSitesOf(after.original).get(matches[0]!)!.storedAs ?? matches[0]!;
+    if (hasEnded === true) return '';
+    const { state } = sites.get(src)!;
     const problem = `the new chart lacks the inline logic of the child ${id}, or it is ambiguous`;
     throw new Error(`${problem}; ${inlineRemedy} in ${state}; or ${childRemedy}`);
   }
@@ -472,16 +482,24 @@ class InstanceUpgrade {
       );
       return sites.get(srcOf(old)) === next.definition.src;
     };
-    const pairs = pairInvocations(oldInvocations, newInvocations, srcOf, matches, isSameInline);
+    const isStrict = this.#isLogged;
+    const guessed = isStrict ? guessedStates(after.nodes, matches) : new Set<AnyStateNode>();
+    const pairing = { srcOf, matches, guessed, isSameInline, isStrict };
+    const pairs = pairInvocations(oldInvocations, newInvocations, pairing);
     const keptInvocations = new Set(pairs.values());
     const addedInvocations = newInvocations.filter((invocation) => !pairs.has(invocation));
     const renames = new Map<string, string | undefined>();
     for (const old of oldInvocations.filter((invocation) => !keptInvocations.has(invocation))) {
       const child = childOf(old);
-      if (child === undefined) continue;
       const replacement = addedInvocations.find(({ node }) => matches.get(node) === old.node);
-      if (replacement !== undefined && child.hasEnded !== true)
+      if (replacement !== undefined && child !== undefined && child.hasEnded !== true)
         throw replacedChildError(child, replacement);
+      // If an added invocation is in truth the old one, its work would be done twice.
+      const mayBeOld = ({ node, definition }: Invocation): boolean =>
+        isInline(definition.src) && (matches.get(node) === old.node || guessed.has(node));
+      if (isStrict && isInline(srcOf(old)) && !hasOwnId(old) && addedInvocations.some(mayBeOld))
+        throw ambiguityError(old);
+      if (child === undefined) continue;
       endActor(this.#actors, child.number);
       renames.set(child.id, undefined);
     }
@@ -521,32 +539,71 @@ function replacedChildError({ id, src }: PackedActor, { node, definition }: Invo
   );
 }
 
+function ambiguityError({ node, definition: { src } }: Invocation): Error {
+  const subject = `${isInline(src) ? 'inline logic' : (src as string)} in ${node.id}`;
+  const remedy = 'first deploy an edit that only gives it an `id`, and keep that id';
+  return new Error(`${subject} is ambiguous in the new chart; ${remedy}`);
+}
+
+interface Pairing extends Pick<ActorChange, 'matches'> {
+  readonly srcOf: (old: Invocation) => string;
+  readonly guessed: ReadonlySet<AnyStateNode>;
+  readonly isSameInline: MatchRule;
+  /** Whether to throw where only the order could decide. */
+  readonly isStrict: boolean;
+}
+
 function pairInvocations(
   oldInvocations: readonly Invocation[],
   newInvocations: readonly Invocation[],
-  srcOf: (old: Invocation) => string,
-  matches: ReadonlyMap<AnyStateNode, AnyStateNode>,
-  isSameInline: MatchRule,
+  { srcOf, matches, guessed, isSameInline, isStrict }: Pairing,
 ): ReadonlyMap<Invocation, Invocation> {
   const hasSameName: MatchRule = (old, { definition }) =>
     !isInline(definition.src) && srcOf(old) === definition.src;
   const areInline: MatchRule = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
-  const isInSameState: MatchRule = (old, next) => matches.get(next.node) === old.node;
+  const isInSameState: MatchRule = (old, next) =>
+    matches.get(next.node) === old.node && !guessed.has(next.node);
   const hasSameId: MatchRule = (old, next) =>
     hasOwnId(old) && old.definition.id === next.definition.id;
   const isInNewState: MatchRule = (old, next) =>
     !hasStateId(old.node.machine.root, next.node.id) || matches.has(next.node);
+  const pairs = new Map<Invocation, Invocation>();
+  const unambiguous =
+    (rule: MatchRule): MatchRule =>
+    (old, next) => {
+      if (!rule(old, next)) return false;
+      const paired = new Set([old, next, ...pairs.keys(), ...pairs.values()]);
+      const hasRival =
+        oldInvocations.some((it) => !paired.has(it) && rule(it, next)) ||
+        newInvocations.some((it) => !paired.has(it) && rule(old, it));
+      if (hasRival && isStrict) throw ambiguityError(old);
+      return true;
+    };
   const matchRules: readonly MatchRule[] = [
     (old, next) =>
       hasSameId(old, next) &&
       (hasSameName(old, next) || areInline(old, next)) &&
       isInNewState(old, next),
-    (old, next) => isInSameState(old, next) && hasSameName(old, next),
+    (old, next) =>
+      isStrict && isInSameState(old, next) && hasSameName(old, next) && isSameTwin(old, next),
+    unambiguous((old, next) => isInSameState(old, next) && hasSameName(old, next)),
     (old, next) => isInSameState(old, next) && areInline(old, next) && isSameInline(old, next),
     // The invocation was moved to another active state.
-    (old, next) => hasSameName(old, next) && isInNewState(old, next),
+    unambiguous((old, next) => hasSameName(old, next) && isInNewState(old, next)),
   ];
-  return matchByRules(oldInvocations, newInvocations, matchRules);
+  return matchByRules(oldInvocations, newInvocations, matchRules, pairs);
+}
+
+/** Tells apart the invocations of one `src` in one state by their inputs and transitions. */
+function isSameTwin(old: Invocation, next: Invocation): boolean {
+  const twins = twinsIn(old.node, old.definition.src);
+  if (!twins.includes(old.definition)) return false;
+  if (new Set(twins.map(hashOfUse)).size > 1)
+    return hashOfUse(old.definition) === hashOfUse(next.definition);
+  // All look the same, as in a chart that release 0.5.0 has recorded, so they keep their order.
+  const countOf = ({ node, definition }: Invocation): number =>
+    node.invoke.filter(({ src }) => src === definition.src).length;
+  return countOf(old) === countOf(next);
 }
 
 /** Maps new items to old items, one rule after another. Each item is matched at most once. */
@@ -681,6 +738,27 @@ function matchStates(
       (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
   ];
   return matchByRules(oldNodes, newNodes, rules, matches);
+}
+
+/** Returns the states that only their order has matched: renamed regions, and their parts. */
+function guessedStates(
+  nodes: readonly AnyStateNode[],
+  matches: ActorChange['matches'],
+): ReadonlySet<AnyStateNode> {
+  const guessed = new Set<AnyStateNode>();
+  const hasSeveralOwn = (a: AnyStateNode, b: AnyStateNode): boolean =>
+    a.type === 'parallel' &&
+    Object.keys(a.states).filter((key) => !Object.hasOwn(b.states, key)).length > 1;
+  for (const node of nodes) {
+    const [old, { parent }] = [matches.get(node), node];
+    if (parent === undefined || old?.id === node.id) continue;
+    if (old?.key === node.key && !isAmbiguous(node, nodes)) continue;
+    const oldParent = old?.key === node.key ? undefined : matches.get(parent);
+    const hasRivals =
+      oldParent && (hasSeveralOwn(parent, oldParent) || hasSeveralOwn(oldParent, parent));
+    if (guessed.has(parent) || hasRivals) guessed.add(node);
+  }
+  return guessed;
 }
 
 function hasPath(root: AnyStateNode, path: readonly string[]): boolean {

@@ -2,7 +2,8 @@
  * Finds inline logic again after an edit. Its `src` is only its position in one chart, so it is
  * matched by its state, its trigger, its id, and as a last resort the text of its function.
  */
-import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
+import { defaultInvokeId } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
 import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packing/childLogic.js';
 import { inlineSitesIn } from '../state/codeIdentity.js';
@@ -25,7 +26,7 @@ export function inlineSitesOf(machine: AnyStateMachine): Sites {
         [src, { ...place, code: hashOfLogic(childLogicsOf(machine).get(src)!) }] as const,
     );
     // Closures of one function have the same text, so their inputs and transitions count too.
-    const texts = sites.map(([, site]) => JSON.stringify(site));
+    const texts = sites.map(([, it]) => JSON.stringify([it.state, it.trigger, it.code]));
     for (const [n, [src, site]] of sites.entries()) {
       if (texts.indexOf(texts[n]!) === texts.lastIndexOf(texts[n]!)) continue;
       const code = hashOfText(site.code + textOf(inlineUsesOf(machine).get(src)));
@@ -41,6 +42,20 @@ export function hashOfLogic(logic: AnyActorLogic): string {
     ? JSON.stringify([logic.id, Object.keys(logic.states).sort()])
     : String((activityDefinitionOf(logic)?.work ?? logic?.config) as unknown);
   return hashOfText(text);
+}
+
+/** Hashes an invocation's input and transitions. One from a skeleton has that hash in `use`. */
+export function hashOfUse(definition: AnyStateNode['invoke'][number] & { use?: string }): string {
+  const { input, onDone, onError, use } = definition;
+  return use ?? hashOfText(textOf([input, onDone, onError]));
+}
+
+/** Returns a state's invocations of one named `src` that have no id, if there are several. */
+export function twinsIn(node: AnyStateNode, src: unknown): AnyStateNode['invoke'] {
+  const twins = node.invoke.filter(
+    (it, n) => it.src === src && it.id === defaultInvokeId(node.id, n),
+  );
+  return twins.length > 1 ? twins : [];
 }
 
 /** Describes a part of a chart's configuration, whatever the order of its keys. */

@@ -25,7 +25,7 @@ import { digestOf, formatDigest, type Instance, parseAddress } from '../state/in
 import type { StoreCounters } from '../state/instanceStore.js';
 import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
-import { restoreInlineSites, storedSitesOf } from './inlineLogic.js';
+import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
 const placeholders = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();
@@ -114,8 +114,10 @@ function skeletonOf(
       type,
       initial: typeof initial === 'object' ? initial.target : initial,
       after: Object.fromEntries(after.map(({ delay }) => [delay, {}])),
-      invoke: invoke.map(({ id: name, src, systemId, onSnapshot }) => {
-        return { id: name, src, systemId, onSnapshot: onSnapshot && {} };
+      invoke: invoke.map((definition) => {
+        const { id: name, src, systemId, onSnapshot } = definition;
+        const use = twinsIn(node, src).includes(definition) && { use: hashOfUse(definition) };
+        return { id: name, src, systemId, onSnapshot: onSnapshot && {}, ...use };
       }),
       states: Object.fromEntries(children.map(([key, child]) => [key, configOf(child)])),
     };

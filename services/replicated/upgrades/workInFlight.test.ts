@@ -79,6 +79,53 @@ describe('inline logic', () => {
     if (expected === 'refused') expect(deployment.leader.versions!.blockedBy).toContain('`id`');
   });
 
+  const invoked = (name: string, id?: string) => ({ src: functions[name], input: name, id });
+  const finished = { src: activity(async () => void calls.push('again')) };
+  const shared = (first: string) => ({
+    on: {
+      other: { actions: spawnChild(functions[first] as never, { input: first }) },
+      a: { actions: spawnChild(functions['a'] as never, { input: 'a' }) },
+    },
+  });
+  const regions = (...keys: string[]) => ({
+    type: 'parallel',
+    states: Object.fromEntries(keys.map((key) => [key, { invoke: invoked(key[0]!) }])),
+  });
+
+  it.each([
+    ['gets ids', charts.inputs(['a', 'b']), charts.invokeIds(['a', 'b']), ['a a', 'b b']],
+    ['has finished', { invoke: finished }, { invoke: [invoked('b'), finished] }, []],
+    ['stays shared', shared('a'), shared('a'), ['a a']],
+    ['stops being shared', shared('a'), shared('b'), []],
+    ['is in one renamed region', regions('a', 'b'), regions('b', 'a2'), ['a a', 'b b']],
+    ['is in two renamed regions', regions('a', 'b'), regions('b2', 'a2'), []],
+  ])('that %s keeps its function, or is refused', async (_, before, after, expected) => {
+    const { deployment, send } = await start(machinesOf(before));
+    await send('a');
+    await deployment.wait(100);
+    calls.length = 0;
+    const value = Object.fromEntries(Object.keys(Object(after).states ?? {}).map((it) => [it, {}]));
+    await deployment.deploy(
+      machinesOf(after, { version: 2, migrate: (old: object) => ({ ...old, value }) }),
+    );
+    expect(calls.sort()).toEqual(expected);
+    if (expected.length === 0) expect(deployment.leader.versions!.blockedBy).toContain('`id`');
+  });
+
+  it.each([
+    ['has got an id', { invoke: invoked('a') }, { invoke: [invoked('b'), invoked('a', 'a')] }],
+    ['is not shared', shared('a'), shared('b')],
+  ])('is not mistaken by a worker in whose chart it %s', async (_, before, after) => {
+    const { deployment, send } = await start(machinesOf(before));
+    const clock = exactClock(deployment.cluster.simulation.surroundings.clock);
+    const worker = startWorker(machinesOf(after), Object.assign(deployment.connection, { clock }));
+    await deployment.settle(worker.ready);
+    calls.length = 0;
+    await send('a');
+    await deployment.wait(500);
+    expect(calls).toEqual(['a a']);
+  });
+
   it('with an id outlives a new name of the event that has spawned it', async () => {
     const on = (type: string) => machinesOf({ on: { [type]: { actions: spawn('a', 'a') } } });
     const { deployment, send } = await start(on('go'));
@@ -110,6 +157,28 @@ describe('inline logic', () => {
       expect(await deployment.settle(reply)).toMatchObject({ inspected: [{ running }] });
     },
   );
+});
+
+it.each([
+  ['ab', 'ba', { a: 'a', b: 'b' }],
+  ['ab', 'cab', { a: 'a', b: 'b', c: 'c' }],
+  ['ab', 'b', { b: 'b' }],
+  ['a', 'ba', 'refused'],
+])('invocations of one src keep their outcomes from %s to %s', async (before, after, expected) => {
+  const edition = (names: string): Replicated<any> => {
+    const echo = activity(async ({ input }) => (names === after ? input : new Promise(() => {})));
+    const invoke = names.split('').map((input) => ({
+      src: 'echo',
+      input,
+      onDone: { actions: assign({ [input]: ({ event }: any) => event.output }) },
+    }));
+    return replicate({ m: createMachine({ invoke } as never, { actors: { echo } }) });
+  };
+  const { deployment, send } = await start(edition(before));
+  await send('look');
+  await deployment.deploy(edition(after));
+  if (expected === 'refused') expect(deployment.leader.versions!.blockedBy).toContain('`id`');
+  else expect((await send('look')).snapshot.context).toEqual(expected);
 });
 
 const count = { actions: assign(({ context }: any) => ({ count: context.count + 1 })) };

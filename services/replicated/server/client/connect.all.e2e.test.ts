@@ -132,6 +132,24 @@ describe('connect', () => {
     expect(instances.map((instance) => instance.snapshot.value)).toEqual(['open', 'held']);
   });
 
+  it('has its payloads converted or rejected according to its version', async () => {
+    const book = { actions: assign({ cents: ({ event }) => event['amount'] }) };
+    const events = { book: (old: any) => ({ ...old, amount: 100 * old.amount }) };
+    const ledger = createMachine({ on: { book } });
+    const { address } = await localServer(
+      replicate({ ledger }, { version: 2, migratePayloads: { ledger: { events } } }),
+    );
+    const bookAs = async (version: number | undefined) => {
+      const client = stoppedLater(await connect(address, { ...patient, version }));
+      const logic = client.actor('ledger', 'k');
+      return (await logic.execute({ type: 'book', amount: 5 }, patient)).snapshot.context;
+    };
+    expect([await bookAs(1), await bookAs(2)]).toEqual([{ cents: 500 }, { cents: 5 }]);
+    for (const version of [undefined, 3])
+      await expect(bookAs(version)).rejects.toMatchObject({ reason: 'unfit', outcome: 'notDone' });
+    await expect(bookAs(0)).rejects.toThrow(RangeError);
+  });
+
   it('refuses a group of keys, which cannot share a cluster with machines either', async () => {
     const startStore = async (cluster: string) => {
       const options = await singleMember(cluster);
