@@ -9,7 +9,7 @@
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../actors/capabilities.js';
-import { decoder, encoder } from '../../../actors/wire/utf8.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
 import type { MovePrerequisite, ShardPiece } from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
@@ -21,7 +21,12 @@ import type { Activity, Instance, Timer } from '../state/instance.js';
 import { bytesPerCharacter, roughBytesOf } from '../state/instanceBytes.js';
 import { earlierReleaseReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { instanceLine, parseInstanceLine, restoreRecord } from '../state/instancesSnapshot.js';
+import {
+  instanceLine,
+  LineReader,
+  parseInstanceLine,
+  restoreRecord,
+} from '../state/instancesSnapshot.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import {
   type PackedCharts,
@@ -181,7 +186,7 @@ export function importShards(
   chunk: Uint8Array,
   index: number,
 ): Omit<ShardArrival, 'version'> {
-  const [headerLine, ...lines] = decoder.decode(chunk).split('\n');
+  const [headerLine, ...lines] = decodeLines(chunk);
   const header = JSON.parse(headerLine!) as ChunkHeader;
   const source = header.charts && new StoredCharts(header.charts);
   adoptCharts(store, header);
@@ -201,6 +206,15 @@ export function importShards(
       store.upgradedFrom ||= store.release;
   }
   return { shards: header.shards, sourceVersions };
+}
+
+/** Decodes each line by itself, because a short state would keep a longer text on the heap. */
+function decodeLines(chunk: Uint8Array): string[] {
+  const lines: string[] = [];
+  const reader = new LineReader(chunk.length, (line) => lines.push(line));
+  reader.push(chunk);
+  reader.push(encoder.encode('\n'));
+  return lines;
 }
 
 /** Remembers the source's charts. They become active if their version is newer. */
