@@ -312,7 +312,7 @@ const interfaceMutants: readonly Mutant[] = [
     'finishers-keep-places',
     'An instance that has ended keeps its place beyond the reserve.',
     ['A Full Cluster Recovers'],
-    ['speculation/memoryGuard.ts', 'growth === 0 && !isBusy', 'false'],
+    ['speculation/memoryGuard.ts', '!isBusy && store.version > version', 'false'],
   ),
   mutant(
     'full-starts-activities',

@@ -4,6 +4,7 @@ import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import { type MachineServer, serveMachines } from './nodeServeMachines.js';
@@ -64,6 +65,64 @@ it('a full server lets clients move its instances on, and keeps no history', asy
   expect(await actorAdmin(server).history({ machine: 'order', key: keys[0]! })).toEqual({
     entries: [],
   });
+});
+
+it.each(['atomic', 'final'] as const)(
+  'large events into %s states stay in bounds',
+  async (type) => {
+    const actions = assign({ report: 'x'.repeat(20_000) });
+    const order = createMachine({
+      initial: 'open',
+      states: { open: { on: { close: { target: 'closed', actions } } }, closed: { type } },
+    });
+    const machines = replicate({ order });
+    const { server } = await localServer(machines, { dataBytesMax });
+    const close = (key: string) =>
+      machines.actor(server, 'order', key).execute({ type: 'close' }, patient);
+    await Promise.allSettled((await start(machines, server, 100)).map(close));
+    const { byState } = await machines.count(server, patient);
+    expect(20_000 * byState['closed']!).toBeLessThan(1.5 * dataBytesMax);
+  },
+);
+
+it('instances that grow a little and stay do not hold up a full server', async () => {
+  const order = setup({ actors: { ship: activity(async () => {}) } }).createMachine({
+    initial: 'open',
+    states: {
+      open: {
+        on: {
+          fill: { actions: assign({ note: 'x'.repeat(1.3 * dataBytesMax) }) },
+          keep: { target: 'kept', actions: assign({ isKept: true }) },
+          pay: 'shipping',
+        },
+      },
+      kept: {},
+      shipping: { invoke: { src: 'ship', onDone: 'sent' } },
+      sent: { type: 'final' },
+    },
+  });
+  const machines = replicate({ order }, { finalKeptMs: 1 });
+  const { server } = await localServer(machines, { dataBytesMax });
+  const send = (key: string, type: string) =>
+    machines.actor(server, 'order', key).execute({ type }, patient);
+  const keys = await start(machines, server, 40);
+  await send('large', 'fill');
+  await Promise.allSettled(keys.map((key) => send(key, 'keep')));
+  await send('large', 'pay');
+  await eventually(() => send('new', 'keep'));
+});
+
+it('a full server refuses events that add to the inboxes of paused instances', async () => {
+  const note = { type: 'note', text: 'x'.repeat(dataBytesMax / 4) };
+  const order = createMachine({ on: { tell: { actions: sendToInstance('order', 'o0', note) } } });
+  const machines = replicate({ order });
+  const { server } = await localServer(machines, { dataBytesMax });
+  const tell = () => machines.actor(server, 'order', 'o1').execute({ type: 'tell' }, patient);
+  await start(machines, server, 1);
+  await actorAdmin(server).pause({ where: { machine: 'order' } });
+  await expect(tell().then(tell).then(tell).then(tell)).rejects.toMatchObject(full);
+  await actorAdmin(server).resume({ where: { machine: 'order' } });
+  await eventually(tell);
 });
 
 it('a migration that will not fit is refused by a check, an upgrade and a deploy', async () => {

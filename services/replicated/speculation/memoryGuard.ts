@@ -8,7 +8,8 @@
  * 2. Accepted work goes on in a reserve of a quarter. An event of a client that moves an instance
  *    to another state may use half of it.
  * 3. Beyond the reserve, only a few instances (finishers) may grow or start activities. Each gives
- *    up its place once it has returned what it took. All others wait.
+ *    up its place once it has returned what it took. All others wait. Some instances never return
+ *    it, so a waiting one may displace a finisher at rest, within an allowance for what those keep.
  *
  * The outcome of an activity is never refused, because the activity would have to run again.
  */
@@ -17,7 +18,7 @@ import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import { isMessageEvent } from '../applying/outgoingMessages.js';
 import { limits } from '../sandbox/limits.js';
 import { liveActivitiesOf } from '../state/instance.js';
-import { bytesOf, bytesPerCharacter, type SizedInstance } from '../state/instanceBytes.js';
+import { bytesOf, type SizedInstance } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { reserveFraction } from '../state/memoryBudget.js';
@@ -35,8 +36,13 @@ export interface GroupMemory {
   readonly own?: ProcessMemory | undefined;
 }
 
-/** An outbox up to this size, or up to a sixteenth of the limit, is not what fills the memory. */
-const smallOutboxBytes = 64 * 1024;
+/** A backlog up to this size, or up to a sixteenth of the limit, is not what fills the memory. */
+const smallBacklogBytes = 64 * 1024;
+
+/** An instance may always end with this much growth, which covers the timer that removes it. */
+const endingBytesMax = 512;
+/** The share of a group's limit that displaced finishers may keep. */
+const displacedFraction = 1 / 16;
 
 interface Finisher {
   /** The size of the instance when it got its place. */
@@ -54,6 +60,8 @@ export class MemoryGuard {
   readonly #getMemory: () => GroupMemory | undefined;
   /** By address, oldest first. */
   readonly #finishers = new Map<string, Finisher>();
+  /** What displaced finishers have kept, and the used memory when the first one left. */
+  #displaced: { bytes: number; readonly usedBytes: number } | undefined;
   /** The migrated instances so far, their growth, and the expected growth of the others. */
   #migration = { release: 0, count: 0, bytes: 0, pendingBytes: 0 };
 
@@ -95,11 +103,12 @@ export class MemoryGuard {
   /** Whether an instance may go on beyond the reserve. It takes a free place if it has none. */
   admitFinisher(address: string, store: InstanceStore, share = 1): boolean {
     const finishers = this.#finishers;
-    const hasRoom =
-      this.#releaseFinishers(store) <= share * reserveFraction * this.#groupLimitBytes;
+    const countMax = share * limits.finishersMax;
+    const takenBytes = this.#releaseFinishers(store, finishers.has(address) ? Infinity : countMax);
+    const hasRoom = takenBytes <= share * reserveFraction * this.#groupLimitBytes;
     const own = finishers.get(address);
     if (own === undefined) {
-      if (!hasRoom || finishers.size >= share * limits.finishersMax) return false;
+      if (!hasRoom || finishers.size >= countMax) return false;
       finishers.set(address, { bytes: sizeOf(store.get(address)), version: store.version });
       return true;
     }
@@ -117,38 +126,63 @@ export class MemoryGuard {
     const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
     if ((isFromClient || isTimer) && this.#addsToBacklog(draft, store)) return false;
     if (base.text === '') return !isFromClient && this.admitFinisher(draft.address, store);
-    // An instance that ends is removed in time.
-    if (draft.state.status !== 'active' || sizeOf(draft) <= sizeOf(stored ?? base)) return true;
+    const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
+    if (sizeOf(draft) - sizeOf(stored ?? base) <= growthMax) return true;
     if (!isFromClient) return this.admitFinisher(draft.address, store);
     if (labelOfInstance(draft) === labelOfInstance(base)) return false;
     return reserveUsed <= 1 / 2 || this.admitFinisher(draft.address, store, 1 / 2);
   }
 
-  #addsToBacklog({ emitted }: Draft, { outbox }: InstanceStore): boolean {
-    const bytesMax = Math.max(smallOutboxBytes, this.#groupLimitBytes / 16);
-    return bytesPerCharacter * outbox.length > bytesMax && emitted.some(isMessageEvent);
+  #addsToBacklog({ emitted }: Draft, { backlogBytes }: InstanceStore): boolean {
+    const bytesMax = Math.max(smallBacklogBytes, this.#groupLimitBytes / 16);
+    return backlogBytes > bytesMax && emitted.some(isMessageEvent);
   }
 
-  /** Frees the places of finishers that are done. Returns the bytes that the others have taken. */
-  #releaseFinishers(store: InstanceStore): number {
+  /**
+   * Frees the places of finishers that are done, and tries to keep fewer than `countMax`. Returns
+   * the bytes that the others have taken.
+   */
+  #releaseFinishers(store: InstanceStore, countMax: number): number {
     let takenBytes = 0;
     for (const [address, { bytes, version }] of this.#finishers) {
       const instance = store.get(address);
       const growth = Math.max(0, sizeOf(instance) - bytes);
       const isBusy = liveActivitiesOf(instance).some(({ failures }) => failures === undefined);
-      if (growth === 0 && !isBusy && store.version > version) this.#finishers.delete(address);
-      takenBytes += growth;
+      const isAtRest = !isBusy && store.version > version;
+      const isCrowded = this.#finishers.size >= countMax;
+      if (isAtRest && (growth === 0 || (isCrowded && this.#chargeDisplaced(growth))))
+        this.#finishers.delete(address);
+      else takenBytes += growth;
     }
     return takenBytes;
+  }
+
+  /** Returns false if the allowance is used up. It is renewed once the memory has fallen again. */
+  #chargeDisplaced(bytes: number): boolean {
+    const { usedBytes } = this.#getMemory()!;
+    if (this.#displaced === undefined || usedBytes < this.#displaced.usedBytes)
+      this.#displaced = { bytes: 0, usedBytes };
+    if (this.#displaced.bytes + bytes > displacedFraction * this.#groupLimitBytes) return false;
+    this.#displaced.bytes += bytes;
+    return true;
+  }
+
+  /** Forgets the finishers, except those whose steps `store` does not show yet. */
+  #endShortage(store: InstanceStore): void {
+    for (const [address, { version }] of this.#finishers)
+      if (store.version > version) this.#finishers.delete(address);
+    if (this.#finishers.size === 0) this.#displaced = undefined;
   }
 
   /** Returns the used share of the reserve: 0 up to the limit, and above 1 beyond the reserve. */
   #reserveUsed(store: InstanceStore, pendingBytes = 0): number {
     const memory = this.#getMemory();
     const freeBytes = memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
-    if (freeBytes >= 0 && this.#finishers.size > 0) this.#finishers.clear();
     const excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
-    if (excessBytes <= 0) return 0;
+    if (excessBytes <= 0) {
+      this.#endShortage(store);
+      return 0;
+    }
     return excessBytes / (reserveFraction * Math.max(1, memory!.usedBytes + freeBytes));
   }
 

@@ -41,6 +41,11 @@ function recordBytesOf({ address, timers, activities, failure, pause }: SizedIns
   for (const timer of timers) bytes += itemBytesOf(timer);
   for (const activity of activities) bytes += itemBytesOf(activity);
   if (failure !== undefined) bytes += itemBytes + jsonBytesOf(failure);
+  return bytes + inboxBytesOf(pause);
+}
+
+export function inboxBytesOf(pause: Instance['pause']): number {
+  let bytes = 0;
   if (pause !== undefined)
     for (const { event } of pause.inbox) bytes += itemBytes + bytesPerCharacter * event.length;
   return bytes;

@@ -25,7 +25,7 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
-import { bytesPerCharacter, heapBytesOf } from './instanceBytes.js';
+import { bytesPerCharacter, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import {
@@ -315,6 +315,7 @@ export class InstanceStore {
   fieldIndex: FieldIndex | undefined;
   #idle: IdleInstances | undefined;
   #instanceHeapBytes = 0;
+  #inboxBytes: number;
   /** In a throwaway view: the memory that its changes will add. */
   uncommittedBytes = 0;
   readonly histories: Histories;
@@ -353,6 +354,7 @@ export class InstanceStore {
     this.histories = base?.histories ?? new Histories();
     this.outbox = new Outbox(base?.outbox);
     this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
+    this.#inboxBytes = base === undefined ? 0 : base.#inboxBytes;
     this.servedHash = base?.servedHash ?? 0;
     const { version, lastNumber, release, rules } = counters;
     this.upgradedFrom = counters.upgradedFrom ?? 0;
@@ -455,6 +457,11 @@ export class InstanceStore {
     return this.#objectBytes + this.receipts.heapBytes;
   }
 
+  /** The memory of the messages that wait in the outbox, or for paused instances. */
+  get backlogBytes(): number {
+    return bytesPerCharacter * this.outbox.length + this.#inboxBytes;
+  }
+
   get #objectBytes(): number {
     const indexBytes = this.fieldIndex?.bytes ?? 0;
     return this.#instanceHeapBytes + indexBytes + bytesPerCharacter * this.outbox.length;
@@ -541,6 +548,7 @@ export class InstanceStore {
     this.index.change(before, instance);
     this.fieldIndex?.change(before, instance);
     this.#instanceHeapBytes += heapBytesOf(instance) - heapBytesOf(before);
+    this.#inboxBytes += inboxBytesOf(instance.pause) - inboxBytesOf(before?.pause);
     this.idle.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
@@ -553,6 +561,7 @@ export class InstanceStore {
     this.index.change(instance, undefined);
     this.fieldIndex?.change(instance, undefined);
     this.#instanceHeapBytes -= heapBytesOf(instance);
+    this.#inboxBytes -= inboxBytesOf(instance.pause);
     // The instance may have become idle since the caller read it.
     const stored = this.#table.get(instance.address);
     this.#table.remove(instance);
