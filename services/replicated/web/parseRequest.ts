@@ -1,5 +1,6 @@
 /** Validates the body of a request. Only the fields that are copied here reach the cluster. */
 import type { EventObject } from 'xstate';
+import { defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
 import { pack, unpack } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
 import { badRequest } from './clientError.js';
@@ -18,6 +19,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The longest wait of a poll, in ms. It is below the idle timeout of common proxies. */
 const waitMsMax = 25_000;
+/** The shortest timeout, in ms. The events of other users may share a batch and its refusal. */
+const timeoutMsMin = 250;
 
 export function parseRequest(body: string): ClientRequest {
   const fields = asFields(parseJson(body), 'the body');
@@ -65,7 +68,7 @@ export function parseAddress({ machine, key }: Fields): Address {
 }
 
 function parseSend(fields: Fields): SendRequest {
-  const { id, start, events } = fields;
+  const { id, start, events, timeoutMs } = fields;
   const countMin = start === undefined ? 1 : 0;
   if (!Array.isArray(events) || events.length < countMin || events.length > eventsMax) {
     throw badRequest(`events must be a list of ${countMin} to ${eventsMax} events`);
@@ -80,10 +83,15 @@ function parseSend(fields: Fields): SendRequest {
     id: asText(id, 'id', idLengthMax),
     events,
     ...version,
+    ...(timeoutMs !== undefined && { timeoutMs: parseTimeout(timeoutMs) }),
   } as const;
   if (start === undefined) return request;
   const { input } = asFields(start, 'start');
   return { ...request, start: input === undefined ? {} : { input: input as never } };
+}
+
+function parseTimeout(value: unknown): number {
+  return Math.min(defaultTimeoutMs, Math.max(timeoutMsMin, asCount(value, 'timeoutMs')));
 }
 
 function parsePoll({ waitMs, cursors }: Fields): PollRequest {

@@ -34,6 +34,8 @@ export interface SendRequest extends Address {
   readonly events: readonly Packed[];
   /** The version of the machines that the page was written for. */
   readonly version?: number | undefined;
+  /** The time that the cluster has for this attempt, in ms. Absent while the call has plenty. */
+  readonly timeoutMs?: number;
 }
 
 /** A client's position in an instance's change feed. `after` is absent in the first poll. */

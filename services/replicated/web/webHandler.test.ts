@@ -484,3 +484,21 @@ it('a start is retried while the servers lack its machine', async () => {
   expect((await cluster.settled(logic.start())).created).toBe(true);
   expect(web.errors.map(String)).toEqual([expect.stringContaining('there is no machine later')]);
 });
+
+it.each([600, 2_000, 9_000])(
+  'an overloaded cluster refuses a call of %i ms in time',
+  async (timeoutMs) => {
+    const { cluster, logic } = await setUp(openRules);
+    const refusal = new RaftError('RAFT_OVERLOADED', 'notDone', 'the leader is overloaded');
+    vi.spyOn(cluster, 'execute').mockImplementation(
+      (_command, options) =>
+        new Promise((_, reject) => {
+          cluster.clock.schedule(options?.timeoutMs ?? 5_000, () => reject(refusal));
+        }),
+    );
+    await expect(cluster.settled(logic.execute(write('a'), { timeoutMs }))).rejects.toMatchObject({
+      code: 'RAFT_TIMEOUT',
+      outcome: 'notDone',
+    });
+  },
+);

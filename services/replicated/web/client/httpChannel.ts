@@ -30,6 +30,10 @@ export interface ChannelOptions {
 
 /** The response timeout in ms, on top of a long poll's wait. It exceeds the server's timeout. */
 const responseTimeoutMs = 8_000;
+/** The part of a call's time that is reserved for the way to the handler and back, in ms. */
+const transitMs = 250;
+/** An overloaded cluster gets no retry with less time than this, which would end as unknown. */
+const retryMsMin = 1_000;
 
 export class HttpChannel {
   readonly clock: Clock;
@@ -99,9 +103,15 @@ export class HttpChannel {
       for (let failures = 1; ; failures++) {
         if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timeoutReason);
         controller.signal.throwIfAborted();
+        const remainingMs = deadlineMs - this.clock.wallMs();
+        const isOverloaded =
+          lastError?.code === 'RAFT_OVERLOADED' && lastError.reason === undefined;
+        if (isOverloaded && remainingMs < retryMsMin)
+          await untilAborted(new Promise(() => {}), controller.signal);
         const { epoch } = this;
         try {
-          return { response: await this.attempt(request, controller.signal), isInDoubt };
+          const timed = withTimeout(request, remainingMs);
+          return { response: await this.attempt(timed, controller.signal), isInDoubt };
         } catch (error) {
           const isAborted = controller.signal.aborted;
           const mayBeApplied = isAborted || (error as RaftError).outcome !== 'notDone';
@@ -188,6 +198,12 @@ export class HttpChannel {
 }
 
 const timeoutReason = Symbol('the call timed out');
+
+/** Passes a near deadline on, so that the leader refuses what it cannot finish in time. */
+function withTimeout<R extends ClientRequest>(request: R, remainingMs: number): R {
+  if (request.op !== 'send' || remainingMs >= responseTimeoutMs) return request;
+  return { ...request, timeoutMs: Math.max(0, Math.floor(remainingMs - transitMs)) };
+}
 
 /** Changes an error's outcome to unknown, because an earlier attempt may have been applied. */
 export function withUnknownOutcome(error: RaftError): RaftError {

@@ -1,6 +1,7 @@
 /** Serves reads and events of clients from the cluster, under the app's access rules. */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
@@ -127,7 +128,8 @@ export class ActorService {
       ...this.#versionOf(request, machine, { events, start }),
       ...activeTrace(),
     };
-    const result = await this.#execute(start ? { ...command, start } : command, access, signal);
+    const options = { signal, timeoutMs: request.timeoutMs };
+    const result = await this.#execute(start ? { ...command, start } : command, access, options);
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const snapshot = instance.resolve(result.snapshot, result);
     const mayRead = await access.mayRead([snapshot]).catch(rethrowAsUnknown);
@@ -163,11 +165,11 @@ export class ActorService {
   async #execute(
     command: SendCommand,
     access: InstanceAccess,
-    signal: AbortSignal,
+    options: CallOptions,
   ): Promise<SendResult> {
     try {
       const stored = withBufferPaths(withBarePaths(toStored(command)));
-      return await sendRequest(this.connection, 'execute', stored, { signal });
+      return await sendRequest(this.connection, 'execute', stored, options);
     } catch (error) {
       if (isUnsupported(error))
         throw new RejectedRequest(
