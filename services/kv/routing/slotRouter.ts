@@ -1,6 +1,7 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
 import { supports } from '../../../actors/capabilities.js';
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
+import { overloadRefusal } from '../../../machines/outcome.js';
 import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1 } from '../../host/protocol/latin1.js';
@@ -20,7 +21,7 @@ export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
 
 export type SlotRouterOptions = Omit<
   ShardRouterOptions<Uint8Array, PortOutcome>,
-  'redirectOf' | 'annotate' | 'timedOut' | 'batching'
+  'redirectOf' | 'annotate' | 'timedOut' | 'batching' | 'refusal'
 >;
 
 export function slotRouter(options: SlotRouterOptions): SlotRouter {
@@ -33,6 +34,7 @@ export function slotRouter(options: SlotRouterOptions): SlotRouter {
         : outcome,
     timedOut,
     batching: storeBatching,
+    refusal: overloadRefusal,
   });
 }
 

@@ -72,6 +72,8 @@ export interface ShardRouterOptions<M, O> {
   readonly runAcrossGroups?: (request: ShardRequest<M, O>, tableVersion: number) => void;
   /** How commands are batched into log entries. By default, each command gets its own entry. */
   readonly batching?: Batching<M, O> | undefined;
+  /** The outcome of a command that is shed under lasting overload. By default, none is shed. */
+  readonly refusal?: O;
   /** Called after the commands of an event-loop tick have been sent. */
   readonly flush?: () => void;
 }
@@ -94,7 +96,7 @@ export class ShardRouter<M, O> {
   #retryQueue: RoutedRequest<M, O>[] = [];
 
   constructor(options: ShardRouterOptions<M, O>) {
-    const { routingTable, clock, batching, flush } = options;
+    const { routingTable, clock, batching, flush, refusal } = options;
     this.#options = options;
     this.#sequencer = new ShardSequencer({
       router: this,
@@ -106,6 +108,7 @@ export class ShardRouter<M, O> {
       batching,
       flush,
       clock,
+      shedding: refusal === undefined ? undefined : { clock, refusal },
     });
   }
 
