@@ -1,8 +1,10 @@
 /**
  * The open-loop benchmark: calls arrive at a fixed rate, whether or not earlier ones have ended.
  *
- * Capacity is the best rate of closed loops. Each call is costly for the servers, so that they are
- * the bottleneck; the table shows how busy the generator was.
+ * Capacity is the best rate that the servers ever reach: in closed loops before and after each run,
+ * or in one half of a run. A load is repeated if it proves to be less than its multiple of that.
+ * Every run is judged by its worse half, against the final capacity and the best idle latency.
+ * Each call is costly for the servers, so that they are the bottleneck.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OutcomeType } from '../../machines/outcome.js';
@@ -22,7 +24,12 @@ export interface Target {
 }
 
 const loadFactors = [2, 5];
-const closedLoopWidths = [32, 256];
+/** The load is this much higher, so that a slightly better capacity needs no further run. */
+const loadMargin = 1.1;
+const runsMax = 5;
+/** A generator that is busier than this may be the bottleneck. */
+const utilizationMax = 0.9;
+const closedLoopWidths = [32, 128, 512];
 const closedLoopMs = 3_000;
 const recoveryMs = 2_000;
 const header = [
@@ -39,6 +46,9 @@ const header = [
   'generator %',
 ];
 
+type Call = () => Promise<OutcomeType>;
+type Run = Awaited<ReturnType<typeof runOpenLoop>>;
+
 export async function measureOverload(
   target: Target,
   print: Print,
@@ -46,51 +56,114 @@ export async function measureOverload(
 ): Promise<boolean> {
   const totals = { done: 0, notDone: 0, unknown: 0 };
   let callCount = 0;
-  const call = async (): Promise<void> => void totals[await target.call(callCount++)]++;
-  let capacity = 0;
-  // The first loop also warms the servers up.
-  for (const width of [8, ...closedLoopWidths]) {
-    const [{ done }, startMs] = [totals, performance.now()];
-    const loop = async (): Promise<void> => {
-      while (performance.now() < startMs + closedLoopMs) await call();
-    };
-    await Promise.all(range(width).map(loop));
-    capacity = Math.max(capacity, (1_000 * (totals.done - done)) / (performance.now() - startMs));
-  }
-  const normalMs = await meanLatencyMs(call);
-  print(`Capacity: ${formatNumber(capacity)} calls/s. Latency: ${formatNumber(normalMs)} ms.`);
-  const rows: string[][] = [];
+  const call: Call = async () => {
+    const outcome = await target.call(callCount++);
+    totals[outcome]++;
+    return outcome;
+  };
+  let capacity = await closedLoopRate(call);
   let isMet = totals.done === callCount;
   if (!isMet) print(`${callCount - totals.done} calls of the closed loops failed.`);
-  for (const factor of loadFactors) {
-    const [before, { term }] = [{ ...totals }, await target.cluster.leader()];
-    const idleLoop = performance.eventLoopUtilization();
-    const observing = observe(target, seconds);
-    const calls = await offer(call, factor * capacity, seconds);
-    const rate = (totals.done - before.done) / seconds;
-    const { utilization } = performance.eventLoopUtilization(idleLoop);
-    await sleep(recoveryMs);
-    const afterMs = await meanLatencyMs(call);
-    await Promise.all(calls);
-    const { unreadyCount, operatorMs } = await observing;
-    const unknownPercent = (100 * (totals.unknown - before.unknown)) / calls.length;
-    const elections = (await target.cluster.leader()).term - term;
-    const incidents = [elections, unreadyCount, target.countLostWork?.() ?? 0];
-    isMet &&= rate >= 0.8 * capacity && unknownPercent < 1 && afterMs < 2 * normalMs;
-    isMet &&= incidents.every((count) => count === 0) && operatorMs < Infinity;
-    rows.push([
-      `${factor}x`,
-      ...[rate, (100 * rate) / capacity, totals.notDone - before.notDone, unknownPercent].map(
-        formatNumber,
-      ),
-      ...incidents.map(String),
-      ...[operatorMs, afterMs, 100 * utilization].map(formatNumber),
-    ]);
+  let normalMs = await meanLatencyMs(call);
+  const runs: Run[] = [];
+  const missingFactor = (): number | undefined =>
+    loadFactors.find(
+      (factor) =>
+        !runs.some((run) => run.factor === factor && run.offeredRate >= factor * capacity),
+    );
+  for (
+    let factor = missingFactor();
+    factor !== undefined && runs.length < runsMax;
+    factor = missingFactor()
+  ) {
+    const run = await runOpenLoop(target, call, { factor, capacity, seconds });
+    runs.push(run);
+    capacity = Math.max(capacity, run.bestRate, await closedLoopRate(call));
+    normalMs = Math.min(normalMs, await meanLatencyMs(call));
   }
+  print(`Capacity: ${formatNumber(capacity)} calls/s. Latency: ${formatNumber(normalMs)} ms.`);
+  const rows = runs.map((run) => [
+    `${(run.offeredRate / capacity).toFixed(1)}x`,
+    ...[run.worstRate, (100 * run.worstRate) / capacity, run.notDone, run.unknownPercent].map(
+      formatNumber,
+    ),
+    ...run.incidents.map(String),
+    ...[run.operatorMs, run.afterMs, 100 * run.utilization].map(formatNumber),
+  ]);
   for (const line of tableLines(header, rows)) print(line);
+  const isValid =
+    missingFactor() === undefined && runs.every((run) => run.utilization < utilizationMax);
+  if (!isValid) print('Invalid: the capacity kept rising, or the generator was the bottleneck.');
+  isMet &&= isValid && runs.every((run) => meetsTargets(run, capacity, normalMs));
   const applied = await target.countApplied();
   print(`${applied} calls took effect; ${totals.done} were done and ${totals.unknown} unknown.`);
   return isMet && totals.done <= applied && applied <= totals.done + totals.unknown;
+}
+
+function meetsTargets(run: Run, capacity: number, normalMs: number): boolean {
+  return (
+    run.worstRate >= 0.8 * capacity &&
+    run.unknownPercent < 1 &&
+    run.afterMs < 2 * normalMs &&
+    run.incidents.every((count) => count === 0) &&
+    run.operatorMs < Infinity
+  );
+}
+
+/** Returns the best rate of successes, per second. */
+async function closedLoopRate(call: Call): Promise<number> {
+  let rate = 0;
+  for (const width of closedLoopWidths) {
+    const startMs = performance.now();
+    let doneCount = 0;
+    const loop = async (): Promise<void> => {
+      while (performance.now() < startMs + closedLoopMs) if ((await call()) === 'done') doneCount++;
+    };
+    await Promise.all(range(width).map(loop));
+    rate = Math.max(rate, (1_000 * doneCount) / (performance.now() - startMs));
+  }
+  return rate;
+}
+
+async function runOpenLoop(
+  target: Target,
+  call: Call,
+  { factor, capacity, seconds }: Readonly<Record<'factor' | 'capacity' | 'seconds', number>>,
+) {
+  const { term } = await target.cluster.leader();
+  const counts = { done: 0, notDone: 0, unknown: 0 };
+  const countedCall = async (): Promise<void> => void counts[await call()]++;
+  const offerHalf = async () => {
+    const [{ done }, startMs] = [counts, performance.now()];
+    const calls = await offer(countedCall, loadMargin * factor * capacity, seconds / 2);
+    const elapsedSeconds = (performance.now() - startMs) / 1_000;
+    return {
+      calls,
+      offeredRate: calls.length / elapsedSeconds,
+      rate: (counts.done - done) / elapsedSeconds,
+    };
+  };
+  const idleLoop = performance.eventLoopUtilization();
+  const observing = observe(target, seconds);
+  const [first, second] = [await offerHalf(), await offerHalf()];
+  const { utilization } = performance.eventLoopUtilization(idleLoop);
+  await sleep(recoveryMs);
+  const afterMs = await meanLatencyMs(call);
+  const { length } = await Promise.all([...first.calls, ...second.calls]);
+  const { unreadyCount, operatorMs } = await observing;
+  const elections = (await target.cluster.leader()).term - term;
+  return {
+    factor,
+    offeredRate: Math.min(first.offeredRate, second.offeredRate),
+    bestRate: Math.max(first.rate, second.rate),
+    worstRate: Math.min(first.rate, second.rate),
+    notDone: counts.notDone,
+    unknownPercent: (100 * counts.unknown) / length,
+    incidents: [elections, unreadyCount, target.countLostWork?.() ?? 0],
+    operatorMs,
+    afterMs,
+    utilization,
+  };
 }
 
 /** Resolves with the calls when the last one has been made. */
@@ -104,10 +177,10 @@ async function offer(call: () => Promise<void>, rate: number, seconds: number) {
   return calls;
 }
 
-/** A median would hide that the first call has waited for a backlog. */
-async function meanLatencyMs(call: () => Promise<void>, count = 50): Promise<number> {
+/** A median would hide that the first call has waited for a backlog. Infinite on failure. */
+async function meanLatencyMs(call: Call, count = 50): Promise<number> {
   const startMs = performance.now();
-  for (let n = 0; n < count; n++) await call();
+  for (let n = 0; n < count; n++) if ((await call()) !== 'done') return Infinity;
   return (performance.now() - startMs) / count;
 }
 
