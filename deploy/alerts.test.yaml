@@ -313,6 +313,24 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartCommandsFailing",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
+  - name: RaftchartOverloaded fires
+    interval: 1m
+    input_series:
+      - series: raftchart_requests_refused_total{server="s1",group="main"}
+        values: 0+5x30
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartOverloaded",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: RaftchartOverloaded is quiet
+    interval: 1m
+    input_series:
+      - series: raftchart_requests_refused_total{server="s1",group="main"}
+        values: 0x27 9 9 9
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="RaftchartOverloaded",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
   - name: RaftchartDiskSpaceLow fires
     interval: 1m
     input_series:

@@ -116,6 +116,16 @@ groups:
         annotations:
           summary: "Server {{ $labels.server }} of {{ $labels.group }} fails commands"
           runbook: docs/2-guides/operations/troubleshooting.md#no-leader
+      # Clients refuse calls in their own queues too, so a lasting queue counts without refusals.
+      - alert: RaftchartOverloaded
+        expr: >-
+          max by (job, namespace, group) (
+            rate(raftchart_requests_refused_total[2m]) > 0 or raftchart_requests_waiting > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader of {{ $labels.group }} gets more calls than it can finish"
+          runbook: docs/2-guides/operations/troubleshooting.md#slow-commands
       - alert: RaftchartDiskSpaceLow
         expr: raftchart_disk_free_bytes / raftchart_disk_size_bytes < 0.15
         for: 5m

@@ -103,6 +103,14 @@ scenario(
   },
 );
 
+scenario('Overloaded', async (site) => {
+  const [server] = await site.startGroup(1, ...withMachines);
+  const send = await server.sender();
+  await site.provoke('Overloaded', () =>
+    times(300, (n) => send(`${n}`, { type: 'block' }, { timeoutMs: 1_000 })),
+  );
+});
+
 scenario('SnapshotsFailing DiskFull', async (site) => {
   const [server] = await site.startGroup(1, ...withMachines);
   const send = await server.sender();
