@@ -28,7 +28,7 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     if (error instanceof RaftError) throw new CliError(`${file}: ${error.message}`);
     throw backup === undefined ? error : badInput(`${backup}: ${error.message}`, error);
   });
-  const { version, instanceCount, unfit, shortage } = report;
+  const { version, instanceCount, unfit, shortage, removedActivities } = report;
   const lines = unfit
     .slice(0, listedMax)
     .map(
@@ -48,6 +48,10 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
   if (!isSameVersion && definitionOf(machines).options.migratePayloads === undefined) {
     const remedy = 'list those with a new meaning in `migratePayloads`';
     lines.unshift(`older events, messages, inputs and outputs will arrive unchanged; ${remedy}`);
+  }
+  if (removedActivities !== undefined) {
+    const remedy = 'if any has `workerOnly`, keep one old worker until all groups run the new code';
+    lines.unshift(`new workers will lack ${removedActivities.join(', ')}; ${remedy}`);
   }
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);

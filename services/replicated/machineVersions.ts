@@ -97,6 +97,7 @@ export interface Migrations {
 
 /** One version of the machines, with every option that affects a step. */
 export interface MachineRelease extends Migrations {
+  readonly earlier?: MachineRelease | undefined;
   /** The indexed fields of the contexts, by the stored name of their machine. */
   readonly indexes?: ReadonlyMap<string, readonly string[]>;
   /** The machines by their stored names, which commands and addresses use. */

@@ -35,6 +35,8 @@ export interface StoredChart {
   readonly skeleton: ChartSkeleton;
   /** For each of the skeleton's events, a hash of its transitions. Release 0.5.0 records none. */
   readonly handlers?: Readonly<Record<string, string>>;
+  /** What `migratePayloads` lists; see `conversionsOf`. */
+  readonly conversions?: Readonly<Record<string, number>>;
 }
 
 /** The charts of one deploy. `id` is a hash of all of it, and of the transitions. */

@@ -49,7 +49,13 @@ import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
 import { MissingState } from '../stepRunner.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
-import { hashOfUse, inlineSitesOf, matchInlineSites, twinsIn } from './inlineLogic.js';
+import {
+  hashOfUse,
+  inlineSitesOf,
+  matchInlineSites,
+  movedSpawnOf,
+  twinsIn,
+} from './inlineLogic.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
@@ -162,7 +168,8 @@ class InstanceUpgrade {
     this.#machineName = machine;
     this.#key = key;
     this.#timers = timers;
-    if (this.#isLogged && convertsPayloads(change.release, from))
+    // An attempt or a failed event can be older than its instance.
+    if (this.#isLogged && from < change.release.version && convertsPayloads(change.release, 0))
       this.#payloads = new PayloadConverter(change.release, address, options.stepContext);
     this.#lastNumber = options.lastNumber;
     const readStored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
@@ -252,7 +259,9 @@ class InstanceUpgrade {
     const origins = named.length > 0 ? named : places;
     const matches = origins.flatMap(
       ([other, it]) =>
-        matchInlineSites(before.original, it.state, after.original, it.state).get(other) ?? [],
+        matchInlineSites(before.original, it.state, after.original, it.state).get(other) ??
+        movedSpawnOf(before.original, after.original, it) ??
+        [],
     );
     const logics = new Set(matches.map((match) => childLogic(after, match)));
     // A later deploy must again find all places from which the child may come.

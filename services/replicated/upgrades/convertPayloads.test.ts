@@ -7,6 +7,7 @@ import { type Replicated, replicate } from '../replicate.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { createWebClient } from '../web/webClient.js';
 import { createWebHandler } from '../web/webHandler.js';
+import { findUnfitInstances } from './findUnfitInstances.js';
 
 const times100 = (amount: number) => 100 * amount;
 const book = (old: any) => ({ type: 'book', amount: times100(old.amount) });
@@ -64,7 +65,7 @@ async function start(options: object = {}) {
   await settle(v1.actor(connection, 'm', 'to').start());
   await deployment.deploy(v2);
   return {
-    ...{ world, v1, v2, deployment, connection, settle, send },
+    ...{ world, edition, v1, v2, deployment, connection, settle, send },
     upgrade: () => settle(v2.upgrade(connection)),
     repair: (operation: 'pause' | 'resume' | 'forget' | 'retry', key = 'k') =>
       settle(actorAdmin(connection)[operation]({ machine: 'm', key })),
@@ -166,6 +167,25 @@ describe('migratePayloads', () => {
     expect([world.calls, await sum()]).toEqual([['1: 5', '2: 500'], 1_000]);
   });
 
+  it.each(['tell', 'charge', 'act'])('must keep the function that %s still needs', async (type) => {
+    const { world, edition, v1, v2, deployment, connection, settle, send, ...steps } =
+      await start();
+    const unfitFor = async (machines: Replicated<any>) =>
+      (await settle(findUnfitInstances(machines, actorAdmin(connection)))).unfit;
+    await steps.repair('pause', 'to');
+    await send(v1, { type });
+    await deployment.wait(100);
+    await steps.upgrade();
+    world.isBroken = true;
+    if (type === 'act') await steps.finish();
+    expect(await unfitFor(edition(3, { before: v2 }))).toEqual([]);
+    expect(await unfitFor(edition(2, {}))).toHaveLength(1);
+    // A restart ends the attempt.
+    if (type === 'charge') return;
+    await deployment.deploy(edition(3, {}));
+    expect(deployment.leader.versions!.blockedBy).toContain('of version 1 is not converted yet');
+  });
+
   it('restarts a callback under the new code', async () => {
     const { world, v1, send, upgrade, finish } = await start();
     await send(v1, { type: 'listen' });
@@ -210,5 +230,28 @@ it('migrate reaches a child whose id a later spawn has taken', async () => {
   const migrated = { state: { context: { sum: 500 } } };
   expect(await deployment.settle(view)).toMatchObject({
     snapshot: { actors: [migrated, migrated] },
+  });
+});
+
+it('the check reports a renamed activity that `before` converts, or workers lack', async () => {
+  const edition = (src: string, options: object = {}): Replicated<any> => {
+    const actors = { [src]: activity(() => new Promise(() => {})) };
+    const m = createMachine({ invoke: { id: 'c', src, input: 5 } }, { actors });
+    const migrate = (old: any) => ({ ...old, children: { c: { ...old.children.c, src } } });
+    return replicate({ m }, { migrate, ...options });
+  };
+  const deployment = new Deployment(edition('charge'), 1);
+  const { connection } = deployment;
+  await deployment.settle(edition('charge').actor(connection, 'm', 'k').start());
+  const migratePayloads = { m: { actors: { charge: { input: times100 } } } };
+  const before = edition('charge', { version: 2, migratePayloads });
+  const check = (src: string) =>
+    deployment.settle(
+      findUnfitInstances(edition(src, { version: 3, before }), actorAdmin(connection)),
+    );
+  expect(await check('charge')).toEqual({ version: 1, instanceCount: 1, unfit: [] });
+  expect(await check('pay')).toMatchObject({
+    unfit: [{ reason: expect.stringContaining('first upgrade to that version') }],
+    removedActivities: ['m/charge'],
   });
 });

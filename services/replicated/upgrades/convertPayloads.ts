@@ -21,11 +21,21 @@ import type { PackedActor } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
-import { type Activity, parseAddress, payloadDigestOf, type Timer } from '../state/instance.js';
+import {
+  type Activity,
+  type Instance,
+  parseAddress,
+  payloadDigestOf,
+  type Timer,
+} from '../state/instance.js';
+import type { StoredChart, StoredCharts } from '../state/storedCharts.js';
 import { activityEventTypes } from '../stepResult.js';
+import { childNames } from '../validation/validatePayloads.js';
 import { ownField, payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
 type Fields = Readonly<Record<string, Packed>>;
+
+type Part = 'input' | 'output' | 'error';
 
 /** Returns a version's function for a payload, if that version has changed it. */
 type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | undefined;
@@ -34,6 +44,55 @@ type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | 
 export function convertsPayloads(release: Migrations | undefined, from: number): boolean {
   if (release === undefined || from >= release.version) return false;
   return Boolean(release.payloads?.size) || convertsPayloads(release.earlier, from);
+}
+
+/** Stands for the outcomes of all activities among the types of events. */
+const outcomeType = 'xstate.outcome';
+
+/** Returns, for each type of event that has one, the newest version with a conversion. */
+export function conversionsOf(
+  release: Migrations,
+  machine: string,
+): Pick<StoredChart, 'conversions'> {
+  const entries = payloadMigrationsOf(release, machine, 0).flatMap(
+    ([version, { events = {}, actors = {} }]) => {
+      const types = Object.keys(events).filter((type) => events[type] !== undefined);
+      if (Object.values(actors).some((it) => it?.output ?? it?.error)) types.push(outcomeType);
+      return types.map((type) => [type, version] as const);
+    },
+  );
+  return entries.length === 0 ? {} : { conversions: Object.fromEntries(entries) };
+}
+
+/** Throws if `release` drops a conversion that a waiting event or a running attempt still needs. */
+export function assertKeepsConversions(
+  { address, pause, failure, timers, activities }: Omit<Instance, 'digest'>,
+  charts: StoredCharts | undefined,
+  release: MachineRelease,
+): void {
+  const assertKept = (
+    event: Packed | undefined,
+    from: number | undefined,
+    receiver?: string,
+  ): void => {
+    if (event === undefined || from === undefined) return;
+    const [type, fields] = [String(typeOfPacked(event)), event as Fields];
+    if (type === activityEventTypes.event) return assertKept(fields['value'], from);
+    if (type === '@undelivered')
+      return assertKept(fields['event'], from, storedNameOf(release, fields['machine'] as string));
+    const machine = receiver ?? parseAddress(address).machine;
+    const name = parseBuiltInEvent(type)?.isOfActor ? outcomeType : type;
+    const needed = ownField(charts?.machines.get(machine)?.conversions, name) ?? 0;
+    if (needed <= from) return;
+    if ((ownField(conversionsOf(release, machine).conversions, name) ?? 0) > from) return;
+    const subject = name === outcomeType ? "an activity's outcome" : `the event ${type}`;
+    const remedy = 'keep its function in `migratePayloads`, or first let the instance receive it';
+    throw new Error(`${subject} of version ${from} is not converted yet; ${remedy}`);
+  };
+  for (const message of pause?.inbox ?? []) assertKept(JSON.parse(message.event), message.release);
+  for (const { event, from } of failure ? [failure, ...failure.timers] : timers)
+    assertKept(event, from);
+  for (const { claim } of activities) assertKept({ type: outcomeType }, claim?.release);
 }
 
 /** Converts the payloads of one instance. Each method returns an unchanged payload itself. */
@@ -93,6 +152,8 @@ export class PayloadConverter {
    * that code. Logic that exchanges events with its parent starts again under the new code.
    */
   activity(activity: Activity, from: number, child: PackedActor): Activity {
+    if (activity.claim !== undefined)
+      this.#assertNotRenamed(child, ['output', 'error'], activity.claim.release ?? from);
     if (payloadMigrationsOf(this.#release, this.#machine, from).length === 0) return activity;
     const { claim, payloadDigest: _, ...rest } = activity;
     const { input: oldInput = pack(undefined, 'input') } = activity;
@@ -117,17 +178,30 @@ export class PayloadConverter {
     throw new Rejection('invalid', `migratePayloads must return an event with a type for ${name}`);
   }
 
-  #withPart(
-    fields: Fields,
-    part: 'input' | 'output' | 'error',
-    from: number,
-    child: PackedActor | undefined,
-  ): Fields {
+  #withPart(fields: Fields, part: Part, from: number, child: PackedActor | undefined): Fields {
     if (child === undefined || fields[part] === undefined) return fields;
-    const name = child.src.startsWith('xstate.') ? child.id : child.src;
+    this.#assertNotRenamed(child, [part], from);
+    const name = listedNameOf(child);
     const select: Select = ({ actors }) => ownField(actors, name)?.[part];
     const value = this.#convert(fields[part], from, `the ${part} of ${name}`, select);
     return value === fields[part] ? fields : { ...fields, [part]: value };
+  }
+
+  /** Throws if a version in `before` may list the child's logic under another name. */
+  #assertNotRenamed(child: PackedActor, parts: readonly Part[], from: number): void {
+    const has = ({ machines }: MachineRelease, name: string): boolean =>
+      childNames(machines.get(this.#machine)!.chart.original).includes(name);
+    for (let link = this.#release.earlier; link && link.version > from; link = link.earlier) {
+      const actors = link.payloads?.get(this.#machine)?.actors ?? {};
+      const lost = Object.keys(actors).find(
+        (name) => parts.some((part) => actors[name]?.[part]) && !has(this.#release, name),
+      );
+      const name = listedNameOf(child);
+      if (lost === undefined || has(link, name) || !has(this.#release, name)) continue;
+      const problem = `version ${link.version} converts payloads of ${lost}, which may be ${name}`;
+      const remedy = 'first upgrade to that version, and let older attempts end';
+      throw new Rejection('unfit', `${problem}; ${remedy}`);
+    }
   }
 
   #convert(old: Packed, from: number, name: string, select: Select, machine = this.#machine) {
@@ -151,4 +225,8 @@ export class PayloadConverter {
     }
     return payload;
   }
+}
+
+function listedNameOf({ src, id }: PackedActor): string {
+  return src.startsWith('xstate.') ? id : src;
 }

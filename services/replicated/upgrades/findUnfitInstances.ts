@@ -1,23 +1,28 @@
 /** Tries new machines on copies of instances, from a backup or a cluster. It changes nothing. */
 
 import type { StateValue } from 'xstate';
+import { supports } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
+import { isInline } from '../../../machines/xstateInternals.js';
 import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
 import { BackupDecoder } from '../../operations/backup/backupFormat.js';
 import { ShardedRestore } from '../../sharding/shards/shardedSnapshot.js';
+import { logicNameOf } from '../activities/activity.js';
 import { type MachineRelease, publicAddressOf, type Releases } from '../machineVersions.js';
 import { parseState } from '../packing/packedState.js';
 import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
+import { activityKeysOf } from '../state/codeIdentity.js';
 import type { Instance } from '../state/instance.js';
 import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
 import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { upgradeDraft } from './adaptInstance.js';
+import { assertKeepsConversions } from './convertPayloads.js';
 import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
-import { previousReleaseOf } from './skeleton.js';
+import { chartSetOf, previousReleaseOf } from './skeleton.js';
 import { isLeftBehind, reasonOf } from './upgrader.js';
 
 /** An instance that new machines could not take over. */
@@ -38,6 +43,8 @@ export interface FitReport {
   readonly unfit: readonly UnfitInstance[];
   /** Why the adapted instances would not fit into the memory of a running cluster, if so. */
   readonly shortage?: string;
+  /** The activities that only a worker with the old code has, as `machine/activity`, if any. */
+  readonly removedActivities?: readonly string[];
 }
 
 /**
@@ -96,6 +103,7 @@ class FitCheck {
   /** An instance in a moving shard can be in two groups. */
   readonly #addresses = new Set<string>();
   readonly #unfit = new Map<string, UnfitInstance>();
+  readonly #removedActivities = new Set<string>();
   #version: number;
   #timeoutCount = 0;
   /** The growth of the group whose instances are being added. */
@@ -114,6 +122,7 @@ class FitCheck {
     if (group.charts === undefined || group.release > this.#releases.newest.version)
       this.#assertHasVersion(group.release);
     this.#version = Math.min(this.#version, group.release);
+    this.#addRemovedActivities(group);
     for (const instance of instances) {
       if (this.#timeoutCount >= timeoutsMax) return;
       this.#addresses.add(instance.address);
@@ -128,7 +137,29 @@ class FitCheck {
   report(): FitReport {
     const unfit = [...this.#unfit.keys()].sort().map((address) => this.#unfit.get(address)!);
     const shortage = this.#shortage !== undefined && { shortage: this.#shortage };
-    return { version: this.#version, instanceCount: this.#addresses.size, unfit, ...shortage };
+    const removedActivities = [...this.#removedActivities].sort();
+    const removed = removedActivities.length > 0 && { removedActivities };
+    return {
+      version: this.#version,
+      instanceCount: this.#addresses.size,
+      unfit,
+      ...shortage,
+      ...removed,
+    };
+  }
+
+  #addRemovedActivities({ charts, release, rules }: GroupState): void {
+    const own = chartSetOf(this.#releases.codeFor(release)).charts;
+    const kept = new Set(own.flatMap((chart) => [...activityKeysOf(chart).values()]));
+    for (const chart of charts?.machines.values() ?? []) {
+      for (const [source, key] of activityKeysOf(chart)) {
+        // The charts of release 0.5.0 give other keys to unchanged inline logic.
+        const isComparable =
+          supports(rules, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
+        if (isComparable && !kept.has(key))
+          this.#removedActivities.add(`${chart.publicName}/${logicNameOf(source)}`);
+      }
+    }
   }
 
   #assertHasVersion(version: number): void {
@@ -151,6 +182,7 @@ class FitCheck {
       finalKeptMs,
     };
     try {
+      assertKeepsConversions(instance, group.charts, release);
       const adapted = withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
         upgradeDraft({ previous, release }, instance, options),
       );

@@ -141,3 +141,15 @@ export function matchInlineSites(
   );
   return matches;
 }
+
+/** Returns the new `src` of a spawn in any state, if no other spawn of either chart has its id. */
+export function movedSpawnOf(
+  before: AnyStateMachine,
+  after: AnyStateMachine,
+  { id }: InlineSite,
+): string | undefined {
+  const spawnsIn = (machine: AnyStateMachine) =>
+    [...inlineSitesOf(machine)].filter(([, site]) => site.id === id && site.trigger !== 'invoke');
+  const [olds, news] = [spawnsIn(before), spawnsIn(after)];
+  return id !== undefined && olds.length === 1 && news.length === 1 ? news[0]![0] : undefined;
+}

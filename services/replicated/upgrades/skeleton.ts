@@ -25,6 +25,7 @@ import { digestOf, formatDigest, type Instance, parseAddress } from '../state/in
 import type { StoreCounters } from '../state/instanceStore.js';
 import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
+import { conversionsOf } from './convertPayloads.js';
 import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
@@ -39,12 +40,13 @@ export function chartSetOf(release: MachineRelease): ChartSet {
   const charts = [...release.machines].map(([name, { chart }]) =>
     storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
   );
-  const withHandlers = (chart: StoredChart): StoredChart => ({
+  const withEvents = (chart: StoredChart): StoredChart => ({
     ...chart,
     handlers: hashHandlers(release.machines.get(chart.name)!.chart.original.root),
+    ...conversionsOf(release, chart.name),
   });
   const { version } = release;
-  set = { id: hashOf([version, charts, transitions]), version, charts: charts.map(withHandlers) };
+  set = { id: hashOf([version, charts, transitions]), version, charts: charts.map(withEvents) };
   setsByRelease.set(release, set);
   return set;
 }

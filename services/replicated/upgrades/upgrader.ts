@@ -28,6 +28,7 @@ import {
   upgradeEvent,
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
+import { assertKeepsConversions } from './convertPayloads.js';
 import { sliceMsMax } from './fitCheck.js';
 import { addGrowth, growthOf, noGrowth } from './migrationGrowth.js';
 import {
@@ -291,6 +292,7 @@ export class Upgrader {
   /** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
   protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
     if (isLeftBehind(instance, release)) return undefined;
+    assertKeepsConversions(instance, this.host.getStore().charts, release);
     const previous = this.#previousReleaseOf(instance);
     return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
   }

@@ -94,6 +94,12 @@ describe('inline logic', () => {
 
   it.each([
     ['gets ids', charts.inputs(['a', 'b']), charts.invokeIds(['a', 'b']), ['a a', 'b b']],
+    [
+      'is spawned elsewhere',
+      { entry: spawn('a', 'a') },
+      { id: 'other', ...charts.spawnIds(['b', 'a']) },
+      ['a a'],
+    ],
     ['has finished', { invoke: finished }, { invoke: [invoked('b'), finished] }, []],
     ['stays shared', shared('a'), shared('a'), ['a a']],
     ['stops being shared', shared('a'), shared('b'), []],

@@ -53,7 +53,8 @@ function assertEventFunction(field: Field): void {
   assertFunction(field);
 }
 
-function childNames(root: AnyStateMachine): readonly string[] {
+/** Returns the names by which the option can list the logic of a machine and its children. */
+export function childNames(root: AnyStateMachine): readonly string[] {
   const [machines, names] = [new Set([root]), new Set<string>()];
   for (const machine of machines) {
     for (const [src, logic] of childLogicsOf(machine)) {
