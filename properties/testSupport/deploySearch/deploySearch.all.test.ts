@@ -32,6 +32,7 @@ it('gives work in flight to the right code, through random deploys and rollbacks
 });
 
 it('moves the leaders away from processes whose steps were interrupted', async () => {
-  for (let seed = 1; seed <= 4; seed++)
+  // With the last seed, the balancer sees an idle process that has other charts.
+  for (const seed of [1, 2, 3, 568_951_999])
     expect(await playHandOvers(seed), `seed ${seed}`).toBeUndefined();
 });

@@ -73,11 +73,16 @@ export class LeaderBalancer {
     const group = ledGroups[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
-    // A server that has interrupted a step would hand the leadership back.
+    // A server that has interrupted a step, or has other charts, would hand the leadership back.
     this.scheduleBalancing();
-    group.pollVersions((servers) =>
-      this.#transferToOneOf([...available].filter((id) => servers.get(id)?.wantsToLead !== false)),
-    );
+    const own = group.status().versions!.chartSets ?? [];
+    group.pollVersions((servers) => {
+      const canLead = (id: ServerId): boolean => {
+        const { wantsToLead, chartSets } = servers.get(id) ?? {};
+        return wantsToLead !== false && chartSets?.some((it) => own.includes(it)) !== false;
+      };
+      this.#transferToOneOf([...available].filter(canLead));
+    });
   }
 
   #transferToOneOf(servers: readonly ServerId[]): void {

@@ -66,12 +66,12 @@ export function areSlotsMoving({ groups, isRecovering = false }: ShardsReport): 
   );
 }
 
-/** A problem that blocks a plan change until an operator intervenes. */
 /** Names what a cluster stores. Only a cluster of replicated actors has 256 slots. */
 export function itemsOf({ slotCount }: Pick<ShardsReport, 'slotCount'>): 'keys' | 'instances' {
   return slotCount === 256 ? 'instances' : 'keys';
 }
 
+/** A problem that blocks a plan change until an operator intervenes. */
 export interface Obstacle {
   readonly type: 'paused' | 'silent';
   /** The cause and its remedies. */
