@@ -7,6 +7,7 @@
  * | `npm run test:all` | `all`      | the build   | `*.all.*`, and those that `npm test` samples |
  * | `npx vitest`       | none       | the sources | all                                          |
  */
+import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
@@ -51,7 +52,7 @@ function excludedIn(mode: string): string[] {
 
 /** The files that take minutes, from the list at the end of `npm run test:all`. */
 const longestFiles =
-  /\/(?:deploy|deployments|documentCommands|documents|jobQueues|folders|shardScenarios)\.all\./u;
+  /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u;
 
 /** Starts the longest files first, and then the sampled ones, so that no core idles at the end. */
 class LongestFirstSequencer extends BaseSequencer {
@@ -59,7 +60,13 @@ class LongestFirstSequencer extends BaseSequencer {
     const sampled = new Set(files.filter(({ moduleId }) => isSampled(moduleId)));
     const rank = (file: TestSpecification) =>
       longestFiles.test(file.moduleId) ? 2 : Number(sampled.has(file));
-    return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
+    const sorted = await super.sort(files);
+    const { TESTS_ORDER: seed } = process.env;
+    // A run with a time budget must not always leave out the same files.
+    const keyOf = ({ moduleId }: TestSpecification) =>
+      hash('sha1', seed + path.relative(root, moduleId));
+    if (seed !== undefined) sorted.sort((a, b) => keyOf(a).localeCompare(keyOf(b)));
+    return sorted.sort((a, b) => rank(b) - rank(a));
   }
 }
 
@@ -77,6 +84,10 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
 /** `npm run search:untested` sets the variable. */
 const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
 
+/** `.ci/run` sets the variable, in seconds. A vitest that a test starts must not inherit it. */
+const startUntilMs = 1_000 * Number(process.env.TESTS_START_UNTIL ?? Infinity);
+delete process.env.TESTS_START_UNTIL;
+
 function projectsOf(mode: string) {
   const usesBuild = mode === 'all' || mode === 'compiled';
   const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
@@ -87,7 +98,7 @@ function projectsOf(mode: string) {
       sequence: { groupOrder },
       include,
       exclude: [...exclude, ...excluded],
-      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
+      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled', startUntilMs },
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
       runner: `./tools/testSupport/${runnerName}.ts`,

@@ -1,6 +1,6 @@
 /**
- * Ends a run with three lists: the slowest test files, the tests that were skipped for a missing
- * program, and the files that did not finish. `.ci/run` collects the lines of the last two.
+ * Ends a run with lists: the slowest test files, the tests that were skipped for a missing program
+ * or for lack of time, and the files that did not finish. `.ci/run` collects all but the first.
  */
 import type { Reporter, TestModule } from 'vitest/node';
 
@@ -10,6 +10,7 @@ export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     printList(`The ${slowestFileCount} slowest test files`, slowestFiles(modules));
     printList('Tests that were skipped for a missing program', modules.flatMap(skippedTests));
+    printList('Test files that were skipped for lack of time', modules.flatMap(lateFile));
     printList('Test files that did not finish: see HANG or the error above', unfinished(modules));
   }
 }
@@ -29,6 +30,10 @@ function skippedTests(module: TestModule): string[] {
     if (missingPrograms === undefined) return [];
     return ` MISSING ${missingPrograms}: ${module.relativeModuleId} > ${test.fullName}`;
   });
+}
+
+function lateFile(module: TestModule): string[] {
+  return module.meta().isLate ? [` LATE ${module.relativeModuleId}`] : [];
 }
 
 function unfinished(modules: readonly TestModule[]): string[] {
