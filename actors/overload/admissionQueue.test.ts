@@ -20,17 +20,19 @@ function busyLeader() {
     stateMachine: { shouldDelay: () => false, isUrgent: (it: Uint8Array) => it[0] === urgent },
   };
   const [log, pending, failures]: [number[], Respond[], string[]] = [[], [], []];
-  const queue = new AdmissionQueue(server, clock, ({ sequence }, respond) => {
+  const run = ({ sequence }: { sequence: number }, respond: Respond) => {
     if (sequence > 0) log.push(sequence);
     pending.push(respond);
-  });
+  };
+  const queue = new AdmissionQueue(server, clock, run);
   const send = (sequence: number, timeoutMs = 5_000, sessionId = 1) => {
     const request = { sessionId, sequence, firstUnacknowledged: 0, bytes: Uint8Array.of(sequence) };
     const kind = sequence === close ? 'closeSession' : 'command';
-    queue.submit({ kind, ...request }, timeoutMs, (response) => {
+    const admitted = queue.submit({ kind, ...request }, timeoutMs, (response) => {
       if (response.type === 'done') return;
       failures.push(`${sequence} ${isOverloadRefusal(response) ? 'overloaded' : response.type}`);
     });
+    if (admitted) run(request, admitted);
   };
   const drain = () => {
     while (pending.length > 0) {

@@ -84,19 +84,19 @@ export class AdmissionQueue {
   }
 
   /**
-   * Runs a request for the log at once or later, or refuses it. A request with an infinite timeout
-   * is never refused for overload.
+   * Returns the callback with which the caller must run the request at once. Otherwise the queue
+   * runs or refuses it later. A request with an infinite timeout is never refused for overload.
    */
-  submit(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
+  submit(request: ForwardRequest, timeoutMs: number, respond: Respond): Respond | undefined {
     if (this.#lanes.size > 0) this.#checkLeadership();
     if (request.kind === 'closeSession' && this.#lanes.has(request.sessionId))
-      return this.#enqueue(request, Infinity, respond);
-    if (!isCommandKind(request.kind) || !this.#server.isLeader) return this.#run(request, respond);
+      return void this.#enqueue(request, Infinity, respond);
+    if (!isCommandKind(request.kind) || !this.#server.isLeader) return respond;
     const lacksMemory = this.#lacksMemory(request);
     if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
-      this.#admit(request, respond);
-    else if (!lacksMemory && this.#isUrgent(request)) this.#run(request, respond);
-    else this.#enqueue(request, timeoutMs, respond);
+      return this.#admit(request, respond);
+    if (!lacksMemory && this.#isUrgent(request)) return respond;
+    return void this.#enqueue(request, timeoutMs, respond);
   }
 
   rejectAll(reason: string): void {
@@ -132,17 +132,17 @@ export class AdmissionQueue {
     }
   }
 
-  #admit(request: ForwardRequest, respond: Respond, dequeuedMs?: number): void {
+  #admit(request: ForwardRequest, respond: Respond, dequeuedMs?: number): Respond {
     const { length } = request.bytes;
     this.#backlog.onAdmitted(length);
-    this.#run(request, (response) => {
+    return (response) => {
       const wasApplied = response.type === 'done' || response.type === 'threw';
       this.#backlog.onFinished(length, wasApplied);
       if (wasApplied && dequeuedMs !== undefined)
         this.#latencyMs = this.#waitClock.monotonicMs() - dequeuedMs;
       respond(response);
       if (response.type === 'notDone') this.rejectAll(response.reason);
-    });
+    };
   }
 
   #enqueue(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
@@ -216,7 +216,7 @@ export class AdmissionQueue {
       if (nowMs < arrivalMs + memoryWaitMsMax && this.#lacksMemory(request)) return;
       this.#take(lane, key, true);
       if (this.#lanes.delete(sessionId)) this.#lanes.set(sessionId, lane);
-      this.#admit(request, respond, nowMs);
+      this.#run(request, this.#admit(request, respond, nowMs));
     }
   }
 }

@@ -87,7 +87,14 @@ export class RequestHandler {
     if (kind === 'watch') this.#watch(request, respond);
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
-    else this.#admission.submit(request, timeoutMs ?? Infinity, respond);
+    else {
+      const admitted = this.#admission.submit(request, timeoutMs ?? Infinity, respond);
+      if (admitted === undefined) return;
+      const { pause, groupCommit } = this.#options.actor;
+      if (kind !== 'command' || pause.isHolding || groupCommit.isHolding)
+        this.#run(request, admitted);
+      else this.#propose(kind, request, admitted);
+    }
   }
 
   /** Runs an admitted request, which may have waited for a group commit and then a write pause. */

@@ -111,10 +111,12 @@ class OverloadRun {
     for (let n = 0; n < clientCount; n++) this.#addCaller();
     for (let n = 0; n < clientCount; n++) await this.#call();
     const { term } = this.#servers[0]!.status();
-    await Promise.all([
+    // A load that is not shed delays the urgent command too, so its failure is reported first.
+    const results = await Promise.allSettled([
       load === 'burst' ? this.#sendBurst() : this.#offer(load),
       hasFaults ? this.#injectFaults() : this.#sendUrgent(this.#dice.between(3_000, 5_000)),
     ]);
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
     if (!hasFaults) await this.#overtakeQueue();
     this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
     await this.#checkLedger();
