@@ -188,6 +188,17 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'overload-never-lasts',
+    bug: 'Lasting overload counts as a burst, so the queues stay long.',
+    breaks: ['Overload Is Shed'],
+    text: replaceIn(
+      'actors/overload/loadShedder.ts',
+      'this.#growingPeriods < growingPeriodsMin',
+      'true',
+    ),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'urgent-command-waits',
     bug: 'Operators and accepted work wait behind new commands.',
     breaks: ['Accepted Work Goes First'],

@@ -309,10 +309,10 @@ const interfaceMutants: readonly Mutant[] = [
     ['speculation/memoryGuard.ts', 'base.activities.length < stored.activities.length', 'false'],
   ),
   mutant(
-    'finishers-keep-places',
-    'An instance that has ended keeps its place beyond the reserve.',
+    'no-finishers',
+    'No instance may go on beyond the reserve.',
     ['A Full Cluster Recovers'],
-    ['speculation/memoryGuard.ts', '!isBusy && store.version > version', 'false'],
+    ['speculation/memoryGuard.ts', '!hasRoom || finishers.size >= countMax', 'true'],
   ),
   mutant(
     'full-starts-activities',

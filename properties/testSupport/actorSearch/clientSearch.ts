@@ -39,6 +39,7 @@ import {
   type World,
 } from './clientWorld.js';
 import { deployScenario } from './deployPrograms.js';
+import { idScenario } from './idPrograms.js';
 import { inputScenario } from './inputPrograms.js';
 import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
@@ -68,6 +69,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   inputScenario,
   memoryScenario,
   workerScenario,
+  idScenario,
   // These have the most variants.
   chartScenario,
   accountScenario,
@@ -76,6 +78,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   deployScenario,
   chartScenario,
   deployScenario,
+  memoryScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {

@@ -25,7 +25,6 @@ import {
   until,
   type World,
 } from './clientWorld.js';
-import { idScenario } from './idPrograms.js';
 import type { LimitOverrides } from './limitOverrides.js';
 import { timeoutScenario } from './timeoutPrograms.js';
 
@@ -296,7 +295,6 @@ async function gatherCrowd(world: World): Promise<void> {
 
 export function limitScenario(dice: Dice): ClientScenario {
   if (dice.oneIn(6)) return timeoutScenario();
-  if (dice.oneIn(5)) return idScenario(dice);
   const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
   const stepLimits: LimitOverrides = Object.fromEntries(
     Object.entries(uses).map(([name, [n]]) => [name, n]),
