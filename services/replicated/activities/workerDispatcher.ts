@@ -53,6 +53,9 @@ export class WorkerDispatcher {
   readonly #suspects = new Set<number>();
   /** Since when each activity has been queued or on offer, oldest first. */
   readonly #waitingSinceMs = new Map<number, number>();
+  /** For each kind, the value of `#turnCount` at its latest assignment. */
+  readonly #lastTurns = new Map<string, number>();
+  #turnCount = 0;
   #charts: InstanceStore['charts'];
   #isBusy = false;
   #isStopped = false;
@@ -260,7 +263,7 @@ export class WorkerDispatcher {
     );
     for (const { number } of suspects.sort(bySuspicion)) yield number;
     const allSlots = candidates.map(({ slots }) => slots);
-    for (const [, number] of inFairOrder(this.#waiting, allSlots)) yield number;
+    for (const [, number] of inFairOrder(this.#waiting, allSlots, this.#lastTurns)) yield number;
   }
 
   /** Picks the least loaded of the workers that can run an activity. */
@@ -281,6 +284,7 @@ export class WorkerDispatcher {
     }
     if (best === undefined) return undefined;
     best.slots.take(kind);
+    this.#lastTurns.set(kind, ++this.#turnCount);
     if (isSuspect(losses)) best.suspects = 'none';
     const [{ worker, leaseMs, takesOffers }, { key }] = [best.heartbeat, needed];
     const isOffer = takesOffers === true && supports(store.rules, 'workerOffers');

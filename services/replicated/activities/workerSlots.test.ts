@@ -41,9 +41,12 @@ it('a free slot goes to the activity with the fewest, and then to the oldest', (
   expect(start(slots, 'aaaaaaaabbbb')).toBe('bbaba');
 });
 
-it('a worker runs a payment while webhooks hang', async () => {
+it.each([
+  [8, {}],
+  [1, { timeoutMs: 50, retry: { attempts: 1_000, delayMs: 1, factor: 1 } }],
+])('%i slots run a payment while webhooks hang with %j', async (concurrency, options) => {
   const running = (work: () => Promise<unknown>) =>
-    setup({ actors: { work: activity(work, { workerOnly: true }) } }).createMachine({
+    setup({ actors: { work: activity(work, { workerOnly: true, ...options }) } }).createMachine({
       initial: 'busy',
       states: { busy: { invoke: { src: 'work', onDone: 'ready' } }, ready: {} },
     });
@@ -53,7 +56,7 @@ it('a worker runs a payment while webhooks hang', async () => {
   });
   const cluster = await createCluster({ servers: 1, stateMachine: machines });
   onTestFinished(() => cluster.stop());
-  const worker = startWorker(machines, cluster, { drainMs: 0, concurrency: 8 });
+  const worker = startWorker(machines, cluster, { drainMs: 0, concurrency, log() {} });
   onTestFinished(() => worker.stop());
   await worker.ready;
   for (let n = 0; n < 20; n++) await machines.actor(cluster, 'webhook', `${n}`).start();

@@ -3,6 +3,7 @@
  * others. Up to an eighth of the slots stays free for the activities that hold few or none.
  *
  * Limit: a worker with fewer than eight slots reserves none, since that would waste too much of it.
+ * Nor does the leader step in, because workers exist to keep such load away from it.
  */
 import { parseAddress } from '../state/instance.js';
 import { logicNameOf } from './activity.js';
@@ -57,19 +58,24 @@ export class WorkerSlots {
 
 /**
  * Yields the waiting activities for which a worker has room. The kind that holds the fewest slots
- * goes first, and among equals the oldest activity. The caller takes slots between the items.
+ * goes first. Equals take turns (round robin), and then the oldest activity goes first. Between the
+ * items, the caller takes slots and updates `lastTurns`, in which a higher number is more recent.
  */
 export function* inFairOrder(
   waiting: ReadonlyMap<string, ReadonlySet<number>>,
   workers: readonly WorkerSlots[],
+  lastTurns: ReadonlyMap<string, number> = new Map(),
 ): Generator<readonly [kind: string, number: number]> {
   const heldBy = (kind: string): number => workers.reduce((sum, it) => sum + it.heldBy(kind), 0);
+  const turnOf = (kind: string): number => lastTurns.get(kind) ?? 0;
   const queues = [...waiting].map(([kind, numbers]) => {
     const rest = numbers.values();
     return { kind, rest, head: rest.next().value!, held: heldBy(kind) };
   });
   while (queues.length > 0) {
-    const queue = queues.reduce((a, b) => ((a.held - b.held || a.head - b.head) < 0 ? a : b));
+    const queue = queues.reduce((a, b) =>
+      (a.held - b.held || turnOf(a.kind) - turnOf(b.kind) || a.head - b.head) < 0 ? a : b,
+    );
     const hasRoom = workers.some((slots) => slots.hasRoomFor(queue.kind));
     if (hasRoom) yield [queue.kind, queue.head];
     const head = hasRoom ? queue.rest.next().value : undefined;
