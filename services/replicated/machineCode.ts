@@ -9,6 +9,7 @@ import type { InstanceStore } from './state/instanceStore.js';
 import type { Draft } from './stepResult.js';
 import type { MachineStep } from './stepRunner.js';
 import { convertsPayloads, PayloadConverter } from './upgrades/convertPayloads.js';
+import { ConversionCheck } from './upgrades/droppedConversions.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
   readonly releases: Releases;
@@ -76,7 +77,14 @@ export class MachineCode {
   protected withCurrentPayload(step: MachineStep): MachineStep {
     const { base, delivery, input, seed } = step;
     const [release, from] = [this.release(), (delivery ?? input)?.from];
-    if (from === undefined || !convertsPayloads(release, from)) return step;
+    const { charts } = this.host.store;
+    if (from === undefined || from >= release.version) return step;
+    if (charts?.hasConversions) {
+      const check = new ConversionCheck(charts, release, base.address);
+      if (delivery === undefined) check.startInput(from);
+      else check.event(delivery.event, from);
+    }
+    if (!convertsPayloads(release, from)) return step;
     const converter = new PayloadConverter(release, base.address, this.stepContext(seed));
     if (delivery === undefined)
       return {

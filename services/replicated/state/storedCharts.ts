@@ -35,7 +35,7 @@ export interface StoredChart {
   readonly skeleton: ChartSkeleton;
   /** For each of the skeleton's events, a hash of its transitions. Release 0.5.0 records none. */
   readonly handlers?: Readonly<Record<string, string>>;
-  /** What `migratePayloads` lists; see `conversionsOf`. */
+  /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
   readonly conversions?: Readonly<Record<string, number>>;
 }
 
@@ -80,6 +80,7 @@ export class StoredCharts implements Catalog {
   readonly packed: PackedCharts;
   readonly version: number;
   readonly hash: number;
+  readonly hasConversions: boolean;
   readonly machines: ReadonlyMap<string, StoredChart>;
   readonly storedNames: ReadonlyMap<string, string>;
   readonly #defaults: ReadonlyMap<string, string>;
@@ -90,6 +91,7 @@ export class StoredCharts implements Catalog {
     this.packed = packed;
     this.version = version;
     this.hash = digestOf(id, '').low;
+    this.hasConversions = charts.some(({ conversions }) => conversions !== undefined);
     this.machines = new Map(charts.map((chart) => [chart.name, chart]));
     this.storedNames = new Map(charts.map(({ name, publicName }) => [publicName, name]));
     this.#defaults = new Map(packed.defaults);
@@ -119,7 +121,9 @@ export class StoredCharts implements Catalog {
       if (!isKnown && siblings.length <= earlierChartsMax) kept.push(chart);
     }
     const earlier = kept.slice(active.charts.length).toReversed();
-    return new StoredCharts({ active, defaults, earlier });
+    const known = [...this.machines.values(), ...others];
+    const charts = active.charts.map((chart) => withConversionsOf(known, chart, active.version));
+    return new StoredCharts({ active: { ...active, charts }, defaults, earlier });
   }
 
   layoutOf({ address, layout }: Pick<Instance, 'address' | 'layout'>): string {
@@ -146,4 +150,19 @@ export class StoredCharts implements Catalog {
     const value = layout ?? this.machines.get(machine)?.layout;
     return value === this.#defaults.get(machine) ? undefined : value;
   }
+}
+
+/** Adds the conversions up to `versionMax` that other charts of the same machine have recorded. */
+function withConversionsOf(
+  others: readonly StoredChart[],
+  chart: StoredChart,
+  versionMax: number,
+): StoredChart {
+  const entries = [chart, ...others]
+    .flatMap(({ name, conversions = {} }) =>
+      name === chart.name ? Object.entries(conversions) : [],
+    )
+    .filter(([, version]) => version <= versionMax)
+    .sort(([, a], [, b]) => a - b);
+  return entries.length === 0 ? chart : { ...chart, conversions: Object.fromEntries(entries) };
 }

@@ -4,6 +4,7 @@ import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
+import { toStored } from '../state/commandCodec.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { createWebClient } from '../web/webClient.js';
 import { createWebHandler } from '../web/webHandler.js';
@@ -180,10 +181,61 @@ describe('migratePayloads', () => {
     if (type === 'act') await steps.finish();
     expect(await unfitFor(edition(3, { before: v2 }))).toEqual([]);
     expect(await unfitFor(edition(2, {}))).toHaveLength(1);
+    const migratePayloads = { m: { actors: { listen: { output: times100 } } } };
+    expect(await unfitFor(edition(3, { migratePayloads }))).toHaveLength(1);
     // A restart ends the attempt.
     if (type === 'charge') return;
     await deployment.deploy(edition(3, {}));
     expect(deployment.leader.versions!.blockedBy).toContain('of version 1 is not converted yet');
+  });
+
+  it('refuses the payloads of an older client once their function is dropped', async () => {
+    const { edition, v1, v2, deployment, connection, settle, send, upgrade, sum } = await start();
+    const [event, refusal] = [
+      { type: 'book', amount: 5 },
+      { reason: 'unfit', outcome: 'notDone' },
+    ];
+    await upgrade();
+    for (const version of [2, 3, 4]) {
+      await deployment.deploy(edition(version, {}));
+      await expect(send(v1, event, 'a')).rejects.toMatchObject(refusal);
+      const started = v1.actor(connection, 'm', 'new').start({ input: 5 });
+      await expect(settle(started)).rejects.toMatchObject(refusal);
+    }
+    expect(await send(v1, { type: 'tell' })).toMatchObject({ handled: true });
+    await send(v2, { type: 'book', amount: 500 });
+    await deployment.deploy(edition(4, { migratePayloads: { m: { events: { book } } } }));
+    await send(v1, event, 'a');
+    expect(await sum()).toBe(1_000);
+  });
+
+  it('keeps an outcome for `retry` until its dropped function is back', async () => {
+    const { world, edition, v1, v2, deployment, send, repair, upgrade, finish, sum } =
+      await start();
+    await send(v1, { type: 'charge' });
+    await deployment.wait(100);
+    await upgrade();
+    world.isBroken = true;
+    await finish();
+    world.isBroken = false;
+    await deployment.deploy(edition(2, {}));
+    expect(JSON.stringify(await repair('retry'))).toContain('keep actors.charge.output');
+    await deployment.deploy(v2);
+    await repair('retry');
+    expect(await sum()).toBe(500);
+  });
+
+  it.each(['later', 'charge'])('does not let %s skip the version that refused it', async (type) => {
+    const { edition, v1, deployment, connection, settle, send } = await start({
+      migrate: () => JSON.parse(''),
+    });
+    await send(v1, { type });
+    // Unlike `upgrade()`, the bare command checks no instance.
+    await settle(connection.execute(toStored({ kind: 'upgrade', release: 2 }) as never));
+    await deployment.wait(200);
+    await deployment.deploy(edition(3, {}));
+    const description = await settle(actorAdmin(connection).describe({ machine: 'm', key: 'k' }));
+    expect(JSON.stringify(description)).toContain('of version 1 is not converted yet');
   });
 
   it('restarts a callback under the new code', async () => {

@@ -21,14 +21,7 @@ import type { PackedActor } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
-import {
-  type Activity,
-  type Instance,
-  parseAddress,
-  payloadDigestOf,
-  type Timer,
-} from '../state/instance.js';
-import type { StoredChart, StoredCharts } from '../state/storedCharts.js';
+import { type Activity, parseAddress, payloadDigestOf, type Timer } from '../state/instance.js';
 import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
 import { ownField, payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
@@ -44,55 +37,6 @@ type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | 
 export function convertsPayloads(release: Migrations | undefined, from: number): boolean {
   if (release === undefined || from >= release.version) return false;
   return Boolean(release.payloads?.size) || convertsPayloads(release.earlier, from);
-}
-
-/** Stands for the outcomes of all activities among the types of events. */
-const outcomeType = 'xstate.outcome';
-
-/** Returns, for each type of event that has one, the newest version with a conversion. */
-export function conversionsOf(
-  release: Migrations,
-  machine: string,
-): Pick<StoredChart, 'conversions'> {
-  const entries = payloadMigrationsOf(release, machine, 0).flatMap(
-    ([version, { events = {}, actors = {} }]) => {
-      const types = Object.keys(events).filter((type) => events[type] !== undefined);
-      if (Object.values(actors).some((it) => it?.output ?? it?.error)) types.push(outcomeType);
-      return types.map((type) => [type, version] as const);
-    },
-  );
-  return entries.length === 0 ? {} : { conversions: Object.fromEntries(entries) };
-}
-
-/** Throws if `release` drops a conversion that a waiting event or a running attempt still needs. */
-export function assertKeepsConversions(
-  { address, pause, failure, timers, activities }: Omit<Instance, 'digest'>,
-  charts: StoredCharts | undefined,
-  release: MachineRelease,
-): void {
-  const assertKept = (
-    event: Packed | undefined,
-    from: number | undefined,
-    receiver?: string,
-  ): void => {
-    if (event === undefined || from === undefined) return;
-    const [type, fields] = [String(typeOfPacked(event)), event as Fields];
-    if (type === activityEventTypes.event) return assertKept(fields['value'], from);
-    if (type === '@undelivered')
-      return assertKept(fields['event'], from, storedNameOf(release, fields['machine'] as string));
-    const machine = receiver ?? parseAddress(address).machine;
-    const name = parseBuiltInEvent(type)?.isOfActor ? outcomeType : type;
-    const needed = ownField(charts?.machines.get(machine)?.conversions, name) ?? 0;
-    if (needed <= from) return;
-    if ((ownField(conversionsOf(release, machine).conversions, name) ?? 0) > from) return;
-    const subject = name === outcomeType ? "an activity's outcome" : `the event ${type}`;
-    const remedy = 'keep its function in `migratePayloads`, or first let the instance receive it';
-    throw new Error(`${subject} of version ${from} is not converted yet; ${remedy}`);
-  };
-  for (const message of pause?.inbox ?? []) assertKept(JSON.parse(message.event), message.release);
-  for (const { event, from } of failure ? [failure, ...failure.timers] : timers)
-    assertKept(event, from);
-  for (const { claim } of activities) assertKept({ type: outcomeType }, claim?.release);
 }
 
 /** Converts the payloads of one instance. Each method returns an unchanged payload itself. */

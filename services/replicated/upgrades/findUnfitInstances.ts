@@ -20,7 +20,7 @@ import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSn
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions } from './convertPayloads.js';
+import { assertKeepsConversions } from './droppedConversions.js';
 import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 import { isLeftBehind, reasonOf } from './upgrader.js';

@@ -25,7 +25,7 @@ import { digestOf, formatDigest, type Instance, parseAddress } from '../state/in
 import type { StoreCounters } from '../state/instanceStore.js';
 import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
-import { conversionsOf } from './convertPayloads.js';
+import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();

@@ -28,7 +28,7 @@ import {
   upgradeEvent,
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions } from './convertPayloads.js';
+import { assertKeepsConversions } from './droppedConversions.js';
 import { sliceMsMax } from './fitCheck.js';
 import { addGrowth, growthOf, noGrowth } from './migrationGrowth.js';
 import {
@@ -261,6 +261,7 @@ export class Upgrader {
     }
     try {
       const upgrade = (): Draft => {
+        if (instance.release < release.version) assertKeepsConversions(instance, charts, release);
         const previous = this.#previousReleaseOf(instance);
         return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
       };
