@@ -69,8 +69,8 @@ export class AdmissionQueue {
   #serial = 0;
   /** The term in which the waiting requests arrived. */
   #term = 0;
-  /** How long the latest request took from this queue to its result, in ms. */
-  #latencyMs = 0;
+  /** How long the latest request took from this queue to its result, in ms, and its size. */
+  #latest = { latencyMs: 0, bytes: 0 };
   #progress = { lastApplied: 0, atMs: 0 };
   #nextRefusalsMs = 0;
   #cancelCheck: Cancel | undefined;
@@ -139,7 +139,7 @@ export class AdmissionQueue {
       const wasApplied = response.type === 'done' || response.type === 'threw';
       this.#backlog.onFinished(length, wasApplied);
       if (wasApplied && dequeuedMs !== undefined)
-        this.#latencyMs = this.#waitClock.monotonicMs() - dequeuedMs;
+        this.#latest = { latencyMs: this.#waitClock.monotonicMs() - dequeuedMs, bytes: length };
       respond(response);
       if (response.type === 'notDone') this.rejectAll(response.reason);
     };
@@ -194,18 +194,24 @@ export class AdmissionQueue {
 
   #refuseLate(nowMs: number): void {
     this.#nextRefusalsMs = nowMs + refusalIntervalMs;
-    const neededMs = 1.5 * this.#latencyMs + transitMs;
     const refused: Waiting[] = [];
     for (const lane of this.#lanes.values())
-      lane.forEach(({ arrivalMs, deadlineMs }, key) => {
+      lane.forEach(({ request, arrivalMs, deadlineMs }, key) => {
         const timeoutMs = deadlineMs - arrivalMs;
         // The cap lets some requests through, which correct an estimate that is too high.
-        const isLate = deadlineMs - nowMs < Math.min(neededMs, timeoutMs / 2);
+        const isLate = deadlineMs - nowMs < Math.min(this.#neededMs(request), timeoutMs / 2);
         if (isLate || this.#shedder.sheds(arrivalMs, timeoutMs, nowMs))
           refused.push(this.#take(lane, key, false));
       });
     this.#server.overload.refused += refused.length;
     for (const { respond } of refused) respond(overloadRefusal);
+  }
+
+  /** A request that is smaller than the latest one needs less time. */
+  #neededMs(request: ForwardRequest): number {
+    const { latencyMs, bytes } = this.#latest;
+    const savedMs = this.#backlog.msOf(bytes) - this.#backlog.msOf(request.bytes.length);
+    return 1.5 * Math.max(0, latencyMs - Math.max(0, savedMs)) + transitMs;
   }
 
   #admitWaiting(nowMs: number): void {

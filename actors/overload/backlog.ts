@@ -9,6 +9,8 @@
 const sampleMs = 50;
 /** A sample counts as at most this much work, so that one pause is soon forgotten. */
 const sampleMsMax = 200;
+/** A batch may count as this much work for each unit of its weight, if that is more. */
+const msPerWeightMax = 40;
 /** The work of a request until one has finished. A new leader gets all retries at once. */
 const assumedMs = 10;
 
@@ -39,6 +41,12 @@ export class Backlog {
     return workMs * Math.max(byCount, this.#weight / (previous.weight + current.weight));
   }
 
+  /** Returns the expected work of one request, in ms. */
+  msOf(bytes: number): number {
+    const weight = Math.max(1, this.#previous.weight + this.#current.weight);
+    return ((this.#previous.ms + this.#current.ms) * weightOf(bytes)) / weight;
+  }
+
   onAdmitted(bytes: number): void {
     if (this.#count++ === 0) this.#countedWorkMs = this.#server.workMs;
     this.#weight += weightOf(bytes);
@@ -50,7 +58,8 @@ export class Backlog {
     if (!wasApplied) return;
     const { workMs } = this.#server;
     const current = this.#current;
-    current.ms = Math.min(sampleMsMax, current.ms + workMs - this.#countedWorkMs);
+    const msMax = Math.max(sampleMsMax, msPerWeightMax * weightOf(bytes));
+    current.ms = Math.min(msMax, current.ms + workMs - this.#countedWorkMs);
     current.count++;
     current.weight += weightOf(bytes);
     this.#countedWorkMs = workMs;
