@@ -577,7 +577,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   /** The memory that the instances take. */
-  get usage(): Pick<InstanceStore, 'bytes' | 'heldBytes' | 'heapBytes'> {
+  get usage(): Pick<InstanceStore, 'bytes' | 'heldBytes' | 'heapBytes' | 'backlogBytes'> {
     return this.#context.store;
   }
 

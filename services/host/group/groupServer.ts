@@ -54,6 +54,7 @@ export interface GroupHost extends Pick<GroupStoreHost, 'slowLog'> {
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly heapBytes: () => number;
+  readonly largestBacklogBytes: () => number;
   readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
   readonly neighbours: GroupStoreHost['neighbours'];
@@ -231,6 +232,10 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return this.#store.heapBytes?.() ?? 0;
   }
 
+  get backlogBytes(): number {
+    return this.#store.backlogBytes?.() ?? 0;
+  }
+
   runningScript(): RunningScript | undefined {
     return this.#store.runningScript?.();
   }
@@ -346,6 +351,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       usedBytes: heldBytes,
       heapBytesMax: platform.heapBytesMax,
       heapBytes: host.heapBytes,
+      largestBacklogBytes: host.largestBacklogBytes,
       whenFull: host.service.whenFull,
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,

@@ -6,6 +6,7 @@ import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import { type MachineServer, serveMachines } from './nodeServeMachines.js';
 import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
@@ -19,6 +20,17 @@ async function start(machines: Replicated<any>, server: MachineServer, count: nu
   const calls = keys.map((key) => machines.actor(server, 'order', key).start(patient));
   const results = await Promise.allSettled(calls);
   return keys.filter((_, n) => results[n]!.status === 'fulfilled');
+}
+
+async function serverWithTwoGroups(machines: Replicated<any>): Promise<MachineServer> {
+  const { server, redisPort } = await localServer(machines, { dataBytesMax, groups: 2 });
+  // A move of shards would start their activities again.
+  const redis = redisClient(redisPort);
+  await eventually(async () => {
+    const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
+    expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);
+  });
+  return server;
 }
 
 it('full groups end their workflows, run each activity once, and accept work again', async () => {
@@ -37,13 +49,7 @@ it('full groups end their workflows, run each activity once, and accept work aga
     states: { deposit: step('rest'), rest: step('paid'), paid: { type: 'final' } },
   });
   const machines = replicate({ order }, { finalKeptMs: 1 });
-  const { server, redisPort } = await localServer(machines, { dataBytesMax, groups: 2 });
-  // A move of shards would start their activities again.
-  const redis = redisClient(redisPort);
-  await eventually(async () => {
-    const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
-    expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);
-  });
+  const server = await serverWithTwoGroups(machines);
   const { length } = await start(machines, server, 600);
   await expect(machines.actor(server, 'order', 'new').start(patient)).rejects.toMatchObject(full);
   openBank();
@@ -123,6 +129,32 @@ it('a full server refuses events that add to the inboxes of paused instances', a
   await expect(tell().then(tell).then(tell).then(tell)).rejects.toMatchObject(full);
   await actorAdmin(server).resume({ where: { machine: 'order' } });
   await eventually(tell);
+});
+
+it('a group cannot fill the inboxes of paused instances in another group', async () => {
+  const keyIn = (half: number) =>
+    ['a', 'b', 'c', 'd', 'e', 'f'].find((key) => shardOfAddress(`order/${key}`) >> 7 === half)!;
+  const note = { type: 'note', text: 'x'.repeat(dataBytesMax / 20) };
+  const actions = sendToInstance('order', keyIn(0), note);
+  const machines = replicate({ order: createMachine({ on: { tell: { actions } } }) });
+  const server = await serverWithTwoGroups(machines);
+  const admin = actorAdmin(server);
+  const receiver = { machine: 'order', key: keyIn(0) };
+  const send = () => machines.actor(server, 'order', keyIn(1)).execute({ type: 'tell' }, patient);
+  const flood = async () => {
+    for (let count = 1; count <= 15; count++) {
+      await send();
+      // The sender's outbox must stay short.
+      await eventually(async () =>
+        expect((await admin.describe(receiver))!.messages).toHaveLength(count),
+      );
+    }
+  };
+  await machines.actor(server, 'order', keyIn(0)).start(patient);
+  await admin.pause(receiver);
+  await expect(flood()).rejects.toMatchObject(full);
+  await admin.resume(receiver);
+  await eventually(send);
 });
 
 it('a migration that will not fit is refused by a check, an upgrade and a deploy', async () => {

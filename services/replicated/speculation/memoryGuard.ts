@@ -32,6 +32,8 @@ export interface GroupMemory {
   readonly groupCountMax: number;
   /** The least memory that a server of the group has left. It is negative above the limit. */
   readonly leastFreeBytes: number;
+  /** The most memory that waiting messages take in any group of this process. */
+  readonly largestBacklogBytes?: number;
   /** Undefined if this process has no limit. */
   readonly own?: ProcessMemory | undefined;
 }
@@ -135,7 +137,9 @@ export class MemoryGuard {
 
   #addsToBacklog({ emitted }: Draft, { backlogBytes }: InstanceStore): boolean {
     const bytesMax = Math.max(smallBacklogBytes, this.#groupLimitBytes / 16);
-    return backlogBytes > bytesMax && emitted.some(isMessageEvent);
+    // The messages may pile up in the receiver's group, whose paused instances refuse none.
+    const { largestBacklogBytes = 0 } = this.#getMemory()!;
+    return Math.max(backlogBytes, largestBacklogBytes) > bytesMax && emitted.some(isMessageEvent);
   }
 
   /**
