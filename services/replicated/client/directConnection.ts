@@ -6,11 +6,12 @@
  * A group without shards knows only the `batch` command. A batch has at most one event for each
  * instance. Nothing is redirected, so a command need not wait for the result of an earlier one.
  */
-import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import { type CallOptions, defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../actors/client/deadline.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { overloadError } from '../../sharding/shards/routing/callAdmission.js';
 import type { Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
 import type { ActorConnection } from '../changes/followChanges.js';
@@ -34,9 +35,18 @@ interface Call {
   readonly command: Command;
   readonly timeoutMs: number | undefined;
   readonly deadline: Deadline;
+  /** The calls of a batch. */
+  readonly parts?: readonly Call[];
+  /** The time that the call probably needs, in ms, once a batch has ended before it. */
+  neededMs?: number;
 }
 
 const callsMax = 64;
+/**
+ * The share of its remaining time after which the leader ends a batch. It is large, because later
+ * commands overtake the rest. The leader's own timeout is the default one.
+ */
+const workShare = 0.4;
 
 const directConnections = new WeakMap<ActorConnection, DirectConnection>();
 
@@ -68,7 +78,7 @@ const batchFormat: Batching<Call, Settled> = {
       return paths.length > 0 && { [field]: paths };
     };
     const batch = toStored({ kind: 'batch', commands, ...pathsOf('buffers'), ...pathsOf('bare') });
-    return { ...calls.at(-1)!, command: batch as never };
+    return { ...calls.at(-1)!, command: batch as never, parts: calls };
   },
   split(outcome, length) {
     if ('value' in outcome)
@@ -95,11 +105,10 @@ class DirectConnection implements BatchingConnection {
   constructor(connection: ActorConnection, clock: Clock) {
     this.#connection = connection;
     this.#clock = clock;
-    const send = async ({ command, deadline }: Call) => this.#send(command, deadline.nextOptions());
     this.#batcher = new ShardSequencer({
       router: {
         route: ({ message, done }) =>
-          void send(message).then(
+          void this.#sendQueued(message).then(
             (value) => done({ value }),
             (error: unknown) => done({ error }),
           ),
@@ -133,6 +142,19 @@ class DirectConnection implements BatchingConnection {
   #isBatchable(command: Command): boolean {
     if (storedKindOf(command) === undefined) return this.#supportsBatches;
     return this.#supportsBatchedSends && 'events' in command && command.events.length <= 1;
+  }
+
+  async #sendQueued({ command, deadline, parts, neededMs = 0 }: Call): Promise<unknown> {
+    const options = deadline.nextOptions();
+    if ((options.timeoutMs ?? Infinity) < neededMs) throw overloadError();
+    if (parts === undefined) return this.#send(command, options);
+    const workMsMax = workShare * Math.min(defaultTimeoutMs, options.timeoutMs ?? Infinity);
+    const [batch, startMs] = [{ ...command, workMsMax }, this.#clock.monotonicMs()];
+    const result = (await this.#send(batch, options)) as BatchResult;
+    const { length } = result.results;
+    const stepMs = (this.#clock.monotonicMs() - startMs) / Math.max(1, length);
+    for (const call of parts.slice(length)) call.neededMs = 2 * stepMs;
+    return result;
   }
 
   async #send(command: Command, options: CallOptions | undefined): Promise<unknown> {

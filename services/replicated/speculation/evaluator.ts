@@ -18,6 +18,7 @@ import { callsAt } from '../results/seals.js';
 import type { SlowSteps } from '../results/slowSteps.js';
 import { limits } from '../sandbox/limits.js';
 import { storedKindOf } from '../state/commandCodec.js';
+import type { BatchCommand } from '../state/instanceCommand.js';
 import { noCodeReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { headOf } from '../state/stateText.js';
@@ -59,6 +60,13 @@ const sealBytesMax = 512 * 1024;
 const sweepMsMax = 50;
 /** A batch ends once its steps have taken this long, so that other entries get their turn. */
 const batchMsMax = 100;
+
+function workMsMaxOf({ isDivisible, commands: [first] }: EntryRecord['calls']): number {
+  const kind = storedKindOf(first);
+  if (isDivisible === true || kind === 'send') return batchMsMax;
+  const ms = kind === 'batch' ? (first as BatchCommand).workMsMax : undefined;
+  return typeof ms === 'number' ? ms : Infinity;
+}
 
 export class Evaluator implements StepRunner {
   readonly #host: EvaluatorHost;
@@ -166,10 +174,7 @@ export class Evaluator implements StepRunner {
 
   /** Half of the entry's room is left for the remaining steps of the current command. */
   #mustEndBatch({ bytes, clientMs, calls }: EntryRecord): boolean {
-    // A `batch` command is short, and its sender's later commands would overtake its rest.
-    const isLong =
-      clientMs >= batchMsMax &&
-      (calls.isDivisible === true || storedKindOf(calls.commands[0]) === 'send');
+    const isLong = clientMs >= batchMsMax && clientMs >= workMsMaxOf(calls);
     if (!isLong && bytes < limits.resultBytesPerEntryMax / 2) return false;
     const { code, isFromClient } = this.#host.view.context;
     return isFromClient && code.mayEndBatches;

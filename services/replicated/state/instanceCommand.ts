@@ -56,6 +56,8 @@ export interface BatchCommand {
   readonly kind: 'batch';
   /** A `send` needs feature level 6, and has at most one event. */
   readonly commands: readonly (InstanceCommand | Stored<SendCommand>)[];
+  /** From feature level 7 on, the leader ends the batch once its steps have taken this many ms. */
+  readonly workMsMax?: number;
 }
 
 export interface BatchResult {

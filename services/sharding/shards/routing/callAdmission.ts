@@ -27,6 +27,8 @@ export class CallAdmission {
   refuseLate(calls: readonly RoutedCall[], nowMs: number, wereRefused = false): void {
     const [latestMs, earlierMs] = this.#roundTripsMs;
     const neededMs = 1.5 * Math.min(roundTripMsMax, latestMs, earlierMs);
+    // The calls share an error, because its stack trace is the costliest part of a refusal.
+    let error: RaftError | undefined;
     for (const call of calls) {
       if (call.isRedirected || !call.checkOpen(nowMs)) continue;
       const { startMs, timeoutMs, deadlineMs } = call;
@@ -34,7 +36,7 @@ export class CallAdmission {
         ? (deadlineMs ?? startMs + timeoutMs) - nowMs < shortTimeoutMs
         : (deadlineMs ?? Infinity) - nowMs < Math.min(neededMs, timeoutMs / 2);
       if (this.shedder.sheds(startMs, timeoutMs, nowMs) || isLate)
-        call.settle({ error: new RaftError('RAFT_OVERLOADED', 'notDone', overloadRefusal.reason) });
+        call.settle({ error: (error ??= overloadError()) });
     }
   }
 
@@ -47,6 +49,10 @@ export class CallAdmission {
     }
     return ms;
   }
+}
+
+export function overloadError(): RaftError {
+  return new RaftError('RAFT_OVERLOADED', 'notDone', overloadRefusal.reason);
 }
 
 export function isRefusedForOverload(response: Settled): boolean {
