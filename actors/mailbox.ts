@@ -70,7 +70,14 @@ export class Mailbox {
     if (this.#isClosed) return;
     this.#options.time.timers.checkOverdue(event.atMs);
     this.#events.push(event);
-    this.drain();
+    this.#drainSoon();
+  }
+
+  /** Posts an event for the mailbox's own tick, so that its entry shares a write with its seal. */
+  postSoon(event: ServerEvent): void {
+    if (this.#isClosed || this.has(event.type)) return;
+    this.#events.push(event);
+    this.flushSoon();
   }
 
   /** Posts an event ahead of the waiting ones, for a caller that has predicted its effect. */
@@ -84,6 +91,7 @@ export class Mailbox {
   postNow(event: ServerEvent): void {
     invariant(!this.#isBusy, 'One Step at a Time', `${event.type} was posted during a step`);
     this.post(event);
+    if (this.#events.length > 0) this.drain();
   }
 
   /** Whether an event of this type is waiting. */
@@ -100,7 +108,14 @@ export class Mailbox {
     } finally {
       this.#isBusy = false;
     }
-    if (this.#events.length > 0) this.drain();
+    if (this.#events.length > 0) this.#drainSoon();
+  }
+
+  /** Drains at once, unless queued proposals must be run first, to share their seal's write. */
+  #drainSoon(): void {
+    const { length } = this.#pendingProposals;
+    if (length > 0 && this.#options.lookAhead().hasWork(length)) this.flushSoon();
+    else this.drain();
   }
 
   /** Queues a proposal, and returns the log index at which it will be appended. */

@@ -177,7 +177,9 @@ export class ServerActor {
       onTickDue: () => {
         // While a tick waits for its decision, further ones would only cost commits.
         if (this.#lookAhead.isActive && this.#lastTickIndex > this.lastApplied) return;
-        this.#mailbox.post({ type: 'tickDue', atMs: clock.monotonicMs() });
+        const event = { type: 'tickDue', atMs: clock.monotonicMs() } as const;
+        if (this.#lookAhead.isActive) this.#mailbox.postSoon(event);
+        else this.#mailbox.post(event);
       },
       runGuarded: (run) => this.#runGuarded(run),
     });

@@ -20,6 +20,7 @@ import {
   settledConfiguration,
   votersOf,
 } from '../machines/membershipChange.js';
+import { overloadRefusal } from '../machines/outcome.js';
 import {
   afterAccepted,
   afterChunkSent,
@@ -239,6 +240,7 @@ describe('a client', () => {
     return [
       { ...answered, answer: { type: 'done', index: 7, bytes } },
       { ...answered, answer: { type: 'notDone', reason: 'no' } },
+      { ...answered, answer: overloadRefusal },
       { ...answered, answer: { type: 'expired', reason: 'gone' } },
       { ...answered, attempt: attempts - 1, answer: { type: 'unknown', reason: 'late' } },
     ];

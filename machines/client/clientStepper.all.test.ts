@@ -10,6 +10,7 @@ import {
   type StepListener,
   threw,
 } from '../../properties/testSupport/harnesses/clientHarness.js';
+import { overloadRefusal } from '../outcome.js';
 import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';
 
@@ -59,13 +60,21 @@ const submitActions = fc
 const respondActions = fc
   .tuple(
     fc.integer({ min: 1, max: 6 }),
-    fc.constantFrom(...Array<'done'>(5).fill('done'), 'threw', 'notDone', 'unknown', 'expired'),
+    fc.constantFrom(
+      ...Array<'done'>(5).fill('done'),
+      'threw',
+      'notDone',
+      'unknown',
+      'expired',
+      'overloaded',
+    ),
   )
   .map(
     ([age, type]): Action =>
       (stage) => {
         if (stage.sends.length < age) return;
         if (type === 'done') stage.answer(-age, done(100 + stage.sends.length));
+        else if (type === 'overloaded') stage.answer(-age, overloadRefusal);
         else stage.answer(-age, type === 'threw' ? threw : refused(type));
       },
   );
