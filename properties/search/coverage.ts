@@ -33,6 +33,7 @@ export const rareTransitions: readonly string[] = [
   'completing: chunk line 1',
   'completing: chunk line 2',
   'completing: snapshotFailed line 1',
+  'client: answered line 3',
 ];
 
 /** A campaign of at least this many runs must take every reachable transition that is not rare. */

@@ -362,6 +362,16 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     { founders: 3 },
   ),
 
+  // The first leader comes late and commits slowly, so the oldest commands cannot finish in time.
+  'client: answered line 3': threeServerSchedule(
+    2_500,
+    [0, 1, 2].flatMap((server) => [1, 2].map((n) => slowLink(0, server, (server + n) % 3, 30))),
+    {
+      settings: { electionTimeoutMinMs: 1_200, electionTimeoutMaxMs: 1_500 },
+      load: Array.from({ length: 100 }, (_, n) => ({ at: 6 * n, client: 5, command: 1 })),
+    },
+  ),
+
   // A client stops, and its request to close the session gets no response.
   'closing: wake line 1': threeServerSchedule(
     1_500,
