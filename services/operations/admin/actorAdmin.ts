@@ -132,7 +132,7 @@ export interface ActivityDescription {
   readonly phase: 'waiting' | 'running' | 'backoff' | 'suspended';
   /** In the phase `waiting`: the reason. */
   readonly waitsFor?: ActivityWait;
-  /** The worker that runs the attempt. Absent if the leader does. */
+  /** The worker that runs the attempt, or was lost with it. Absent if the leader does. */
   readonly worker?: string;
   /** The number of attempts that have started, and how many of them failed and were retried. */
   readonly attempt: number;

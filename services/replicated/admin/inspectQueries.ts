@@ -186,7 +186,7 @@ function describeActivity(
     ...(input !== undefined && JSON.stringify(input).length <= payloadLengthMax && { input }),
     phase: isSuspended ? 'suspended' : phase,
     ...(waitsFor && !isSuspended && { waitsFor }),
-    ...(claim?.worker !== undefined && !isSuspended && !waitsFor && { worker: claim.worker }),
+    ...(claim?.worker !== undefined && !isSuspended && !claim.isOffer && { worker: claim.worker }),
     attempt,
     failures,
     ...(uid !== undefined && { idempotencyKey: uid }),
