@@ -16,7 +16,10 @@ export interface Script {
 const scripts = new Map<string, Script>();
 
 function parse(source: string): Syntax {
-  const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);
+  // Any file of the package will do. This form keeps the build from inserting a URL for this one,
+  // which a browser's bundler would look for.
+  const { url } = import.meta;
+  const require = process.getBuiltinModule('node:module').createRequire(url);
   const transform = require(
     require.resolve('jiti/package.json').replace(/package\.json$/u, 'dist/babel.cjs'),
   );
