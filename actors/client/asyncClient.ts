@@ -3,6 +3,7 @@
 import type { CallFailureCause, CallOutcome } from '../../machines/client/clientContext.js';
 import { type Codec, jsonCodec } from '../applying/stateMachine.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
+import { defaultTimeoutMs } from '../time/retry.js';
 import { sendInEnvelope } from './envelope.js';
 import { SessionClient, type SessionClientOptions } from './sessionClient.js';
 import { WatchRequests } from './watchRequests.js';
@@ -50,7 +51,6 @@ interface PendingCall {
   readonly reject: (error: unknown) => void;
 }
 
-export const defaultTimeoutMs = 5_000;
 export const defaultCommandBytesMax = 8 * 1024 * 1024;
 
 const errorCodeByCause: Readonly<Record<CallFailureCause, RaftErrorCode>> = {

@@ -89,14 +89,17 @@ export class AdmissionQueue {
    */
   submit(request: ForwardRequest, timeoutMs: number, respond: Respond): Respond | undefined {
     if (this.#lanes.size > 0) this.#checkLeadership();
-    if (request.kind === 'closeSession' && this.#lanes.has(request.sessionId))
-      return void this.#enqueue(request, Infinity, respond);
+    if (request.kind === 'closeSession' && this.#lanes.has(request.sessionId)) {
+      this.#enqueue(request, Infinity, respond);
+      return undefined;
+    }
     if (!isCommandKind(request.kind) || !this.#server.isLeader) return respond;
     const lacksMemory = this.#lacksMemory(request);
     if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
       return this.#admit(request, respond);
     if (!lacksMemory && this.#isUrgent(request)) return respond;
-    return void this.#enqueue(request, timeoutMs, respond);
+    this.#enqueue(request, timeoutMs, respond);
+    return undefined;
   }
 
   rejectAll(reason: string): void {

@@ -133,3 +133,6 @@ export async function pollUntil<T>(
     await sleep(clock, backoffMs(policy, retryCount));
   }
 }
+
+/** How long a call may take with all its retries, unless it names a timeout, in ms. */
+export const defaultTimeoutMs = 5_000;

@@ -427,8 +427,8 @@ export class AuditedModel implements Model {
         this.#unprovenActions.add(`the action ${type}`);
     } catch (error) {
       this.maySkipEvents = true;
-      const message =
-        `the action ${type} may throw "${messageOf(error)}"; ` + `correct it, or ${provideRemedy}`;
+      const problem = `the action ${type} may throw "${messageOf(error)}"`;
+      const message = `${problem}; correct it, or ${provideRemedy}`;
       if (!this.#errorGaps.has(type)) this.#errorGaps.set(type, message);
       this.#skipEffect(this.#errorGaps.get(type)!);
     }

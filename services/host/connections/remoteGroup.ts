@@ -16,12 +16,11 @@
  */
 
 import { sessionLimits } from '../../../actors/applying/sessions.js';
-import { defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
+import { backoffMs, defaultTimeoutMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
 import { isOverloadRefusal } from '../../../machines/outcome.js';

@@ -6,11 +6,12 @@
  * A group without shards knows only the `batch` command. A batch has at most one event for each
  * instance. Nothing is redirected, so a command need not wait for the result of an earlier one.
  */
-import { type CallOptions, defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../actors/client/deadline.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { overloadError } from '../../sharding/shards/routing/callAdmission.js';
 import type { Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';

@@ -1,6 +1,6 @@
 /** The connection of `connect` and `serveMachines` to the instances of all groups. */
-import { defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { type Groups, RoutedConnection } from '../../sharding/shards/routing/routedConnection.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { shardsOfRequest } from '../sharding/shardsOfRequest.js';

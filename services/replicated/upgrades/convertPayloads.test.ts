@@ -66,11 +66,18 @@ async function start(options: object = {}) {
   await settle(v1.actor(connection, 'm', 'to').start());
   await deployment.deploy(v2);
   return {
-    ...{ world, edition, v1, v2, deployment, connection, settle, send },
+    world,
+    edition,
+    v1,
+    v2,
+    deployment,
+    connection,
+    settle,
+    send,
     upgrade: () => settle(v2.upgrade(connection)),
     repair: (operation: 'pause' | 'resume' | 'forget' | 'retry', key = 'k') =>
       settle(actorAdmin(connection)[operation]({ machine: 'm', key })),
-    async finish() {
+    finish: async () => {
       for (const finish of world.finish.splice(0)) finish();
       await deployment.wait(200);
     },

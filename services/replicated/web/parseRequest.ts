@@ -1,6 +1,6 @@
 /** Validates the body of a request. Only the fields that are copied here reach the cluster. */
 import type { EventObject } from 'xstate';
-import { defaultTimeoutMs } from '../../../actors/client/asyncClient.js';
+import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { pack, unpack } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
 import { badRequest } from './clientError.js';

@@ -7,14 +7,11 @@
  * its commands before it runs any, so a rejected batch has no effect.
  */
 
-import {
-  defaultTimeoutMs,
-  type InternalCallOptions,
-} from '../../../../actors/client/asyncClient.js';
+import type { InternalCallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
-import { scheduleRetry } from '../../../../actors/time/retry.js';
+import { defaultTimeoutMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import { maxOf } from '../../../../machines/arrays.js';
 import {
   parseRedirect,

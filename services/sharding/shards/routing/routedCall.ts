@@ -4,11 +4,11 @@
  *
  * Invariant: a call that has ended is never sent, so the outcome `notDone` is reliable.
  */
-import { defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
 import { timerMsMax } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { ShardElsewhere, type ShardObjection } from '../../shardable/shardable.js';
 import type { ShardRequest } from './shardRequest.js';
 

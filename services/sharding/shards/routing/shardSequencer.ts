@@ -12,9 +12,9 @@
  *
  * This is the one batcher of all clients. Each supplies the format of its batches (`Batching`).
  */
-import { defaultTimeoutMs } from '../../../../actors/client/asyncClient.js';
 import { LoadShedder } from '../../../../actors/overload/loadShedder.js';
 import type { Clock } from '../../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { filledArray, pushAll } from '../../../../machines/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
