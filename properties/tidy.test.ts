@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const ignoredFolders = new Set(['.git', 'node_modules', 'dist', '.build', 'data', 'coverage']);
+const ignoredFolders = /^(?:node_modules|dist|data|coverage|\.(?!ci$).*)$/u;
 
 interface File {
   readonly path: string;
@@ -50,7 +50,7 @@ function folderOf(path: string): string {
 function filesBelow(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
-    if (ignoredFolders.has(entry.name)) return [];
+    if (ignoredFolders.test(entry.name)) return [];
     return entry.isDirectory() ? filesBelow(path) : [relative(root, path)];
   });
 }

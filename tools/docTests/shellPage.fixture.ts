@@ -92,9 +92,10 @@ export class ShellPage {
 
   /** Copies the repository into the folder, like a fresh clone. */
   checkOut(): void {
-    const excluded = new Set(['node_modules', '.git', 'data']);
+    // Other tests create and remove hidden folders meanwhile.
+    const excluded = /^(?:node_modules|data|reports|\.(?!(?:build|ci|gitignore|npmrc)$).*)$/u;
     for (const name of readdirSync(root)) {
-      if (excluded.has(name) || name.startsWith('.documents-')) continue;
+      if (excluded.test(name)) continue;
       cpSync(path.join(root, name), this.#pathOf(name), {
         recursive: true,
         preserveTimestamps: true,

@@ -42,7 +42,7 @@ export class SampleTests {
     this.#chosenFiles = chosenFiles;
     this.#copy = mkdtempSync(path.join(tmpdir(), 'raftchart-mutant-'));
     const filter = (file: string) =>
-      !/^(?:\.git|data|reports)$|node_modules$/u.test(path.relative(project, file));
+      !/^(?:\.git|\.\w+-\w{6}|data|reports)$|node_modules$/u.test(path.relative(project, file));
     cpSync(project, this.#copy, { recursive: true, filter });
     symlinkSync(path.join(project, 'node_modules'), path.join(this.#copy, 'node_modules'));
   }
