@@ -43,6 +43,7 @@ it('a free slot goes to the activity with the fewest, and then to the oldest', (
 
 it.each([
   [8, {}],
+  [2, { concurrency: 1 }],
   [1, { timeoutMs: 50, retry: { attempts: 1_000, delayMs: 1, factor: 1 } }],
 ])('%i slots run a payment while webhooks hang with %j', async (concurrency, options) => {
   const running = (work: () => Promise<unknown>) =>

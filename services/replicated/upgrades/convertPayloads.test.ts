@@ -216,6 +216,41 @@ describe('migratePayloads', () => {
     expect(await sum()).toBe(1_000);
   });
 
+  it('does not deliver a message whose function is dropped, and tells its sender', async () => {
+    const { edition, v1, v2, deployment, send, repair, upgrade, sum } = await start();
+    await repair('pause', 'to');
+    await send(v1, { type: 'tell' });
+    await upgrade();
+    await deployment.deploy(edition(2, {}));
+    await repair('resume', 'to');
+    await deployment.deploy(v2);
+    await repair('retry');
+    expect([await sum('to'), await sum()]).toEqual([0, -500]);
+  });
+
+  it('remembers a function that was added to a version later', async () => {
+    const { edition, v1, deployment, send, upgrade } = await start({ migratePayloads: {} });
+    await upgrade();
+    await deployment.deploy(edition(2, { migratePayloads: { m: { events: { book } } } }));
+    await deployment.deploy(edition(3, {}));
+    await expect(send(v1, { type: 'book', amount: 5 })).rejects.toMatchObject({ reason: 'unfit' });
+  });
+
+  it('the check refuses code with which a group would skip a function', async () => {
+    const { edition, v2, connection, settle, upgrade } = await start();
+    const behind = await settle(actorAdmin(connection).dump({}));
+    await upgrade();
+    const ahead = await settle(actorAdmin(connection).dump({}));
+    const check = (options: object, first: object, second: object) => {
+      const dump = async ({ cursor }: any) => (cursor ? second : { ...first, cursor: '2' });
+      return findUnfitInstances(edition(3, options), { dump } as never);
+    };
+    await expect(check({}, behind, ahead)).rejects.toThrow('finish the deploy of version 2');
+    await expect(check({}, ahead, behind)).rejects.toThrow('finish the deploy of version 2');
+    expect(await check({ before: v2 }, behind, ahead)).toMatchObject({ unfit: [] });
+    expect(await check({}, ahead, ahead)).toMatchObject({ unfit: [] });
+  });
+
   it('keeps an outcome for `retry` until its dropped function is back', async () => {
     const { world, edition, v1, v2, deployment, send, repair, upgrade, finish, sum } =
       await start();

@@ -20,7 +20,7 @@ import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSn
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions } from './droppedConversions.js';
+import { assertKeepsConversions, conversionsOf } from './droppedConversions.js';
 import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 import { isLeftBehind, reasonOf } from './upgrader.js';
@@ -50,7 +50,8 @@ export interface FitReport {
 /**
  * Adapts each instance to `machines`, as an upgrade would, and reports those that could not follow.
  * `source` is the bytes of a backup, or the result of `actorAdmin`. Rejects with RAFT_VERSION if
- * the data has a newer version, or comes from an earlier release and `machines` lack its version.
+ * the data has a newer version, or comes from an earlier release and `machines` lack its version,
+ * or if a group would skip a function of `migratePayloads` that another group has used.
  *
  * @example
  * const { unfit } = await findUnfitInstances(machines, actorAdmin(server));
@@ -104,6 +105,8 @@ class FitCheck {
   readonly #addresses = new Set<string>();
   readonly #unfit = new Map<string, UnfitInstance>();
   readonly #removedActivities = new Set<string>();
+  /** The charts of some group at each version. */
+  readonly #chartsByVersion = new Map<number, StoredCharts>();
   #version: number;
   #timeoutCount = 0;
   /** The growth of the group whose instances are being added. */
@@ -122,6 +125,8 @@ class FitCheck {
     if (group.charts === undefined || group.release > this.#releases.newest.version)
       this.#assertHasVersion(group.release);
     this.#version = Math.min(this.#version, group.release);
+    if (group.charts !== undefined) this.#chartsByVersion.set(group.release, group.charts);
+    this.#assertSkipsNoConversion();
     this.#addRemovedActivities(group);
     for (const instance of instances) {
       if (this.#timeoutCount >= timeoutsMax) return;
@@ -158,6 +163,21 @@ class FitCheck {
           supports(rules, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
         if (isComparable && !kept.has(key))
           this.#removedActivities.add(`${chart.publicName}/${logicNameOf(source)}`);
+      }
+    }
+  }
+
+  /** A group that has missed a deploy cannot know what that version converts, but the others do. */
+  #assertSkipsNoConversion(): void {
+    const [release, from] = [this.#releases.newest, this.#version];
+    const charts = [...this.#chartsByVersion.values()].flatMap((it) => it.packed.active.charts);
+    for (const { name, publicName, conversions = {} } of charts) {
+      const kept = conversionsOf(release, name).conversions;
+      for (const [path, version] of Object.entries(conversions)) {
+        if (version <= from || (kept?.[path] ?? 0) > from || !release.machines.has(name)) continue;
+        const option = `migratePayloads.${publicName}.${path}`;
+        const remedy = `finish the deploy of version ${version}, or keep ${option}`;
+        throw new RaftError('RAFT_VERSION', 'notDone', `a group is at version ${from}: ${remedy}`);
       }
     }
   }

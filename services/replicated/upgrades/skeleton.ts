@@ -46,7 +46,13 @@ export function chartSetOf(release: MachineRelease): ChartSet {
     ...conversionsOf(release, chart.name),
   });
   const { version } = release;
-  set = { id: hashOf([version, charts, transitions]), version, charts: charts.map(withEvents) };
+  // Release 0.5.0 converts no payloads, so its ids stay valid.
+  const converted = charts.flatMap(({ name }) => {
+    const { conversions = {} } = conversionsOf({ ...release, earlier: undefined }, name);
+    return Object.keys(conversions).map((path) => `${name} ${path}`);
+  });
+  const id = hashOf([version, charts, transitions, ...converted.sort()]);
+  set = { id, version, charts: charts.map(withEvents) };
   setsByRelease.set(release, set);
   return set;
 }

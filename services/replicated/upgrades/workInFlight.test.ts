@@ -187,6 +187,40 @@ it.each([
   else expect((await send('look')).snapshot.context).toEqual(expected);
 });
 
+it.each([
+  ['a rollback of the workers', 'charge 1'],
+  ['the deploy of the servers', 'charge 2'],
+])('an attempt that has lost two workers with its code waits until %s', async (_, expected) => {
+  const calls: string[] = [];
+  const edition = (version: number) => {
+    const src = activity(() => new Promise(() => void calls.push(`charge ${version}`)));
+    return machinesOf({ invoke: { id: 'charge', src } }, { version });
+  };
+  const { deployment, send } = await start(edition(1));
+  const clock = exactClock(deployment.cluster.simulation.surroundings.clock);
+  /** Returns the function that cuts the worker off. */
+  const addWorker = async (version: number) => {
+    const connection = Object.assign(deployment.cluster.program().client, { clock });
+    const worker = startWorker(edition(version), connection, { leaseMs: 1_000, log() {} });
+    await deployment.settle(worker.ready);
+    return () => Object.assign(connection, { execute: () => new Promise(() => {}) });
+  };
+  for (let loss = 0; loss < 2; loss++) {
+    const cutOff = await addWorker(1);
+    await send('look');
+    await deployment.wait(200);
+    cutOff();
+    await deployment.wait(1_500);
+  }
+  await addWorker(2);
+  await deployment.wait(500);
+  const described = actorAdmin(deployment.connection).describe({ machine: 'm', key: 'k' });
+  expect(await deployment.settle(described)).toMatchObject({ activities: [{ waitsFor: 'code' }] });
+  await (expected === 'charge 1' ? addWorker(1) : deployment.deploy(edition(2)));
+  await deployment.wait(2_000);
+  expect(calls).toEqual(['charge 1', 'charge 1', expected]);
+});
+
 const count = { actions: assign(({ context }: any) => ({ count: context.count + 1 })) };
 
 it('an event that the chart does not know keeps its id until a deploy adds it', async () => {
