@@ -7,7 +7,7 @@
 import { maxOf, minOf } from '../machines/arrays.js';
 import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
-import { type KvHistoryOptions, kvHistory } from '../sim/linearizability/kvHistory.js';
+import { type KvHistoryOptions, kvHistory } from '../sim/testSupport/kvHistory.js';
 import { median } from './percentile.js';
 import { formatNumber, type Print, tableLines } from './table.js';
 

@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { needs } from '../properties/testSupport/programs.js';
 import type { Film } from '../sim/analysis/runRecording.js';
+import { drawBesideSource } from '../tools/pictures/chartWithSource.js';
 import { toHtml } from '../ui/runPage/toHtml.js';
 import { toSvg as runToSvg } from '../ui/runPage/toSvg.js';
 import { chromiumProgram, launchChromium } from '../ui/testSupport/browser.fixture.js';
 import { brokenFilm } from '../ui/testSupport/pageFilms.fixture.js';
 import { chartOf } from './chart.js';
-import { drawBesideSource } from './drawing/chartWithSource.js';
 import { toOverviewSvg, toSvg } from './drawing/toSvg.js';
 import { toScxml } from './formats/toScxml.js';
 

@@ -9,8 +9,8 @@ import * as election from '../machines/rules/election.js';
 import type { server } from '../machines/server.js';
 import { type ExploreOptions, explore } from '../sim/explore/explore.js';
 import { benign } from '../sim/schedule.js';
-import { allMutants } from './mutants/allMutants.js';
-import { provide } from './mutants/mutant.js';
+import { allMutants } from './testSupport/mutants/allMutants.js';
+import { provide } from './testSupport/mutants/mutant.js';
 import { busySchedule, start } from './testSupport/runs/busyRun.js';
 
 function machineOf(id: string): typeof server {

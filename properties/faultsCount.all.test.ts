@@ -9,12 +9,16 @@ import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
 import { requiredOfLongCampaigns, requiredSituations } from './laws/requiredSituations.js';
-import { type Mutant, provide, withMutant } from './mutants/mutant.js';
-import { commandsEvery, faultFree, mutantSchedules } from './mutants/mutantSchedules.js';
 import { type Campaign, campaign } from './search/campaign.js';
 import { play } from './search/play.js';
 import { faultAt } from './search/scheduleBuilders.js';
 import { faultKinds, type Schedules, schedules } from './search/schedules.js';
+import { type Mutant, provide, withMutant } from './testSupport/mutants/mutant.js';
+import {
+  commandsEvery,
+  faultFree,
+  mutantSchedules,
+} from './testSupport/mutants/mutantSchedules.js';
 import { sampleOf, triesAll } from './testSupport/sampling.js';
 
 /** The kinds that cause no such situation in a short campaign, each with the reason. */

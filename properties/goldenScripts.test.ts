@@ -7,7 +7,6 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { withMutant } from './mutants/mutant.js';
 import { runScript } from './testSupport/golden/goldenCommands.js';
 import {
   intactMachines,
@@ -21,6 +20,7 @@ import {
   printScript,
   type ScriptResult,
 } from './testSupport/golden/goldenScript.js';
+import { withMutant } from './testSupport/mutants/mutant.js';
 
 const folder = fileURLToPath(new URL('scripts', import.meta.url));
 const topics = [

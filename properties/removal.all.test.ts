@@ -37,7 +37,6 @@ import { timers } from '../machines/timers.test.js';
 import { transfers } from '../machines/transfer.test.js';
 import { takingOver } from '../machines/transferTarget.test.js';
 import { votes } from '../machines/votes.test.js';
-import { redundantParts } from './mutants/equivalentMutants.js';
 import type { Cases } from './testSupport/charts/cases.js';
 import {
   type ChartMutant,
@@ -52,6 +51,7 @@ import {
   type ServerSetup,
   type StartServer,
 } from './testSupport/charts/serverHarness.js';
+import { redundantParts } from './testSupport/mutants/equivalentMutants.js';
 import { sampleOf, triesAll } from './testSupport/sampling.js';
 
 const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };

@@ -1,6 +1,7 @@
 /**
  * Shows that each check of the scenario table can fail, by playing rows with a bug or a bad setup.
  */
+
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../actors/applying/applier.js';
 import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
@@ -12,16 +13,17 @@ import { rule } from '../machines/rule.js';
 import * as following from '../machines/rules/following.js';
 import * as leading from '../machines/rules/leading.js';
 import * as reading from '../machines/rules/reads.js';
-import { type KvCommand, kvMachine } from './labScenarios/lab/kvMachine.js';
-import { playScenario } from './labScenarios/lab/runScenario.js';
 import type { Scenario } from './labScenarios/lab/scenario.js';
-import { scenarios } from './labScenarios/raft/scenarios.js';
-import { type Mutant, provide, withMutant } from './mutants/mutant.js';
+import { type KvCommand, kvMachine } from './testSupport/labScenarios/lab/kvMachine.js';
+import type { LabCluster } from './testSupport/labScenarios/lab/labCluster.js';
+import { playScenario } from './testSupport/labScenarios/lab/runScenario.js';
+import { scenarios } from './testSupport/labScenarios/raft/scenarios.js';
+import { type Mutant, provide, withMutant } from './testSupport/mutants/mutant.js';
 
 interface ScenarioMutant extends Pick<Mutant, 'machine' | 'part'> {
   readonly rows: readonly string[];
   readonly bug: string;
-  readonly change?: Partial<Scenario>;
+  readonly change?: Partial<Scenario<LabCluster>>;
   readonly failure: RegExp;
 }
 

@@ -11,9 +11,9 @@ import { IncomingMoves } from '../services/sharding/shards/moves/incomingMoves.j
 import { Rebalancer } from '../services/sharding/shards/moves/rebalancer.js';
 import type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
 import { ShardTable } from '../services/sharding/shards/shardTable.js';
-import { playShardScenario } from './labScenarios/shards/shardScenario.js';
-import { shardScenarios } from './labScenarios/shards/shardScenarios.js';
-import { type Mutant, withMutant } from './mutants/mutant.js';
+import { playShardScenario } from './testSupport/labScenarios/shards/shardScenario.js';
+import { shardScenarios } from './testSupport/labScenarios/shards/shardScenarios.js';
+import { type Mutant, withMutant } from './testSupport/mutants/mutant.js';
 import { triesAll } from './testSupport/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {

@@ -37,7 +37,10 @@ const commentsAndStrings = new RegExp(
 
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
-  const isTest = /\.(test|contract|fixture)\.[jt]s$/u.test(path) || path.includes('/testSupport/');
+  // Mutants and lab scenarios run in virtual time, and follow the stricter rules of the product.
+  const isTest = /\.(test|contract|fixture)\.[jt]s$|\/testSupport\/(?!mutants|labScenarios)/u.test(
+    path,
+  );
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));
@@ -223,7 +226,7 @@ describe('imports', () => {
   });
 
   it('of shipped code never refer to test code', () => {
-    const product = shipped.filter(({ path }) => !path.startsWith('properties/mutants/'));
+    const product = shipped.filter(({ path }) => !/^(?:tools|bench)\/|\/testSupport\//u.test(path));
     expect(
       matchingLines(product, /from '.*(\.(test|contract|fixture)\.js|\/testSupport\/)/u),
     ).toEqual([]);
@@ -441,7 +444,10 @@ describe('tests that share a process', () => {
 });
 
 describe('tests must pass on a busy machine, so they', () => {
-  const tests = files.filter(({ path, isTest }) => isTest && path !== 'properties/tidy.test.ts');
+  // A `.jsx` file runs in a browser, which has no `eventually`.
+  const tests = files.filter(
+    ({ path, isTest }) => isTest && !/\/tidy\.test\.ts$|\.jsx$/u.test(path),
+  );
   const isIn = (...paths: readonly string[]) => {
     const pathSet = new Set(paths);
     return ({ path }: File) => pathSet.has(path);

@@ -5,14 +5,11 @@
 import type { server } from '../../machines/server.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { runMsMax } from '../../ui/playground/edits.js';
-import { knownBugs } from '../../ui/playground/knownBugs.js';
 import type { Recording } from '../../ui/playground/recording.js';
 import { recordScenario } from '../../ui/playground/recordScenario.js';
 import { allLaws } from '../laws/allLaws.js';
-import { readMutants } from '../mutants/reads.js';
-import { replicationMutants } from '../mutants/replication.js';
-import { voteMutants } from '../mutants/votes.js';
 import { runningSum } from '../search/play.js';
+import { buggyMachines } from './buggyMachines.js';
 
 /**
  * Returns the server's machine with the named bug injected, or undefined if no bug is named.
@@ -20,11 +17,8 @@ import { runningSum } from '../search/play.js';
  */
 export function machineWith(bug: string | undefined): typeof server | undefined {
   if (bug === undefined) return undefined;
-  const mutant = [...voteMutants, ...replicationMutants, ...readMutants].find(
-    ({ id }) => id === bug && knownBugs.some((known) => known.id === id),
-  );
-  if (mutant?.machine === undefined) throw new RangeError('it names an unknown bug');
-  return mutant.machine;
+  if (!Object.hasOwn(buggyMachines, bug)) throw new RangeError('it names an unknown bug');
+  return buggyMachines[bug];
 }
 
 const listLimits = { windows: 500, load: 2_000, deviations: 2_000 } as const;

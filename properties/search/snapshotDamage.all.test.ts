@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { rule } from '../../machines/rule.js';
 import { noChange } from '../../machines/rules/terms.js';
-import { provide } from '../mutants/mutant.js';
+import { provide } from '../testSupport/mutants/mutant.js';
 import { type Case, drawn } from './campaign.js';
 import { play } from './play.js';
 import { faultKinds, schedules } from './schedules.js';

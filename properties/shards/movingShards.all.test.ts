@@ -11,7 +11,7 @@ import {
   shardDirections,
   shardedSums,
   shardView,
-} from '../mutants/shardSearch/runShardSchedule.js';
+} from '../testSupport/mutants/shardSearch/runShardSchedule.js';
 import { sampleOf, triesAll } from '../testSupport/sampling.js';
 
 /** Picks `count` evenly spaced moments. */

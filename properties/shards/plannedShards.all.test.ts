@@ -11,14 +11,14 @@ import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedul
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
-import { sumShardCount } from '../mutants/shardSearch/expiringSums.js';
+import { sumShardCount } from '../testSupport/mutants/shardSearch/expiringSums.js';
 import {
   playShards,
   shardDirections,
   shardedSums,
   shardLaws,
   shardView,
-} from '../mutants/shardSearch/runShardSchedule.js';
+} from '../testSupport/mutants/shardSearch/runShardSchedule.js';
 import { planConvergence } from '../testSupport/runs/planConvergence.js';
 import { triesAll } from '../testSupport/sampling.js';
 

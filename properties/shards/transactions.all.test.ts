@@ -2,8 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { moveCommand } from '../mutants/shardSearch/runShardSchedule.js';
-import { allReads, transactionsRun } from '../mutants/transactionSearch/runTransactionSchedule.js';
+import { moveCommand } from '../testSupport/mutants/shardSearch/runShardSchedule.js';
+import {
+  allReads,
+  transactionsRun,
+} from '../testSupport/mutants/transactionSearch/runTransactionSchedule.js';
 
 describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];

@@ -9,7 +9,7 @@ import {
   openPage,
 } from './testSupport/reactPage.fixture.js';
 
-const script = fileURLToPath(new URL('reactHooks.jsx', import.meta.url));
+const script = fileURLToPath(new URL('testSupport/reactHooks.jsx', import.meta.url));
 
 /** The globals that the page exposes. */
 interface Scenarios {

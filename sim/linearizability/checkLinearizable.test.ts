@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../properties/testSupport/sampling.js';
+import { kvHistory } from '../testSupport/kvHistory.js';
 import { checkLinearizable, explanationOf } from './checkLinearizable.js';
 import { type KvInput, type KvValue, kv } from './kv.js';
-import { kvHistory } from './kvHistory.js';
 import type { Model } from './model.js';
 import { isDone, type Operation } from './operation.js';
 import { type RegisterInput, type RegisterOutput, register } from './register.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { kvHistory } from '../testSupport/kvHistory.js';
 import { checkLinearizable } from './checkLinearizable.js';
 import { kv } from './kv.js';
-import { kvHistory } from './kvHistory.js';
 import type { Operation } from './operation.js';
 import { type RegisterInput, type RegisterOutput, register } from './register.js';
 

@@ -17,10 +17,12 @@ const randomRunCount = 300;
 const aftermathMs = 600;
 
 const { id, sources } = (await json(process.stdin)) as { id: string; sources: object };
-register('../../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
-const { allMutants } = await import('../../properties/mutants/allMutants.js');
-const { withMutant } = await import('../../properties/mutants/mutant.js');
-const { violationWith } = await import('../../properties/mutants/mutantSearch.js');
+register('../../properties/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
+  data: sources,
+});
+const { allMutants } = await import('../../properties/testSupport/mutants/allMutants.js');
+const { withMutant } = await import('../../properties/testSupport/mutants/mutant.js');
+const { violationWith } = await import('../../properties/testSupport/mutants/mutantSearch.js');
 const { randomCase, traceOf } = await import('./simulatorTraces.js');
 const mutant = allMutants.find((candidate) => candidate.id === id)!;
 

@@ -4,9 +4,9 @@
 
 import { countText } from '../../cli/terminal/formatCount.js';
 import { wrapText } from '../../cli/terminal/wrapText.js';
-import { allMutants, mutantTopics } from '../../properties/mutants/allMutants.js';
-import { redundantParts } from '../../properties/mutants/equivalentMutants.js';
-import type { Mutant } from '../../properties/mutants/mutant.js';
+import { allMutants, mutantTopics } from '../../properties/testSupport/mutants/allMutants.js';
+import { redundantParts } from '../../properties/testSupport/mutants/equivalentMutants.js';
+import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVerdict.js';
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;

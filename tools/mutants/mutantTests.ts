@@ -4,7 +4,10 @@
  */
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { applyTextChange, type TextChange } from '../../properties/mutants/sourceReplacement.js';
+import {
+  applyTextChange,
+  type TextChange,
+} from '../../properties/testSupport/mutants/sourceReplacement.js';
 import { pagePartsPlugin } from '../bundling/pageParts.js';
 
 export const mutantVariable = 'RAFTCHART_MUTANT';

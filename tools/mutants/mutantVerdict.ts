@@ -4,16 +4,19 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import type { Mutant } from '../../properties/mutants/mutant.js';
+import type { Found } from '../../properties/search/assertLaws.js';
+import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import {
   awaitViolation,
   type Detection,
   type MutantSearchOptions,
   type MutantSearchResult,
   spaceOf,
-} from '../../properties/mutants/mutantSearch.js';
-import { applyTextChange, type TextChange } from '../../properties/mutants/sourceReplacement.js';
-import type { Found } from '../../properties/search/assertLaws.js';
+} from '../../properties/testSupport/mutants/mutantSearch.js';
+import {
+  applyTextChange,
+  type TextChange,
+} from '../../properties/testSupport/mutants/sourceReplacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../../sim/schedule.js';
 import type { MutantSearchRequest } from './mutantProcess.js';

@@ -26,9 +26,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { allMutants } from '../../properties/mutants/allMutants.js';
-import { allSearches } from '../../properties/mutants/allSearches.js';
-import type { Mutant } from '../../properties/mutants/mutant.js';
+import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
+import { allSearches } from '../../properties/testSupport/mutants/allSearches.js';
+import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import { drawMutants, sampledMutant } from './mutantSample.js';
 import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
 import {

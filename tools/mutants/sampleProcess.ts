@@ -50,8 +50,10 @@ async function report(progress: SampleProgress): Promise<void> {
 
 async function runSearches(request: SampleRequest): Promise<void> {
   const { sources, shares, seed, msMax } = request;
-  register('../../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
-  const { allSearches } = await import('../../properties/mutants/allSearches.js');
+  register('../../properties/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
+    data: sources,
+  });
+  const { allSearches } = await import('../../properties/testSupport/mutants/allSearches.js');
   const { RunningSearch, nextInTurn } = await import('../search/runningSearch.js');
   const searches = [...shares].map(
     ([name, share]) =>

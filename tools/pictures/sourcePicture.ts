@@ -8,11 +8,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { chartOf } from '../../diagram/chart.js';
-import { drawBesideSource } from '../../diagram/drawing/chartWithSource.js';
 import { layeredLayout } from '../../diagram/drawing/layeredLayout.js';
 import { svgOf } from '../../diagram/drawing/svg.js';
 import { partOf } from '../../diagram/topLevelState.js';
 import { roleMachine } from '../../machines/server.js';
+import { drawBesideSource } from './chartWithSource.js';
 
 export const sourcePicturePath = path.join('docs', 'pictures', 'source.svg');
 

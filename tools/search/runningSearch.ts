@@ -3,14 +3,17 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { violationLines } from '../../cli/simulator/simulationReport.js';
 import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
+import type { Case } from '../../properties/search/campaign.js';
+import { minimize } from '../../properties/search/minimize.js';
 import type {
   ListedSearch,
   ScheduleSearch,
   SeedSearch,
-} from '../../properties/mutants/allSearches.js';
-import type { Case } from '../../properties/search/campaign.js';
-import { GuidedCases, situationFeatures } from '../../properties/search/guidedCases.js';
-import { minimize } from '../../properties/search/minimize.js';
+} from '../../properties/testSupport/mutants/allSearches.js';
+import {
+  GuidedCases,
+  situationFeatures,
+} from '../../properties/testSupport/raftSearch/guidedCases.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';

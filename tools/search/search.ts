@@ -28,7 +28,9 @@ const { durationValue, seedFromClock, seedValue, shardValue } = await import(
 );
 const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
 const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
-const { allSearches, raftTransitions } = await import('../../properties/mutants/allSearches.js');
+const { allSearches, raftTransitions } = await import(
+  '../../properties/testSupport/mutants/allSearches.js'
+);
 const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
 interface SearchOptions {
@@ -130,7 +132,9 @@ function printSummary(searches: readonly RunningSearch[], seed: number): void {
 /** Whether the search of Raft covered every required situation and every transition. */
 async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
   const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
-  const { assertCampaignCovered } = await import('../../properties/search/coverage.js');
+  const { assertCampaignCovered } = await import(
+    '../../properties/testSupport/raftSearch/coverage.js'
+  );
   const { NotCovered } = await import('../../properties/laws/unreachableTransitions.js');
   try {
     assertCampaignCovered({ runs, transitions: raftTransitions.result });

@@ -1,11 +1,11 @@
 /** `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. */
 import type { CampaignShard } from '../../cli/simulator/runBatchOptions.js';
-import { playScenario } from '../../properties/labScenarios/lab/runScenario.js';
-import { scenarios } from '../../properties/labScenarios/raft/scenarios.js';
-import { playShardScenario } from '../../properties/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from '../../properties/labScenarios/shards/shardScenarios.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
+import { playScenario } from '../../properties/testSupport/labScenarios/lab/runScenario.js';
+import { scenarios } from '../../properties/testSupport/labScenarios/raft/scenarios.js';
+import { playShardScenario } from '../../properties/testSupport/labScenarios/shards/shardScenario.js';
+import { shardScenarios } from '../../properties/testSupport/labScenarios/shards/shardScenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];
 const testCommand = 'npx vitest run --project properties properties';

@@ -1,4 +1,4 @@
-/** The bugs that a playground user can inject. Each id names a mutant in `properties/mutants`. */
+/** The bugs that a playground user can inject. Each id names one of the project's mutants. */
 
 export interface KnownBug {
   readonly id: string;

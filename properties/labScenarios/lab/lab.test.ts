@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { LabCluster } from './labCluster.js';
+import { LabCluster } from '../../testSupport/labScenarios/lab/labCluster.js';
 import type { Scenario } from './scenario.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 
-function labOf(overrides: Partial<Scenario> = {}): LabCluster {
-  const scenario: Scenario = { row: 'X', name: 'None', servers: 3, run: () => {}, ...overrides };
+function labOf(overrides: Partial<Scenario<LabCluster>> = {}): LabCluster {
+  const scenario: Scenario<LabCluster> = {
+    row: 'X',
+    name: 'None',
+    servers: 3,
+    run: () => {},
+    ...overrides,
+  };
   return new LabCluster({ scenario, seed: 1, laws: [] });
 }
 

@@ -1,14 +1,14 @@
 /** Defines a scenario: a scripted test, ported from the MIT 6.824 labs. */
+
 import type { Lab } from './lab.js';
-import type { LabCluster } from './labCluster.js';
 import type { LabSettings } from './labSettings.js';
 
-export interface Scenario<L extends Lab = LabCluster> extends LabSettings {
+export interface Scenario<L extends Lab> extends LabSettings {
   run(lab: L): void;
 }
 
 /** Creates a scenario from its id (`row`), its name in the labs, its settings and its body. */
-export function scenario<L extends Lab = LabCluster>(
+export function scenario<L extends Lab>(
   row: string,
   name: string,
   settings: Omit<LabSettings, 'row' | 'name'>,

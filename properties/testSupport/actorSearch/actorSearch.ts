@@ -11,7 +11,7 @@
  * - `peerObserver.ts`: reads each instance after every entry.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `replicaAudit.ts`: the invariants of seals, snapshots, lists and indexes.
- * - `../../mutants/replicated.ts`: bugs that this search must find.
+ * - `../mutants/replicated.ts`: bugs that this search must find.
  *
  * Each group is upgraded at its own time, so that shards move between versions. In some runs
  * the leaders upgrade by themselves, and skip a version. In half of the runs, every record of a

@@ -13,7 +13,7 @@
  * - `deskMachines.ts`: the machines of an edition, which check each payload that they handle.
  * - `deskClients.ts`: the load, and the count of events and messages at the end.
  * - `machineCluster.ts`: the simulated processes.
- * - `deployLaws.ts`: the invariants; `../../mutants/deploys.ts` has the bugs that they must find.
+ * - `deployLaws.ts`: the invariants; `../mutants/deploys.ts` has the bugs that they must find.
  */
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';

@@ -29,9 +29,9 @@ import * as leading from '../../../machines/rules/leading.js';
 import * as changing from '../../../machines/rules/membership.js';
 import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
-import { allMutants as mutants } from '../../mutants/allMutants.js';
-import { type GuardArguments, type Mutant, provide } from '../../mutants/mutant.js';
 import { type StateConfig, withoutOnePart } from '../charts/chartMutants.js';
+import { allMutants as mutants } from '../mutants/allMutants.js';
+import { type GuardArguments, type Mutant, provide } from '../mutants/mutant.js';
 import type { GoldenMachines } from './goldenCluster.js';
 
 type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;
@@ -53,7 +53,7 @@ const action = (
   machine: provide({ actions: { [name]: rule(step) } }),
 });
 
-/** Reuses a mutant from `properties/mutants`. */
+/** Reuses a mutant from `properties/testSupport/mutants`. */
 const knownBug = (id: string): ConditionMutant => mutants.find((mutant) => mutant.id === id)!;
 
 /** The mutant for each condition, by name. */

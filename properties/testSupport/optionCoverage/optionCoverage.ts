@@ -16,8 +16,9 @@
  *
  * A claim proves that a value is drawn. It does not prove that the workload passes it on.
  */
-import { allSearches } from '../../mutants/allSearches.js';
+
 import { drawn } from '../../search/campaign.js';
+import { allSearches } from '../mutants/allSearches.js';
 
 /** The name of a search with schedules, or the function with which a search draws from a seed. */
 type Source = string | ((seed: number) => unknown);

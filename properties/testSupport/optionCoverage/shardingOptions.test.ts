@@ -8,8 +8,8 @@ import type {
 } from '../../../services/sharding/shards/moveShards.js';
 import type { ShardedOptions } from '../../../services/sharding/shards/sharded.js';
 import type { ShardedClientOptions } from '../../../services/sharding/shards/shardedClient.js';
-import { programRun } from '../../mutants/shardPrograms/programRuns.js';
-import { adminRun, lossRun } from '../../mutants/shortRuns/operatorRuns.js';
+import { programRun } from '../mutants/shardPrograms/programRuns.js';
+import { adminRun, lossRun } from '../mutants/shortRuns/operatorRuns.js';
 import { Dice } from '../runs/dice.js';
 import { type CoverageTable, falseClaims, notDrawn, occurs, varies } from './optionCoverage.js';
 

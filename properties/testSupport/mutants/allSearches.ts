@@ -1,0 +1,213 @@
+/** The searches that `npm run search` runs. */
+
+import * as fc from 'fast-check';
+import { defaultSettings } from '../../../machines/settings.js';
+import {
+  checkJob,
+  simulateJob,
+} from '../../../services/mapReduce/testSupport/simulatedJob.fixture.js';
+import { replicate } from '../../../services/replicated/replicate.js';
+import { fromShardReducer } from '../../../services/sharding/shards/fromShardReducer.js';
+import type { Run } from '../../../sim/run.js';
+import type { Schedule } from '../../../sim/schedule.js';
+import { allLaws } from '../../laws/allLaws.js';
+import { quietPeriodMs } from '../../laws/quietPeriod.js';
+import { equalState } from '../../laws/raft/replicasAgree.js';
+import { TransitionCounter } from '../../laws/transitionCounter.js';
+import type { Case } from '../../search/campaign.js';
+import { playOn, withTransitionCounter } from '../../search/play.js';
+import { returningLeaders } from '../../search/returningLeaders.js';
+import { schedules } from '../../search/schedules.js';
+import { shardCampaign } from '../../shards/assertShardLaws.js';
+import { peerSchedules, playPeers, withBusyMoves } from '../actorSearch/actorSearch.js';
+import { playClients } from '../actorSearch/clientSearch.js';
+import { peerEditions } from '../actorSearch/messagingMachines.js';
+import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch.js';
+import { busyFailovers } from '../causes/busyFailover.js';
+import { withCalmRuns } from '../causes/calmRuns.js';
+import { checkCauses } from '../causes/causeLaws.js';
+import { playDeploys } from '../deploySearch/deploySearch.js';
+import { playHandOvers } from '../deploySearch/handOvers.js';
+import { withAdministration } from '../kvSearch/adminSchedules.js';
+import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
+import { withOutages } from '../kvSearch/outages.js';
+import { playWithCallbacks } from '../raftSearch/callbackCalls.js';
+import { withCallbacks } from '../raftSearch/callbackSchedules.js';
+import { withCatchUps } from '../raftSearch/catchUps.js';
+import { deposedLeaders } from '../raftSearch/deposedLeaders.js';
+import { withRareSettings } from '../raftSearch/rareSettings.js';
+import { savedEntries } from '../raftSearch/savedEntries.js';
+import { playSessions } from '../raftSearch/sessionSearch.js';
+import { withFaultBursts } from '../runs/faultBursts.js';
+import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
+import { playLogCrashes } from '../serverSearch/logCrashes.js';
+import { playFolder } from '../serverSearch/nodeFolderSearch.js';
+import { playOverload } from '../serverSearch/overloadSearch.js';
+import { playServers } from '../serverSearch/serverSearch.js';
+import { layerSearch } from './layerSearch.js';
+import { storeSpace } from './searchSpace.js';
+import { playClientPrograms } from './shardPrograms/clientPrograms.js';
+import { playRollbacks } from './shardPrograms/rollbackPrograms.js';
+
+/** A search whose cases are schedules, which can be mutated and shrunk. */
+export interface ScheduleSearch {
+  readonly schedules: fc.Arbitrary<Schedule<any>>;
+  play(testCase: any): Run;
+  /** Names what the runs so far have reached, besides the situations that each run counts. */
+  features?(): readonly string[];
+  /** Short runs that await promises. Several of them come before each schedule. */
+  readonly programs?: SeedSearch;
+  /** With `programs`, one run in this many plays a schedule. Default: 20. */
+  readonly schedulePeriod?: number;
+}
+
+/** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
+export type SeedSearch = (seed: number) => Promise<string | undefined>;
+
+export interface ListedSearch {
+  /** The search's share of the processor time, relative to the others. */
+  readonly share: number;
+  /** Whether every run is drawn afresh. Otherwise some are mutations of earlier ones. */
+  readonly isUnguided?: true;
+  create(): ScheduleSearch | SeedSearch;
+}
+
+/** Counts the transitions of the Raft statecharts that the search `raft` takes. */
+export const raftTransitions = new TransitionCounter();
+
+/** Gives the servers the signals of TCP in half of the runs, unless the schedule decides that. */
+function withSignals<S extends Schedule>(arbitrary: fc.Arbitrary<S>): fc.Arbitrary<S> {
+  return fc
+    .tuple(arbitrary, fc.boolean())
+    .map(([schedule, connectionSignals]) => ({ connectionSignals, ...schedule }));
+}
+
+/** Replaces one schedule in twenty with that of a leader that returns. */
+function withReturningLeaders(arbitrary: fc.Arbitrary<Schedule>): fc.Arbitrary<Schedule> {
+  return fc
+    .tuple(
+      arbitrary,
+      fc.noBias(fc.nat(19)),
+      returningLeaders(defaultSettings.electionTimeoutMinMs, { restartsLeader: true }),
+    )
+    .map(([schedule, lot, returning]) =>
+      lot > 0 ? schedule : { ...returning, quietMs: quietPeriodMs(returning) },
+    );
+}
+
+function raftSearch(): ScheduleSearch {
+  const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
+  const faults = withCatchUps(fc.oneof(schedules(), deposedLeaders()));
+  return {
+    schedules: withReturningLeaders(withSignals(withRareSettings(withCallbacks(faults)))),
+    play: (testCase: Case) => playWithCallbacks(testCase, options),
+    features: () => [`${raftTransitions.result.taken} transitions`],
+  };
+}
+
+function kvSearch(groups: number): ScheduleSearch {
+  const arbitrary = withOutages(withAdministration(denseKvSchedules(groups)));
+  return {
+    schedules: withSignals(fc.oneof({ arbitrary, weight: 3 }, busyFailovers(groups))),
+    play: playDenseKv,
+  };
+}
+
+function actorSearch(): ScheduleSearch {
+  const dense = withBusyMoves(peerSchedules({ isDense: true }));
+  const withWorkers = fc
+    .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2), peerEditions())
+    .map(([schedule, workers, editions]) => ({ ...schedule, workers, editions }));
+  return {
+    schedules: withSignals(withWorkers),
+    play: playPeers,
+    programs: (seed) => (seed % 11 === 0 ? playHandOvers(seed) : playDeploys(seed)),
+    schedulePeriod: 4,
+  };
+}
+
+function shardSearch(): ScheduleSearch {
+  const stateMachine = fromShardReducer({
+    shardCount: 16,
+    initial: 0,
+    shardOf: ({ shard }: { readonly shard: number; readonly amount: number }) => shard,
+    apply: (sum, { amount }) => ({ state: sum + amount, result: sum + amount }),
+  });
+  const command = fc.record({ shard: fc.nat(15), amount: fc.nat(100) });
+  const campaign = shardCampaign({ stateMachine, command, query: fc.nat(15) });
+  return {
+    ...campaign,
+    schedules: withSignals(withFaultBursts(campaign.schedules)),
+    programs: async (seed) => (seed % 3 === 0 ? playRollbacks(seed) : playClientPrograms(seed)),
+  };
+}
+
+function recipeSearch(): ScheduleSearch {
+  const stateMachine = replicate(recipes, { traps: true });
+  const query = fc.constant({ machine: 'lock', key: 'k' });
+  const swarms = lawNames.map((name) =>
+    schedules({ command: commandFor([name]), query, loadMax: 150 }),
+  );
+  return {
+    schedules: fc
+      .tuple(fc.oneof(...swarms), fc.constantFrom(1, 2, 4), fc.nat(4_000))
+      // Servers of an earlier release cannot change their members.
+      .map(([schedule, featureLevel, untilMs]) =>
+        schedule.founders === undefined
+          ? { ...schedule, oldPeers: { featureLevel, untilMs } }
+          : schedule,
+      ),
+    play: (testCase) => playOn(stateMachine, testCase, { laws: [equalState, ...laws] }),
+  };
+}
+
+async function playJob(seed: number): Promise<string | undefined> {
+  const arbitrary = fc.noBias(fc.oneof(jobSchedules, withBadRecords));
+  const schedule = { ...fc.sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
+  const problem = checkJob(await simulateJob(schedule, { untilMs: 120_000 }), schedule);
+  return problem && `Jobs Match One Program: ${problem}`;
+}
+
+/** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
+const sessionWorkloads = [
+  playServers,
+  playSessions,
+  playServers,
+  playSessions,
+  playFolder,
+  playLogCrashes,
+  playLogCrashes,
+];
+
+/** One seed in this many plays an overload, which takes much longer than the other workloads. */
+const overloadInterval = 23;
+
+/** Adds the invariants about causes, and calm runs in which they accept little. */
+function withCauses(search: ScheduleSearch): ScheduleSearch {
+  return {
+    ...search,
+    schedules: withCalmRuns(search.schedules),
+    play: (testCase: Case) => checkCauses(testCase.schedule, search.play(testCase)),
+  };
+}
+
+export const allSearches: Readonly<Record<string, ListedSearch>> = {
+  raft: { share: 4, create: () => withCauses(raftSearch()) },
+  sessions: {
+    share: 1.5,
+    create: () => (seed) =>
+      seed % overloadInterval === 1
+        ? playOverload(seed)
+        : sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
+  },
+  store: { share: 3, create: () => storeSpace },
+  kv1: { share: 2, create: () => withCauses(kvSearch(1)) },
+  kv3: { share: 4, create: () => withCauses(kvSearch(3)) },
+  shards: { share: 2, create: () => withCauses(shardSearch()) },
+  // Mutations would spend most of the time on the two workloads that count the most situations.
+  layers: { share: 6, isUnguided: true, create: () => withCauses(layerSearch()) },
+  actors: { share: 5, create: () => withCauses(actorSearch()) },
+  clients: { share: 4, create: () => playClients },
+  recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
+  mapreduce: { share: 0.5, create: () => playJob },
+};

@@ -1,0 +1,143 @@
+/** Mutants of deploys: work in flight that reaches the wrong code, is lost, or waits for ever. */
+import { deployLaws } from '../deploySearch/deployLaws.js';
+import type { Mutant } from './mutant.js';
+import { mutant } from './replicated.js';
+
+const { logic, version, messages, ids, progress, handOver } = deployLaws;
+
+export const deployMutants: readonly Mutant[] = [
+  mutant(
+    'spawn-found-by-position',
+    'After a deploy, a spawned child gets the inline logic at its old position.',
+    [logic, progress],
+    ['upgrades/adaptInstance.ts', 'this.#spawnedSrcOf(child)', 'child.src'],
+  ),
+  mutant(
+    'invoke-found-by-position',
+    'After a deploy, an invoked child gets the inline logic at its old position.',
+    [logic, progress],
+    [
+      'upgrades/adaptInstance.ts',
+      'sites.get(srcOf(old)) === next.definition.src',
+      'srcOf(old) === next.definition.src',
+    ],
+  ),
+  mutant(
+    'worker-finds-by-position',
+    'A worker runs the inline logic that its own chart has at the position.',
+    [logic],
+    [
+      'state/codeIdentity.ts',
+      'for (const [name, sources] of alike)',
+      'for (const [name, sources] of [])',
+    ],
+  ),
+  mutant(
+    'worker-ignores-version',
+    'A worker runs the activities of other versions.',
+    [version],
+    ['state/codeIdentity.ts', 'key && `${version} ${key}`', 'key'],
+  ),
+  mutant(
+    'message-ignores-charts',
+    'A group drops a message that only newer charts handle.',
+    [messages],
+    ['applying/messageDelivery.ts', 'handlers === message.handlers', 'true'],
+  ),
+  mutant(
+    'message-ignores-version',
+    'A group applies a message of a newer version.',
+    [version],
+    ['applying/messageDelivery.ts', '(message.release ?? 1) > release', 'false'],
+  ),
+  mutant(
+    'message-waits-after-rollback',
+    'A message waits for charts that were rolled back.',
+    [progress],
+    ['applying/messageDelivery.ts', 'if (isDeploying)', 'if (senderCharts !== undefined)'],
+  ),
+  mutant(
+    'message-lost-in-rollback',
+    'A message whose transition was rolled back does not return.',
+    [messages],
+    ['applying/messageDelivery.ts', '{ ...message, returnUnhandled: true }', 'message'],
+  ),
+  mutant(
+    'held-message-lost-in-rollback',
+    'A message that waits for a paused instance is dropped after a rollback.',
+    [messages],
+    ['applying/messageDelivery.ts', 'store, this.withIdentity(message),', 'store, message,'],
+  ),
+  mutant(
+    'unknown-event-uses-id',
+    'An event that the chart does not know uses up its id.',
+    [ids],
+    ['applying/clientEvents.ts', 'this.#knows(command.machine, type)', 'false'],
+  ),
+  mutant(
+    'newer-event-accepted',
+    'A group applies the event of a client with a newer version.',
+    [version],
+    ['applying/clientEvents.ts', 'releaseMin > release', 'false'],
+  ),
+  mutant(
+    'event-not-converted',
+    "An older client's event is not converted.",
+    [version],
+    ['applying/clientEvents.ts', '{ event, from }', '{ event }'],
+  ),
+  mutant(
+    'start-input-not-converted',
+    "An older client's input is not converted.",
+    [version],
+    ['upgrades/convertPayloads.ts', '(changed) => changed.input', '() => undefined'],
+  ),
+  mutant(
+    'message-not-converted',
+    "An older group's message is not converted.",
+    [version],
+    ['applying/messageDelivery.ts', 'from: message.release', 'from: undefined'],
+  ),
+  mutant(
+    'bounce-not-converted',
+    'The event of a returned message is not converted.',
+    [version],
+    ['upgrades/convertPayloads.ts', "type !== '@undelivered'", 'true'],
+  ),
+  mutant(
+    'timer-not-converted',
+    'A migration leaves a delayed event as it is.',
+    [version],
+    ['upgrades/adaptInstance.ts', 'this.#convertTimer(timer)', 'timer'],
+  ),
+  mutant(
+    'activity-input-not-converted',
+    'A migration leaves the input of an activity as it is.',
+    [version],
+    ['upgrades/convertPayloads.ts', 'isChanged && { input })', 'undefined)'],
+  ),
+  mutant(
+    'outcome-not-converted',
+    'The outcome of an attempt that outlives a migration is not converted.',
+    [version],
+    ['upgrades/convertPayloads.ts', "kind === 'done' || kind === 'error'", 'false'],
+  ),
+  mutant(
+    'payload-converted-twice',
+    'In a chain of versions, each conversion is told the first version.',
+    [version],
+    ['upgrades/convertPayloads.ts', 'oldVersion = version;', ''],
+  ),
+  mutant(
+    'interrupted-leader-stays',
+    'A leader keeps running steps after one was interrupted.',
+    [handOver],
+    ['interruptions.ts', '++this.count === 1', '++this.count === 0'],
+  ),
+  mutant(
+    'interrupted-leaders-alternate',
+    'Servers with interruptions hand over to each other.',
+    [handOver],
+    ['interruptions.ts', 'it?.wantsToLead &&', 'it &&'],
+  ),
+].map((it) => ({ ...it, searchSpace: 'actors programs' }));

@@ -1,0 +1,35 @@
+/** Checks that every guarantee of the manual has an invariant, which has caught a mutant. */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { allMutants } from './allMutants.js';
+
+const page = (path: string) =>
+  readFileSync(new URL(`../../../docs/${path}`, import.meta.url), 'utf8');
+
+function rowsOf(path: string): string[][] {
+  const lines = page(path).match(/^\| (?!guarantee |-).*/gmu)!;
+  return lines.map((line) =>
+    line
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+}
+
+const checks = rowsOf('internals/guarantee-checks.md');
+
+it('the table has one row for each guarantee', () => {
+  const [promises] = page('3-reference/guarantees.md').split('## Outside the simulator');
+  const plain = promises!.replaceAll('\n  ', ' ').replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, '$1');
+  const guarantees = plain.match(/^- .*/gmu)!.map((item) => /\*\*(.*?)\.?\*\*/u.exec(item)?.[1]);
+  expect(checks.map(([guarantee]) => guarantee)).toEqual(guarantees);
+});
+
+it('the invariant of each row has caught its mutant', () => {
+  const foundBy = new Map(rowsOf('internals/mutants.md').map(([id, , laws]) => [id, laws]));
+  const unproved = checks.filter(([, law, id]) => {
+    const isClaimed = allMutants.find((mutant) => mutant.id === id)?.breaks.includes(law!);
+    return isClaimed !== true || foundBy.get(id)?.split(', ').includes(law!) !== true;
+  });
+  expect(unproved).toEqual([]);
+});

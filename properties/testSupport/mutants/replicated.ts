@@ -1,0 +1,509 @@
+/** Mutants of replicated actors: at least one bug for each of their guarantees. */
+
+import { actorLawNames } from '../actorSearch/actorLaws.js';
+import { hazardLawName } from '../actorSearch/hazards.js';
+import { repairLawName } from '../actorSearch/repairs.js';
+import type { Mutant } from './mutant.js';
+import { layerSpace, type SearchSpace } from './searchSpace.js';
+import { replaceIn } from './sourceReplacement.js';
+
+const actorSpace: SearchSpace = { ...layerSpace('actors'), msMin: 30_000 };
+
+const { events, messages, timers, activities, progress } = actorLawNames;
+const transferFile = 'sharding/shardTransfer.ts';
+
+/** Builds a mutant from one text replacement. `file` is relative to `services/replicated`. */
+export function mutant(
+  id: string,
+  bug: string,
+  breaks: readonly string[],
+  [file, find, replace]: readonly [file: string, find: string, replace: string],
+): Mutant {
+  const text = replaceIn(`services/replicated/${file}`, find, replace);
+  return { id, bug, breaks, text, searchSpace: actorSpace };
+}
+
+/** The bugs that need several groups, or steps that time out. */
+const peerMutants: readonly Mutant[] = [
+  mutant(
+    'step-times-out-early',
+    'A step gets a tenth of its time limit.',
+    [hazardLawName],
+    [
+      'speculation/speculation.ts',
+      'beginStep(this.#limitFactor * limitMs)',
+      'beginStep(limitMs / 10)',
+    ],
+  ),
+  mutant(
+    'watcher-misses-move',
+    'A watcher that resumes after a move is not told that it has missed changes.',
+    ['Watchers Stay Current'],
+    ['instances.ts', 'watchers.recent.addArrival({ ...arrival, version: store.version });', ''],
+  ),
+  mutant(
+    'outcome-never-proposed',
+    'The outcome of an activity does not enter the log.',
+    [progress],
+    ['activities/activityRun.ts', 'return this.#outcome;', 'return undefined;'],
+  ),
+  mutant(
+    'watermarks-left-behind',
+    'A move leaves behind the numbers of the messages that a shard has applied.',
+    [messages],
+    [transferFile, 'store.outbox.watermarks(isIncluded)', '[]'],
+  ),
+  mutant(
+    'outbox-left-behind',
+    'A move leaves behind the waiting messages of a shard.',
+    [messages],
+    [transferFile, '(from) => from === shard', '() => false'],
+  ),
+  mutant(
+    'histories-left-behind',
+    'A move leaves behind the histories of a shard.',
+    [repairLawName],
+    [transferFile, '[...store.histories.ofShard(shard)]', '[]'],
+  ),
+  mutant(
+    'ids-left-behind',
+    'A move leaves behind the ids of the events that a shard has applied.',
+    [events],
+    [transferFile, 'isIncluded(shardOfAddress(address))', 'false'],
+  ),
+  mutant(
+    'chunk-skips-record',
+    'The next chunk of a move begins one record too late.',
+    [events, messages, activities, progress],
+    [transferFile, 'encode([section, offset])', 'encode([section, offset + 1])'],
+  ),
+  mutant(
+    'activity-id-changes',
+    'Each claim gives an activity a new id.',
+    [activities],
+    ['activities/activityClaims.ts', 'claim, uid, attempt', 'claim, uid: uid + index, attempt'],
+  ),
+  mutant(
+    'token-falls',
+    'The fencing tokens of an instance start lower after a move.',
+    [activities],
+    [transferFile, 'source.token - index', '0'],
+  ),
+  mutant(
+    'claim-moves',
+    'An activity keeps the claim of its old group when it moves.',
+    [progress],
+    [transferFile, 'withoutClaim(activity, instance)', 'activity'],
+  ),
+  mutant(
+    'upgrade-restarts-timer',
+    'An upgrade counts a changed delay from the upgrade, not from the entry into the state.',
+    [timers],
+    ['upgrades/adaptInstance.ts', 'Math.min(nowMs, timer.dueMs - delayMs)', 'nowMs'],
+  ),
+  mutant(
+    'arrivals-not-upgraded',
+    'Instances that move to a group with a newer version are not adapted to it.',
+    [timers, progress],
+    [transferFile, 'olderVersions.length === 0 ?', 'true ?'],
+  ),
+];
+
+/** The bugs that the search `clients` finds. */
+const interfaceMutants: readonly Mutant[] = [
+  mutant(
+    'uncommitted-seal-applied',
+    'A follower applies an entry whose seal is not committed.',
+    ['Only Committed Results Apply'],
+    [
+      'results/resultGate.ts',
+      'if (seal.loggedAt > this.#host.log.commitIndex())',
+      'if (seal.loggedAt > this.#host.log.commitIndex()' +
+        " && this.#host.log.role() !== 'following')",
+    ],
+  ),
+  mutant(
+    'follower-counts-differently',
+    'A follower gives the messages of its outbox other numbers than its leader.',
+    ['Replicas Hold the Same Instances'],
+    [
+      'instances.ts',
+      'this.#lastIndex); this.#reconcile();',
+      'this.#lastIndex); if (this.#log?.role() === "following")' +
+        ' this.#context.store.outbox.lastNumber++; this.#reconcile();',
+    ],
+  ),
+  mutant(
+    'snapshot-lacks-ids',
+    'A snapshot lacks the ids of events.',
+    ['Snapshots Hold All Instances'],
+    ['state/instanceStore.ts', 'this.receipts.freeze()', '[]'],
+  ),
+  mutant(
+    'pause-left-behind',
+    'A move resumes a paused instance, and drops its inbox.',
+    ['Moves Carry All Data'],
+    [
+      'sharding/shardTransfer.ts',
+      'activities, failure, lastNumber };',
+      'activities, failure, lastNumber, pause: undefined };',
+    ],
+  ),
+  mutant(
+    'index-lists-out-of-order',
+    'An index does not merge the instances of several states in order.',
+    ['Lists Match a Full Scan'],
+    ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
+  ),
+  mutant(
+    'forget-keeps-timers',
+    'The timers of a forgotten instance stay in the queue.',
+    ['Bookkeeping Matches the Instances'],
+    [
+      'state/instanceStore.ts',
+      'this.#version++;\n    this.#timerQueue',
+      'this.#version++;\n    if (!instance.timers[0]?.event) this.#timerQueue',
+    ],
+  ),
+  mutant(
+    'page-skips-instances',
+    'A page of a list continues behind instances of another group that it has cut off.',
+    ['Queries Match the Model'],
+    ['listing/listInstances.ts', 'listedStates.length > limit', 'false'],
+  ),
+  mutant(
+    'duplicate-gets-new-index',
+    'A repeated id gets the index of the repetition.',
+    ['Repeated Ids Get the First Outcome'],
+    ['applying/clientEvents.ts', 'duplicate: true };', 'index, duplicate: true };'],
+  ),
+  mutant(
+    'ids-expire-early',
+    'Ids always expire after the shortest retention.',
+    ['Ids Last for Their Retention'],
+    ['state/ids/idExpiry.ts', 'keptMs: idKeptMs,', 'keptMs: keptMsMin,'],
+  ),
+  mutant(
+    'ids-shortened-silently',
+    'No metric shows that ids have expired early.',
+    ['Ids Last for Their Retention'],
+    ['state/ids/receipts.ts', 'if (isEarly === true)', 'if (false)'],
+  ),
+  mutant(
+    'start-always-creates',
+    '`start` replaces an instance that exists.',
+    ['Calls Match the Model'],
+    [
+      'applying/clientEvents.ts',
+      'receipt === undefined && store.get(address) === undefined;',
+      'receipt === undefined;',
+    ],
+  ),
+  mutant(
+    'unknown-event-not-done',
+    'An event with an unknown outcome is reported as not done.',
+    ['Outcomes of Events Are Reliable'],
+    [
+      'sendRequest.ts',
+      'throw withReason(error);',
+      "if (error?.outcome === 'unknown') error.outcome = 'notDone'; throw withReason(error);",
+    ],
+  ),
+  mutant(
+    'rejection-read-from-text',
+    'A client classifies a rejection by its text.',
+    ['Errors Keep Their Meaning'],
+    ['sendRequest.ts', 'why: true', ''],
+  ),
+  mutant(
+    'sent-events-reversed',
+    'An actor sends the events of one batch in reverse.',
+    ['Actors Send and See in Order'],
+    ['client/sendQueue.ts', 'last.items.push(item);', 'last.items.unshift(item);'],
+  ),
+  mutant(
+    'listener-event-dropped',
+    'An actor drops an event that a listener sends during an update.',
+    ['Listeners May Call Back'],
+    [
+      'client/proxyLogic.ts',
+      'this.#port.follow(self, onUpdate, input)',
+      'this.#port.follow(self, (update) => { const { send } = this.#port; ' +
+        'this.#port.send = () => {}; onUpdate(update); this.#port.send = send; }, input)',
+    ],
+  ),
+  mutant(
+    'observable-values-dropped',
+    'The values of an observable do not reach its instance.',
+    ['Steps Match Plain XState'],
+    [
+      'activities/runLogic.ts',
+      'if (value !== undefined) context',
+      'if (value === undefined) context',
+    ],
+  ),
+  mutant(
+    'zero-delay-is-late',
+    'A timer without a delay is due a millisecond late.',
+    ['Timers Fire in Order'],
+    ['stepResult.ts', 'Math.max(0, Math.ceil(delay))', 'Math.max(1, Math.ceil(delay))'],
+  ),
+  mutant(
+    'buffer-loses-class',
+    'A Buffer in an event arrives as a Uint8Array.',
+    ['Values Keep Their Meaning'],
+    ['applying/entries.ts', 'withBuffers(stored)', 'stored'],
+  ),
+  mutant(
+    'changed-item-shared',
+    'A step misses the change of an item of a large array.',
+    ['Edits Apply Wholly or Not at All'],
+    [
+      'packing/pack.ts',
+      'index < end && Object.is(a[index], b[index])',
+      'index < end && typeof a[index] === typeof b[index]',
+    ],
+  ),
+  mutant(
+    'step-time-is-rounded',
+    '`Date.now()` in a step rounds the time of its entry down to a second.',
+    ['Steps See Log Time'],
+    ['sandbox/stepGlobals.ts', 'now: nowMs,', 'now: () => nowMs() - (nowMs() % 1000),'],
+  ),
+  mutant(
+    'timer-limit-exceeded',
+    'An instance may have one timer too many.',
+    ['Limits Refuse Without Effect'],
+    [
+      'evaluation/instanceDraft.ts',
+      "assertCount('timers', timers.length,",
+      "assertCount('timers', timers.length - 1,",
+    ],
+  ),
+  mutant(
+    'unsafe-chart-accepted',
+    '`replicate` accepts side effects without the option `effects`.',
+    ['Unsafe Charts Are Refused'],
+    [
+      'replicate.ts',
+      'validateMachine(name, machine, effects)',
+      "validateMachine(name, machine, 'leader')",
+    ],
+  ),
+  mutant(
+    'retry-applies-rejected-event',
+    '`retry` delivers an event whose sender was told that it had timed out.',
+    ['Rejected Events Stay Rejected'],
+    ['applying/instanceSteps.ts', '{ event, to: noActor }', '{ event }'],
+  ),
+  mutant(
+    'clients-use-reserve',
+    'Clients may use the memory that is reserved for work in progress.',
+    ['Full Memory Stops Growth'],
+    ['speculation/memoryGuard.ts', '!isFromClient && reserveUsed', 'reserveUsed'],
+  ),
+  mutant(
+    'full-refuses-outcome',
+    'Full memory refuses the outcome of an activity.',
+    ['Full Memory Keeps Outcomes'],
+    ['speculation/memoryGuard.ts', 'base.activities.length < stored.activities.length', 'false'],
+  ),
+  mutant(
+    'no-finishers',
+    'No instance may go on beyond the reserve.',
+    ['A Full Cluster Recovers'],
+    ['speculation/memoryGuard.ts', '!hasRoom || finishers.size >= countMax', 'true'],
+  ),
+  mutant(
+    'full-starts-activities',
+    'Activities start although the reserve of memory is used up.',
+    ['Data Stays in Its Budget'],
+    ['activities/memoryThrottle.ts', 'waiting.size > 0 && this.isActive', 'false'],
+  ),
+  mutant(
+    'histories-keep-memory',
+    'Histories do not give way to instances.',
+    ['Data Stays in Its Budget'],
+    ['state/memoryBudget.ts', 'Math.max(0, freeBytes)', 'limit.bytes'],
+  ),
+  mutant(
+    'unhandled-message-dropped',
+    'A message that no transition takes does not return, despite `returnUnhandled`.',
+    ['Rejected Messages Return', 'Paused Instances Keep Their Messages'],
+    ['applying/messageDelivery.ts', 'message.returnUnhandled === true', 'false'],
+  ),
+  mutant(
+    'dry-run-repairs',
+    'A dry run of a bulk repair performs it.',
+    ['Repairs Match the Model'],
+    ['admin/createActorAdmin.ts', 'const outcomes = dryRun', 'const outcomes = false'],
+  ),
+  mutant(
+    'history-keeps-payloads',
+    'A history keeps payloads despite its option.',
+    ['Histories Record Each Step'],
+    ['admin/historyRecorder.ts', 'eventJson(step.event, payloads)', 'eventJson(step.event, true)'],
+  ),
+  mutant(
+    'inbox-reversed',
+    'A paused instance keeps its messages in reverse.',
+    ['Paused Instances Keep Their Messages'],
+    [
+      'admin/pausing.ts',
+      '[...inbox, { ...message, atMs: logTimeMs }]',
+      '[{ ...message, atMs: logTimeMs }, ...inbox]',
+    ],
+  ),
+  mutant(
+    'failure-drops-activities',
+    'An instance that fails loses its other activities.',
+    ['Failed Instances Wait for Repair'],
+    ['failure.ts', '[...activities, ...activitiesToRerun]', 'activitiesToRerun'],
+  ),
+  mutant(
+    'final-instance-removed-early',
+    'A final instance is removed before `finalKeptMs` is over.',
+    ['Final Instances Expire'],
+    ['evaluation/instanceDraft.ts', 'finalKeptMs(base.address)', 'finalKeptMs(base.address) - 300'],
+  ),
+  mutant(
+    'retry-without-delay',
+    'An error with `retryAfterMs` does not delay the next attempt.',
+    ['Attempts Follow Their Options'],
+    ['activities/activity.ts', 'Math.ceil(Math.min(retryAfterMs, timerMsMax))', '0'],
+  ),
+  mutant(
+    'retry-beyond-attempts',
+    'An activity gets one attempt too many.',
+    ['Repeated Activities Need a Cause'],
+    ['activities/activity.ts', 'failures >= retry.attempts', 'failures > retry.attempts'],
+  ),
+  mutant(
+    'offer-counts-as-loss',
+    'An offer to a dead worker counts as an interruption.',
+    ['Only Begun Attempts Count'],
+    ['activities/workerDispatcher.ts', '!claim.isOffer && !isHandedOver', '!isHandedOver'],
+  ),
+  mutant(
+    'offer-waits-for-lease',
+    'A dead worker keeps its offers for its whole lease.',
+    ['Only Begun Attempts Count'],
+    ['activities/workerLeases.ts', 'lease.isSilent = true;', ''],
+  ),
+  mutant(
+    'probation-never-ends',
+    'After two kills, a worker runs one attempt at a time.',
+    ['Healthy Workers Run Side by Side'],
+    ['activities/workerProbation.ts', 'probation.isOver = true;', ''],
+  ),
+  mutant(
+    'last-attempts-share-worker',
+    'A poisonous activity uses up the last attempt of another.',
+    ['Only a Poisonous Activity Fails'],
+    [
+      'activities/workerDispatcher.ts',
+      'return !this.#isLastAttempt(pending, losses);',
+      'return true;',
+    ],
+  ),
+  mutant(
+    'no-slot-reserved',
+    'An activity that hangs takes all slots of a worker.',
+    ['Activities Share Slots'],
+    ['activities/workerSlots.ts', 'this.#load + reserve <', 'this.#load <'],
+  ),
+  mutant(
+    'takeover-reads-as-cancel',
+    'A signal reports a cancellation although the activity goes on.',
+    ['Aborts Give Their Reason'],
+    ['activities/abortReason.ts', 'other.uid === uid', 'false'],
+  ),
+  mutant(
+    'handover-counts-as-loss',
+    'A transfer of leadership counts as an interruption of an activity.',
+    ['Only Lost Attempts Count'],
+    [
+      'activities/activityClaims.ts',
+      'activity.claim !== undefined && !isHandedOver',
+      'activity.claim !== undefined',
+    ],
+  ),
+  mutant(
+    'read-invents-values',
+    'A read shows the result of its own run of `migrate`.',
+    ['Reads Show What Is Stored'],
+    ['upgrades/previewMigration.ts', 'let runCount = 2;', 'let runCount = 1;'],
+  ),
+  mutant(
+    'unhandled-timer-fits',
+    'A chart fits although it drops the event of a pending timer.',
+    ['Unfit Charts Change Nothing'],
+    ['upgrades/adaptInstance.ts', 'this.#assertEventsHandled(change);', ''],
+  ),
+  mutant(
+    'invocation-keeps-old-id',
+    'A deploy does not give an invocation its new id.',
+    ['Deploys Adapt as Documented'],
+    [
+      'upgrades/adaptInstance.ts',
+      'this.#actors.set(child.number, { ...child, id, src, ...linkFields });',
+      'this.#actors.set(child.number, { ...child, src, ...linkFields });',
+    ],
+  ),
+  mutant(
+    'web-requests-overtake',
+    'A page sends a request while an earlier one for its instance is in flight.',
+    ['Pages Send and See in Order'],
+    ['web/client/webSender.ts', 'await this.#sendEvents(', 'void this.#sendEvents('],
+  ),
+  mutant(
+    'web-view-defaults-to-all',
+    'Without a `view`, a page gets the whole context.',
+    ['Pages Get Only What Rules Allow'],
+    ['web/server/access.ts', '= view ?? {};', '= view ?? snapshot;'],
+  ),
+  mutant(
+    'lease-without-margin',
+    'A holder that is cut off ignores its margin.',
+    ['A Holder Stops Before the Next Starts'],
+    ['recipes/lease.ts', 'validForMs: leaseMs - marginMs', 'validForMs: leaseMs'],
+  ),
+  mutant(
+    'damaged-snapshot-accepted',
+    'A server restores instances that do not match the digest of their snapshot.',
+    ['Invalid Input Changes Nothing'],
+    ['state/instancesSnapshot.ts', 'actualDigest !== digest', 'false'],
+  ),
+  mutant(
+    'requeued-item-goes-last',
+    'An item whose consumer is lost goes to the end of its queue.',
+    ['Lost Items Return First'],
+    ['recipes/queue.ts', '.toSorted((a, b) => a.number - b.number)', ''],
+  ),
+  mutant(
+    'failed-tick-not-repeated',
+    'A job with `atLeastOnce` drops a tick whose work throws.',
+    ['Missed Ticks Follow Their Options'],
+    ['recipes/runCron.ts', 'if (run.mayRepeat) lease', 'if (false) lease'],
+  ),
+  mutant(
+    'map-ignores-version',
+    'A map applies a write that names an old version.',
+    ['No Update Is Lost'],
+    ['recipes/map.ts', 'version === currentVersion', 'version <= currentVersion'],
+  ),
+];
+
+export const replicatedMutants: readonly Mutant[] = [
+  ...peerMutants,
+  {
+    ...mutant(
+      'lock-token-repeats',
+      'A lock gives the same token again.',
+      ['Fenced Grants (lock)', 'Fenced Grants (pool)'],
+      ['recipes/semaphore.ts', 'context.lastToken + newHolders.length', 'context.lastToken'],
+    ),
+    searchSpace: 'recipes',
+  },
+  ...interfaceMutants.map((it) => ({ ...it, searchSpace: 'clients' })),
+];
