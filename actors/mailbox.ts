@@ -111,10 +111,14 @@ export class Mailbox {
     if (this.#events.length > 0) this.#drainSoon();
   }
 
-  /** Drains at once, unless queued proposals must be run first, to share their seal's write. */
+  /**
+   * Drains at once, unless queued proposals must be run first, to share their seal's write. An
+   * overdue heartbeat does not wait for their steps.
+   */
   #drainSoon(): void {
     const { length } = this.#pendingProposals;
-    if (length > 0 && this.#options.lookAhead().hasWork(length)) this.flushSoon();
+    const hasWork = length > 0 && this.#options.lookAhead().hasWork(length);
+    if (hasWork && !this.has('heartbeatOverdue')) this.flushSoon();
     else this.drain();
   }
 

@@ -208,7 +208,9 @@ export class MembershipManager {
       return done(quorumRejection.reason, undefined, quorumRejection.isRetryable);
     post(event);
     const { index } = context()!.configuration;
-    if (index > contextBefore.configuration.index) return done(undefined, index);
+    // A message that waited in the mailbox may have brought another leader's configuration.
+    const isSameTerm = context()!.currentTerm === contextBefore.currentTerm;
+    if (isSameTerm && index > contextBefore.configuration.index) return done(undefined, index);
     done(`server ${id} is handing leadership over; try again`, undefined, true);
   }
 
