@@ -6,6 +6,7 @@
  *   which slows down deep pipelines and closes nothing.
  * - Above the limit, the connections that hold the most are closed, until the sum is below it.
  */
+import { PipelineShares } from './pipelineShares.js';
 
 /** The size of a connection's queue, and of its unsent replies, while memory is tight. */
 const tightBufferBytes = 256 * 1024;
@@ -25,6 +26,7 @@ export interface MemoryHolder {
 }
 
 export class ClientMemory {
+  readonly shares: PipelineShares = new PipelineShares();
   readonly #bytesMax: number;
   readonly #onEvicted: (count: number) => void;
   readonly #holders = new Set<MemoryHolder>();

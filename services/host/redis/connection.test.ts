@@ -224,6 +224,21 @@ describe('a connection', () => {
     expect(client.isPaused).toBe(false);
   });
 
+  it('divides the pending commands among deep pipelines, until these close', () => {
+    let count = 0;
+    const { connect } = testFrontEnd({ ...localPort(), execute: () => void count++ });
+    const flood = (length: number) => {
+      const client = connect();
+      count = 0;
+      client.sendRaw(set('1').repeat(length));
+      return client;
+    };
+    const clients = Array.from({ length: 128 }, (_, n) => flood(n % 2 === 0 ? 16 : 1));
+    expect([flood(300).isPaused, count]).toEqual([true, 256]);
+    for (const { connection } of clients) connection.onClose();
+    expect([flood(300).isPaused, count]).toEqual([false, 300]);
+  });
+
   it('stops reading at the limit of pending bytes', () => {
     const { client, calls } = setUp({ unansweredBytesMax: 1000 });
     client.sendRaw(set('x'.repeat(600)).repeat(4));

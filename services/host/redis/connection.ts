@@ -70,6 +70,8 @@ export class RedisConnection implements RedisSession, MemoryHolder {
   readonly #output: ConnectionOutput;
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
+  /** The number of pending commands that `PipelineShares` knows of. */
+  #sharedCount = 0;
   #isPaused = false;
   /** Whether parsing is suspended until a pending command completes. */
   #isSuspended = false;
@@ -186,6 +188,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     this.#isEnding = true;
     this.#isClosed = true;
     this.#pipeline.clear();
+    this.#updateShare();
     this.client.subscriber?.leave();
     this.client.waiter?.onClose();
   }
@@ -305,6 +308,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
       }
       hasCapacity = this.#hasCapacity();
     }
+    this.#updateShare();
     if (this.#isEnding) return;
     if (parser.protocolError !== undefined) {
       this.client.counts = undefined;
@@ -336,12 +340,18 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     if (client.replyMode === 'skip') client.replyMode = 'on';
   }
 
+  #updateShare(): void {
+    const count = this.#isClosed ? 0 : this.#pipeline.count;
+    this.frontEnd.clientMemory.shares.update(this.#sharedCount, count);
+    this.#sharedCount = count;
+  }
+
   #hasCapacity(): boolean {
     const { limits, clientMemory } = this.frontEnd;
     return (
       !this.#isSuspended &&
       this.client.waiter === undefined &&
-      this.#pipeline.count < limits.unansweredMax &&
+      this.#pipeline.count < Math.min(limits.unansweredMax, clientMemory.shares.countMax) &&
       this.#pipeline.bytes < clientMemory.bufferLimit(limits.unansweredBytesMax) &&
       this.#unsentRoomBytes > 0
     );

@@ -11,6 +11,7 @@
  *   the log offers no backpressure.
  */
 
+import { isOverloadRefusal, overloadRefusal } from '../../../machines/outcome.js';
 import { transactionOpcodes } from '../protocol/commandEncoding.js';
 import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
@@ -398,7 +399,7 @@ export class Pipeline {
       return this.#onError(outcome.error);
     } else if (outcome.type === 'notDone' || !request.isWrite) {
       // A read has no effect, so an unknown outcome is reported as a failure.
-      request.reply = clusterDown(outcome.reason);
+      request.reply = isOverloadRefusal(outcome) ? overloadReply : clusterDown(outcome.reason);
     } else {
       request.isOutcomeUnknown = true;
       this.#hasUnknownOutcome = true;
@@ -438,6 +439,9 @@ export class Pipeline {
     }
   }
 }
+
+/** Encoding this reply for each refusal would cost as much as a short write. */
+const overloadReply = clusterDown(overloadRefusal.reason);
 
 function rethrow(error: unknown): never {
   throw error;
