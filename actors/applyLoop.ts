@@ -59,6 +59,11 @@ export class ApplyLoop {
     this.#workStartMs = undefined;
   }
 
+  /** Whether the latest batch has left committed entries for lack of time. */
+  get isBehind(): boolean {
+    return this.#isDeferred;
+  }
+
   /** Whether the state may show a part of an entry. */
   get isApplying(): boolean {
     return this.#isApplying;

@@ -12,6 +12,7 @@ import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js
 import type { ApplyLoop } from './applyLoop.js';
 import { Mailbox } from './mailbox.js';
 import { FeatureLevels } from './membership/featureLevels.js';
+import type { AdmittedCommands } from './overload/admittedCommands.js';
 import { GroupCommit } from './pending/groupCommit.js';
 import type { Clock } from './time/clock.js';
 
@@ -27,6 +28,7 @@ export interface LookAheadOptions extends Pick<LogAhead<Uint8Array>, 'hasPeers' 
     readonly lastIndex: number;
     readonly featureLevels: FeatureLevels;
     readonly groupCommit: GroupCommit;
+    readonly admitted: AdmittedCommands;
     transferLeadership(to: ServerId | undefined): unknown;
   };
   readonly clock: Clock;
@@ -106,6 +108,8 @@ export class LookAhead {
         const { progress } = applyLoop();
         if (progress?.isRecording) progress.onEntry(entryAt(index)!);
       },
+      refusesAsLate: (index, nextMs) =>
+        server.admitted.refusesAsLate(entryAt(index)!.bytes, nextMs),
       resume: () => applyLoop().resume(),
       excusePause: () => applyLoop().reportBlock(0),
     };

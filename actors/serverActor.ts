@@ -71,6 +71,8 @@ import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
+import { AdmittedCommands } from './overload/admittedCommands.js';
+import { ApplyLagThrottle, withApplyLag } from './overload/applyLag.js';
 import { GroupCommit } from './pending/groupCommit.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
@@ -116,6 +118,8 @@ export class ServerActor {
   readonly featureLevels: FeatureLevels;
   /** How many requests wait in the admission queue, and how many it has refused. */
   readonly overload = { waiting: 0, refused: 0 };
+  readonly lagThrottle: ApplyLagThrottle = new ApplyLagThrottle(this);
+  readonly admitted: AdmittedCommands;
   /** Set by the live view: receives the URL of a member's view, and returns this process's. */
   exchangeViewUrl: ((sender: ViewUrl) => string | undefined) | undefined;
   readonly #options: ServerActorOptions;
@@ -167,6 +171,7 @@ export class ServerActor {
     this.groupCommit = new GroupCommit(clock, this.#settings.heartbeatMs);
     this.#rpcs = new RpcStreams(options.id, () => clock.monotonicMs());
     this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
+    this.admitted = new AdmittedCommands(this, clock);
     this.requestClock = new RequestClock(clock);
     this.#proposals = new PendingProposals(this.requestClock, options.proposalTimeoutMs ?? 5_000);
     this.#reads = new LeaderReads({
@@ -265,7 +270,11 @@ export class ServerActor {
       store,
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
-      send: (effect) => this.#rpcs.send(effect),
+      send: (effect) => {
+        if (!this.#applyLoop.isBehind) return this.#rpcs.send(effect);
+        const message = withApplyLag(effect.message, this.#context!, this.lastApplied);
+        this.#rpcs.send({ to: effect.to, message });
+      },
       post: (event) => this.#mailbox.post(event),
       onSync: (ms) => this.#syncLatencies.observed && this.#syncLatencies.next(ms),
       onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
@@ -687,6 +696,7 @@ export class ServerActor {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
     if (this.#isStopped) return;
     this.#admission.onStep(before.context, after.context, event.atMs);
+    this.lagThrottle.onStep(event, after.context);
     this.#roleTracker.onStep(event, before, after);
     const lostEntriesEvent = detectLostEntries(event, before, after);
     if (lostEntriesEvent !== undefined) this.#emit(lostEntriesEvent);

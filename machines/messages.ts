@@ -66,7 +66,10 @@ export interface AppendEntriesResponse extends Envelope {
   readonly success: boolean;
   /** On success, the highest durable matching index. On rejection, the request's `prevLogIndex`. */
   readonly matchIndex: number;
-  /** On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). */
+  /**
+   * On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). On
+   * success: the follower's apply lag in ms, which its server adds and the statechart ignores.
+   */
   readonly conflictTerm: number;
   /**
    * On rejection: the first index of `conflictTerm`, or the follower's last index plus one. On

@@ -2,7 +2,14 @@ import { expect, it } from 'vitest';
 import { slow } from './testSupport/sampling.js';
 import { playOverload } from './testSupport/serverSearch/overloadSearch.js';
 
-const calm = { stepMs: 20, clientCount: 1, keyCount: 40, timeoutMs: undefined, hasFaults: false };
+const calm = {
+  stepMs: 20,
+  clientCount: 1,
+  keyCount: 40,
+  timeoutMs: undefined,
+  hasFaults: false,
+  startsCheap: false,
+};
 
 it('a router sheds five times the capacity', async () => {
   expect(await playOverload(1, { ...calm, caller: 'routed', load: 5 })).toBeUndefined();
@@ -19,4 +26,9 @@ it('a burst of long batches succeeds if it fits into its timeout', async () => {
   const burst = { ...calm, caller: 'direct', load: 'burst', keyCount: 999 } as const;
   for (const stepMs of [13, 20])
     expect(await playOverload(2, { ...burst, stepMs })).toBeUndefined();
+});
+
+it('a router survives slow steps that follow cheap ones', slow, async () => {
+  const load = { ...calm, caller: 'routed', load: 5, keyCount: 999, timeoutMs: 3_000 } as const;
+  expect(await playOverload(3, { ...load, startsCheap: true })).toBeUndefined();
 });

@@ -18,6 +18,8 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
   withLimits?(command: Uint8Array): Uint8Array | undefined;
   /** Whether a leader should apply more of its entries before it appends this command. */
   shouldDelay?(command: Uint8Array): boolean;
+  /** Whether a command runs a client's code, so that earlier commands say little about its cost. */
+  isScript?(command: Uint8Array): boolean;
   /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
   watch?(
     query: Uint8Array,

@@ -73,6 +73,11 @@ export interface LogAhead<C> {
   runAhead(work: (nextIndex: number) => void): void;
   /** Call it before running a later entry's code, so that a crash is blamed on that entry. */
   onRunAhead(index: number): void;
+  /**
+   * Whether the leader should log a refusal for the rest of an entry's command, because its caller
+   * would time out after further work of `nextMs`. Once true, it stays true while the caller waits.
+   */
+  refusesAsLate?(index: number, nextMs: number): boolean;
   /** Tries the postponed entry again. */
   resume(): void;
   /** Restarts the protocol's timers, because a slow entry explains why the servers were silent. */

@@ -15,9 +15,15 @@ function busyLeader() {
     lastApplied: 0,
     workMs: 0,
     isReplicationBehind: false,
+    lagThrottle: { backlogMsMax: Infinity },
+    admitted: { add() {}, delete() {} },
     requestClock: { isPaused: false },
     overload: { waiting: 0, refused: 0 },
-    stateMachine: { shouldDelay: () => false, isUrgent: (it: Uint8Array) => it[0] === urgent },
+    stateMachine: {
+      shouldDelay: () => false,
+      isScript: () => false,
+      isUrgent: (it: Uint8Array) => it[0] === urgent,
+    },
   };
   const [log, pending, failures]: [number[], Respond[], string[]] = [[], [], []];
   const run = ({ sequence }: { sequence: number }, respond: Respond) => {
@@ -67,6 +73,20 @@ describe('the admission queue', () => {
     clock.advance(6_000);
     drain();
     expect(log).toEqual([1]);
+  });
+
+  it('bounds the scripts in the log, however cheap the latest commands were', () => {
+    const { server, log, pending, send, drain } = busyLeader();
+    drain();
+    for (let n = 0; n < 1_000; n++) {
+      send(0);
+      pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
+    }
+    server.stateMachine.isScript = () => true;
+    for (let n = 0; n < 600; n++) send(1, 5_000, 0);
+    expect(log).toHaveLength(512);
+    drain();
+    expect(log).toHaveLength(600);
   });
 
   it('closes a session after its waiting commands', () => {

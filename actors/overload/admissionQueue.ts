@@ -1,14 +1,16 @@
 /**
  * Admission by expected wait: the queue in front of a leader's log.
  *
- * An entry in the log can be neither refused nor overtaken. So the leader keeps only a little work
+ * An entry in the log cannot be withdrawn or overtaken. So the leader keeps only a little work
  * there (`backlog.ts`), and further commands wait here, where sessions take turns. A command that
  * cannot finish within its timeout is refused as `notDone`, and so is one that `loadShedder.ts`
  * sheds. Commands that the state machine calls urgent do not wait. A command also waits while the
- * state machine cannot tell whether all entries in flight fit into memory.
+ * state machine cannot tell whether all entries in flight fit into memory, and while
+ * the followers apply too slowly (`applyLag.ts`).
  *
  * Invariants:
- * - A refused request has not reached the log, and never will. No clock affects that.
+ * - A request that this queue refuses has not reached the log, and never will.
+ *   No clock affects that.
  * - The commands of a session, and all those without one, keep their order unless they are urgent.
  *   A refusal for overload is final. After any other one, the sender retries, so all waiting
  *   requests are rejected with it.
@@ -21,6 +23,8 @@ import type { Cancel, Clock } from '../time/clock.js';
 import { RequestClock } from '../time/requestClock.js';
 import type { ResponseCallback as Respond } from '../transport/pendingRequests.js';
 import type { ForwardRequest } from '../transport/transport.js';
+import { type AdmittedCommands, transitMs } from './admittedCommands.js';
+import type { ApplyLagThrottle } from './applyLag.js';
 import { Backlog } from './backlog.js';
 import { LoadShedder } from './loadShedder.js';
 
@@ -30,8 +34,8 @@ const backlogMsMax = 200;
 const memoryWaitMsMax = 2_000;
 const checkIntervalMs = 1;
 const refusalIntervalMs = 20;
-/** The time that is reserved for the way to the leader and back, in ms. */
-const transitMs = 100;
+/** The most scripts in the log. They finish in time, or are so long that timeouts pause. */
+const scriptCountMax = 512;
 
 export interface Leader {
   readonly term: number;
@@ -40,7 +44,12 @@ export interface Leader {
   readonly workMs: number;
   readonly isReplicationBehind: boolean;
   readonly requestClock: Pick<RequestClock, 'isPaused'>;
-  readonly stateMachine: Pick<BytesStateMachine, 'shouldDelay' | 'isUrgent'>;
+  readonly stateMachine: Pick<
+    BytesStateMachine,
+    'shouldDelay' | 'isUrgent' | 'isScript' | 'lookAhead'
+  >;
+  readonly lagThrottle: Pick<ApplyLagThrottle, 'backlogMsMax'>;
+  readonly admitted: Pick<AdmittedCommands, 'add' | 'delete'>;
   readonly overload: { waiting: number; refused: number };
 }
 
@@ -67,6 +76,7 @@ export class AdmissionQueue {
   /** The lanes by session id. The first has its turn next, and none is empty. */
   readonly #lanes = new Map<number, Lane>();
   #serial = 0;
+  #scriptCount = 0;
   /** The term in which the waiting requests arrived. */
   #term = 0;
   /** How long the latest request took from this queue to its result, in ms, and its size. */
@@ -96,7 +106,7 @@ export class AdmissionQueue {
     if (!isCommandKind(request.kind) || !this.#server.isLeader) return respond;
     const lacksMemory = this.#lacksMemory(request);
     if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
-      return this.#admit(request, respond);
+      return this.#admit(request, respond, timeoutMs);
     if (!lacksMemory && this.#isUrgent(request)) return respond;
     this.#enqueue(request, timeoutMs, respond);
     return undefined;
@@ -122,7 +132,9 @@ export class AdmissionQueue {
 
   /** The real wait can be a multiple of the backlog, since the leader has other things to do. */
   #hasRoom(remainingMs: number): boolean {
-    const limitMs = Math.min(backlogMsMax, Math.max(0, remainingMs / 4));
+    if (this.#scriptCount >= scriptCountMax) return false;
+    const throttledMs = this.#server.lagThrottle.backlogMsMax;
+    const limitMs = Math.min(backlogMsMax, throttledMs, Math.max(0, remainingMs / 4));
     return this.#backlog.ms <= limitMs && !this.#server.isReplicationBehind;
   }
 
@@ -135,10 +147,22 @@ export class AdmissionQueue {
     }
   }
 
-  #admit(request: ForwardRequest, respond: Respond, dequeuedMs?: number): Respond {
-    const { length } = request.bytes;
+  #admit(
+    request: ForwardRequest,
+    respond: Respond,
+    remainingMs: number,
+    dequeuedMs?: number,
+  ): Respond {
+    const { bytes } = request;
+    const { length } = bytes;
+    const { stateMachine, admitted } = this.#server;
+    const isScript = stateMachine.isScript?.(bytes) === true;
+    if (isScript) this.#scriptCount++;
+    if (stateMachine.lookAhead !== undefined) admitted.add(bytes, remainingMs);
     this.#backlog.onAdmitted(length);
     return (response) => {
+      if (isScript) this.#scriptCount--;
+      if (stateMachine.lookAhead !== undefined) admitted.delete(bytes);
       const wasApplied = response.type === 'done' || response.type === 'threw';
       this.#backlog.onFinished(length, wasApplied);
       if (wasApplied && dequeuedMs !== undefined)
@@ -225,7 +249,7 @@ export class AdmissionQueue {
       if (nowMs < arrivalMs + memoryWaitMsMax && this.#lacksMemory(request)) return;
       this.#take(lane, key, true);
       if (this.#lanes.delete(sessionId)) this.#lanes.set(sessionId, lane);
-      this.#run(request, this.#admit(request, respond, nowMs));
+      this.#run(request, this.#admit(request, respond, deadlineMs - nowMs, nowMs));
     }
   }
 }

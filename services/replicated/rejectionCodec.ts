@@ -1,5 +1,6 @@
 /** Converts an error to the form that replies and receipts have, and that to a caller's error. */
 import { asError, RaftError } from '../../actors/raftError.js';
+import { overloadRefusal } from '../../machines/outcome.js';
 import { UnhandledActivityError } from './failure.js';
 import { reasonOfText } from './legacy/rejectionTexts.js';
 import { packErrorData } from './packing/errorData.js';
@@ -25,6 +26,8 @@ export function isRejected(response: unknown): response is Rejected {
 
 export function decodeRejection(rejected: Rejected): RaftError {
   const { error: message, reason = reasonOfText(message) } = rejected;
+  if (reason === 'overloaded' && message === overloadRefusal.reason)
+    return new RaftError('RAFT_OVERLOADED', 'notDone', message);
   const origin = originOf(reason);
   const code = reason === 'unfit' ? 'RAFT_VERSION' : 'RAFT_APPLY_THREW';
   const cause = origin === 'machine' ? unpackError({ ...rejected.cause, message }) : undefined;

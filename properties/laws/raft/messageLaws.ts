@@ -63,9 +63,10 @@ function fieldsText(m: Message): string {
         m.entries.map(entryText).join('')
       );
     case 'AppendEntriesResponse':
+      // A successful response gets the apply lag as `conflictTerm` after the statechart's step.
       return (
-        `${m.success} ${m.matchIndex} ${m.conflictTerm} ${m.conflictIndex} ${m.round} ` +
-        `${m.sentMs} ${m.configurationIndex}`
+        `${m.success} ${m.matchIndex} ${m.success ? 0 : m.conflictTerm} ${m.conflictIndex} ` +
+        `${m.round} ${m.sentMs} ${m.configurationIndex}`
       );
     case 'InstallSnapshotRequest':
       return `${m.base.index} ${m.base.term} ${m.offset} ${m.sentMs}`;

@@ -44,6 +44,8 @@ export function drawOverload(seed: number) {
     keyCount: dice.pick<number>([1, 40, 999]),
     timeoutMs: dice.pick<number | undefined>([undefined, 3_000, 5_000]),
     hasFaults: dice.oneIn(2),
+    /** Whether the calls before the load cost nothing, so that the leader's estimate is wrong. */
+    startsCheap: dice.oneIn(3),
   };
 }
 
@@ -93,7 +95,8 @@ class OverloadRun {
       on: {
         add: {
           actions: assign(({ context, event }) => {
-            clock.stall(options.stepMs);
+            if (!options.startsCheap || event.id >= options.clientCount)
+              clock.stall(options.stepMs);
             return { ids: `${context.ids} ${event.id}` };
           }),
         },

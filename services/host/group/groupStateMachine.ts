@@ -30,6 +30,7 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
   isMisdirected?(command: Uint8Array): boolean;
   withLimits?(command: Uint8Array): Uint8Array | undefined;
   shouldDelay?(command: Uint8Array): boolean;
+  isScript?(command: Uint8Array): boolean;
   /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
   watch?(
     query: Uint8Array,
@@ -65,6 +66,7 @@ export interface GroupHooks {
 export interface EntryEnvelope {
   withLimits(request: Uint8Array): Uint8Array | undefined;
   shouldDelay(request: Uint8Array): boolean;
+  isScript(request: Uint8Array): boolean;
   /** Whether a log entry starts like one with limits. */
   mayHaveLimits(bytes: Uint8Array): boolean;
   /** Returns the command inside an entry with limits. */
@@ -135,6 +137,7 @@ export function groupStateMachine(
     ...(limiter && {
       withLimits: (request) => limiter.withLimits(request),
       shouldDelay: (request) => limiter.shouldDelay(request),
+      isScript: (request) => limiter.isScript(request),
     }),
     isUrgent: (request) => store.isUrgent?.(removeStamp(request) ?? request) === true,
     ...(store.describeCommand && {

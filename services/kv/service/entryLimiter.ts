@@ -18,6 +18,7 @@ import type { TransactionCommand } from '../../sharding/transactions/transaction
 import {
   changesAtLevel5,
   hasLevel5Opcode,
+  hasScript,
   isOpenEnded,
   mayAddData,
 } from '../store/commands/commandTraits.js';
@@ -64,6 +65,11 @@ export class EntryLimiter implements EntryEnvelope {
   shouldDelay(request: Uint8Array): boolean {
     const isCrowded = this.#options.dataCeiling?.isCrowded(request.length) === true;
     return isCrowded && needOf(withoutStamp(request)).mayAddData;
+  }
+
+  /** Implements `BytesStateMachine.isScript`. */
+  isScript(request: Uint8Array): boolean {
+    return hasScript(withoutStamp(request));
   }
 
   /** Implements `BytesStateMachine.withLimits`. */

@@ -12,9 +12,14 @@ import { interrupterOption, replicate } from '../replicate.js';
 const stepMs = 100;
 
 /** Makes concurrent calls with slow steps. Returns their outcomes, and how many took effect. */
-async function burst(clock: ManualClock, length: number, timeoutMs: number | undefined) {
-  const actions = assign(() => {
-    clock.stall(stepMs);
+async function burst(
+  clock: ManualClock,
+  length: number,
+  timeoutMs: number | undefined,
+  firstMs: number,
+) {
+  const actions = assign(({ event }) => {
+    clock.stall(event.ms ?? stepMs);
     return { isSet: true };
   });
   const interrupter = () =>
@@ -29,7 +34,7 @@ async function burst(clock: ManualClock, length: number, timeoutMs: number | und
   // Actor logic takes its deadlines from the clock of its connection.
   await Object.assign(server, { clock }).start();
   // The leader learns the cost of a step.
-  await machines.actor(server, 'm', 'first').execute({ type: 'set' });
+  await machines.actor(server, 'm', 'first').execute({ type: 'set', ms: firstMs });
   const calls = Array.from({ length }, (_, n) =>
     machines
       .actor(server, 'm', `${n}`)
@@ -46,21 +51,26 @@ async function burst(clock: ManualClock, length: number, timeoutMs: number | und
 }
 
 it.each([
-  [65, undefined],
-  [65, 1_000],
-  [65, 5_000],
-])('%i slow calls with the timeout %s have known outcomes', async (length, timeoutMs) => {
-  const clock = new ManualClock();
-  const run = { isOver: false };
-  const result = burst(clock, length, timeoutMs).finally(() => (run.isOver = true));
-  while (!run.isOver) {
-    await nextEventLoopTick();
-    if (clock.deferred === 0) clock.stall(5);
-    clock.wake();
-    clock.turn();
-  }
-  const { outcomes, appliedCount } = await result;
-  expect(outcomes).not.toContain('unknown');
-  expect(outcomes.filter((outcome) => outcome === 'done')).toHaveLength(appliedCount);
-  expect(appliedCount).toBeGreaterThanOrEqual(timeoutMs ? (0.7 * timeoutMs) / stepMs : length);
-});
+  [65, undefined, stepMs],
+  [65, 1_000, stepMs],
+  [65, 5_000, stepMs],
+  [200, 3_000, stepMs],
+  [400, 3_000, 0],
+])(
+  '%i slow calls with the timeout %s after a step of %i ms have known outcomes',
+  async (length, timeoutMs, firstMs) => {
+    const clock = new ManualClock();
+    const run = { isOver: false };
+    const result = burst(clock, length, timeoutMs, firstMs).finally(() => (run.isOver = true));
+    while (!run.isOver) {
+      await nextEventLoopTick();
+      if (clock.deferred === 0) clock.stall(5);
+      clock.wake();
+      clock.turn();
+    }
+    const { outcomes, appliedCount } = await result;
+    expect(outcomes).not.toContain('unknown');
+    expect(outcomes.filter((outcome) => outcome === 'done')).toHaveLength(appliedCount);
+    expect(appliedCount).toBeGreaterThanOrEqual(timeoutMs ? (0.7 * timeoutMs) / stepMs : length);
+  },
+);

@@ -1,6 +1,7 @@
 /** The leader's side of logged results: it runs the machines, and builds the seals. */
 
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
+import { overloadRefusal } from '../../../machines/outcome.js';
 import { type InvokedActivity, withClaim } from '../activities/activityClaims.js';
 import type { ResultsCommand } from '../activities/systemCommand.js';
 import type { Logged } from '../results/decisions.js';
@@ -18,7 +19,7 @@ import { callsAt } from '../results/seals.js';
 import type { SlowSteps } from '../results/slowSteps.js';
 import { limits } from '../sandbox/limits.js';
 import { storedKindOf } from '../state/commandCodec.js';
-import type { BatchCommand } from '../state/instanceCommand.js';
+import type { BatchCommand, RequestOptions, SendCommand } from '../state/instanceCommand.js';
 import { noCodeReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { headOf } from '../state/stateText.js';
@@ -52,6 +53,9 @@ export interface EntryRecord extends SpeculatedEntry {
   sweepStartMs?: number;
   /** The time that the steps of clients have taken, in ms. */
   clientMs: number;
+  /** The instance of the latest step of a client that has run. */
+  clientAddress?: string | undefined;
+  isRefusable?: boolean;
 }
 
 /** A seal takes no further entry once it has this many bytes. */
@@ -60,12 +64,23 @@ const sealBytesMax = 512 * 1024;
 const sweepMsMax = 50;
 /** A batch ends once its steps have taken this long, so that other entries get their turn. */
 const batchMsMax = 100;
+/** Refusals share their error, because a stack trace would be their costliest part. */
+const lateError = new Backpressure(overloadRefusal.reason);
 
 function workMsMaxOf({ isDivisible, commands: [first] }: EntryRecord['calls']): number {
   const kind = storedKindOf(first);
   if (isDivisible === true || kind === 'send') return batchMsMax;
   const ms = kind === 'batch' ? (first as BatchCommand).workMsMax : undefined;
   return typeof ms === 'number' ? ms : Infinity;
+}
+
+/** Whether each call of an entry can be refused alone and as a whole, and would learn why. */
+function isRefusable({ isDivisible, commands }: EntryRecord['calls']): boolean {
+  if (commands.length > 1 && isDivisible !== true) return false;
+  return commands.every((command) => {
+    const { why, events } = Object(command) as RequestOptions & Partial<SendCommand>;
+    return (why === true && (events?.length ?? 1) <= 1) || storedKindOf(command) === 'batch';
+  });
 }
 
 export class Evaluator implements StepRunner {
@@ -79,6 +94,7 @@ export class Evaluator implements StepRunner {
   #wasSlow = false;
   #speculation: Speculation | undefined;
   #position = 0;
+  #lastStepMs = 0;
 
   constructor(host: EvaluatorHost, slowSteps: SlowSteps) {
     this.#host = host;
@@ -147,6 +163,7 @@ export class Evaluator implements StepRunner {
       let outcome: StepOutcome;
       if (step.event === upgradeEvent && this.#isSweepOver(record))
         outcome = { hasThrown: true, value: missingResult() };
+      else if (this.#refusesAsLate(step, record)) outcome = { hasThrown: true, value: lateError };
       else if (this.#host.hasCodeFor(speculation.store)) {
         speculation.beginStep(step);
         try {
@@ -155,15 +172,30 @@ export class Evaluator implements StepRunner {
           outcome = { hasThrown: true, value };
         }
         speculation.endStep();
-        if (this.#host.view.context.isFromClient) record.clientMs += speculation.lastStepMs;
+        if (this.#host.view.context.isFromClient)
+          record.clientMs += this.#lastStepMs = speculation.lastStepMs;
       } else outcome = { hasThrown: true, value: new Backpressure(noCodeReason, 'unfit') };
       recorded = recordStep(step, outcome);
       record.bytes += recorded.bytes;
-      if (this.#mustEndBatch(record)) recorded = asLastStep(recorded);
+      // A router resends the rest of its batch, since some of those calls may have more time.
+      const endsEarly = outcome.value === lateError && record.calls.isDivisible === true;
+      if (endsEarly || this.#mustEndBatch(record)) recorded = asLastStep(recorded);
       record.steps.push(recorded);
     }
     chargeStep(speculation.store, recorded.logged);
     return resultOf(recorded);
+  }
+
+  /** A refusal never divides a call that starts an instance and sends to it. */
+  #refusesAsLate({ address, event }: Step, record: EntryRecord): boolean {
+    const { log, view } = this.#host;
+    const { entry, calls, clientAddress } = record;
+    if (!view.context.isFromClient || !view.context.code.mayEndBatches) return false;
+    if (event === upgradeEvent || address === clientAddress) return false;
+    if (!(record.isRefusable ??= isRefusable(calls))) return false;
+    const isLate = log.refusesAsLate?.(entry.index, this.#lastStepMs) === true;
+    record.clientAddress = isLate ? undefined : address;
+    return isLate;
   }
 
   #isSweepOver(record: EntryRecord): boolean {

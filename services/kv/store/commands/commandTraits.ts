@@ -24,6 +24,7 @@ import {
 } from './command.js';
 import { operationsByOpcode, storeCommands } from './commandTable.js';
 import { countArguments } from './encodedFields.js';
+import { scriptWork } from './scriptCommands.js';
 
 /** Calls `read`. Returns `fallback` if the command is malformed; executing it reports the error. */
 export function unlessMalformed<T>(fallback: T, read: () => T): T {
@@ -186,6 +187,17 @@ function hasOpenEndedPart(command: Uint8Array): boolean {
     ),
   );
 }
+
+const isScriptOpcode = (opcode: number): boolean => operationsByOpcode[opcode]?.work === scriptWork;
+
+/** Whether a command is, or contains, a call of a script. */
+export function hasScript(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  return isContainer(opcode) ? hasScriptPart(command) : isScriptOpcode(opcode);
+}
+
+const hasScriptPart = (container: Uint8Array): boolean =>
+  unlessMalformed(false, () => hasNestedOpcode(container, isScriptOpcode));
 
 /** The writes that work while memory is full, although some of them add a few bytes. */
 const opcodesAllowedWhenFull = new Set<number>([

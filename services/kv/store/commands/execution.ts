@@ -28,6 +28,7 @@ import {
 } from './command.js';
 import { operationsByOpcode } from './commandTable.js';
 import { isOpenEnded, onlyReads } from './commandTraits.js';
+import { countArguments } from './encodedFields.js';
 import { LongStrings } from './longStrings.js';
 import { StoreScriptCaller } from './scriptCaller.js';
 import { scriptOpcode } from './scriptCommands.js';
@@ -72,6 +73,8 @@ const commandSteps = 20;
 const longCommandSteps = 4_096;
 /** A trial allows this many steps without a pause, enough for a write to the longest string. */
 const unpausedTrialStepsMin = 300_000;
+/** The trial of a batch may take this multiple of a command's steps. */
+const batchTrialFactor = 3;
 
 /** The execution of one log entry or query. */
 export class Execution implements CommandContext {
@@ -103,6 +106,9 @@ export class Execution implements CommandContext {
   #costliestEarlierPart: LimitedPart | undefined = undefined;
   #caller = noCallerFields;
   #randomCallCount = 0;
+  /** The number of commands in the entry's batch, or 1, and how many of them have begun. */
+  #partCount = 1;
+  #startedPartCount = 0;
 
   constructor(keyspace: Keyspace, options: ExecutionOptions, outerUndoLog?: UndoLog) {
     this.keyspace = keyspace;
@@ -137,7 +143,10 @@ export class Execution implements CommandContext {
     return replyOrSteps instanceof Uint8Array ? replyOrSteps : finishSteps(replyOrSteps);
   }
 
-  /** Like `run`, but abandons the command and returns undefined after `stepsMax` metered steps. */
+  /**
+   * Like `run`, but abandons the command and returns undefined after `stepsMax` metered steps. A
+   * batch gets more, but is abandoned as soon as its pace shows that they will not be enough.
+   */
   runWithin(command: Uint8Array, stepsMax: number): Reply | undefined {
     const { savedSteps } = workMeter;
     this.trialStepsMax = Math.max(stepsMax, unpausedTrialStepsMin);
@@ -147,7 +156,9 @@ export class Execution implements CommandContext {
       for (;;) {
         const step = result.next();
         if (step.done === true) return step.value;
-        if (this.steps - (workMeter.savedSteps - savedSteps) > stepsMax) return undefined;
+        const share = this.#startedPartCount / Math.max(batchTrialFactor, this.#partCount);
+        const allowedSteps = stepsMax * Math.max(1 / 4, batchTrialFactor * share);
+        if (this.steps - (workMeter.savedSteps - savedSteps) > allowedSteps) return undefined;
       }
     } catch (error) {
       if (error instanceof TrialTooLong) return undefined;
@@ -171,6 +182,7 @@ export class Execution implements CommandContext {
   }
 
   *#runBatch(batch: Uint8Array, start: (command: Uint8Array) => Result): Steps<Reply> {
+    this.#partCount = countArguments(new CommandReader(batch));
     const result = this.#startContainer(batch, start);
     return result instanceof Uint8Array ? result : yield* result;
   }
@@ -186,6 +198,7 @@ export class Execution implements CommandContext {
     this.#costliestEarlierPart = this.costliestPart;
     const part: LimitedPart = (this.#latestPart = { command, budget, limitError: undefined });
     this.budget = budget;
+    this.#startedPartCount++;
     this.#longStrings = undefined;
     this.isRolledBack = false;
     if (isAfterLongWork) yield;

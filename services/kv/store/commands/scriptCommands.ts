@@ -343,7 +343,7 @@ function* runWithBudget(
 }
 
 /** No estimate tells how long a script takes. The meter shows it while the script runs. */
-const scriptWork = (): number => 0;
+export const scriptWork = (): number => 0;
 
 function evalCommand(name: string, opcode: number, summary: string): StoreCommand {
   const variant = { isBySha: name.includes('sha'), isReadOnly: name.endsWith('_ro') };

@@ -10,6 +10,7 @@ import type { RoutedCall, Settled } from './routedCall.js';
 
 /** The longest round trip that is expected, in ms. The leader accounts for its own queue. */
 const roundTripMsMax = 200;
+const sharedErrorMs = 100;
 
 export class CallAdmission {
   readonly shedder = new LoadShedder();
@@ -17,6 +18,7 @@ export class CallAdmission {
   readonly lastResponseMsByGroup = new Map<string, number>();
   /** The two latest round trips. The shorter one counts, since one may span an outage. */
   #roundTripsMs: readonly [number, number] = [0, 0];
+  #refusal: { readonly error: RaftError; readonly atMs: number } | undefined;
 
   onResponse(group: string, sentMs: number, nowMs: number): void {
     this.lastResponseMsByGroup.set(group, nowMs);
@@ -27,8 +29,6 @@ export class CallAdmission {
   refuseLate(calls: readonly RoutedCall[], nowMs: number, wereRefused = false): void {
     const [latestMs, earlierMs] = this.#roundTripsMs;
     const neededMs = 1.5 * Math.min(roundTripMsMax, latestMs, earlierMs);
-    // The calls share an error, because its stack trace is the costliest part of a refusal.
-    let error: RaftError | undefined;
     for (const call of calls) {
       if (call.isRedirected || !call.checkOpen(nowMs)) continue;
       const { startMs, timeoutMs, deadlineMs } = call;
@@ -36,8 +36,15 @@ export class CallAdmission {
         ? (deadlineMs ?? startMs + timeoutMs) - nowMs < shortTimeoutMs
         : (deadlineMs ?? Infinity) - nowMs < Math.min(neededMs, timeoutMs / 2);
       if (this.shedder.sheds(startMs, timeoutMs, nowMs) || isLate)
-        call.settle({ error: (error ??= overloadError()) });
+        call.settle({ error: this.#errorAt(nowMs) });
     }
+  }
+
+  /** Calls briefly share an error, because its stack trace is the costliest part of a refusal. */
+  #errorAt(atMs: number): RaftError {
+    if (this.#refusal === undefined || atMs - this.#refusal.atMs > sharedErrorMs)
+      this.#refusal = { error: overloadError(), atMs };
+    return this.#refusal.error;
   }
 
   /** Returns the time that the leader has for a batch: that of its least patient call, in ms. */
@@ -56,7 +63,11 @@ export function overloadError(): RaftError {
 }
 
 export function isRefusedForOverload(response: Settled): boolean {
-  if (!('error' in response)) return false;
+  if (!('error' in response)) {
+    // A leader that logs results can refuse a command whose entry is in its log.
+    const result = response.value as { readonly reason?: unknown; readonly error?: unknown } | null;
+    return result?.reason === 'overloaded' && result.error === overloadRefusal.reason;
+  }
   const { code, message } = Object(response.error) as Partial<RaftError>;
   return code === 'RAFT_OVERLOADED' && String(message).includes(overloadRefusal.reason);
 }

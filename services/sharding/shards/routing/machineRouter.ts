@@ -314,11 +314,15 @@ export class MachineRouter<C, R, Q = never, A = never> {
     if (admissionTimeoutMs < (options?.timeoutMs ?? Infinity))
       options = { ...options, admissionTimeoutMs };
     const onResponse = (response: Settled): void => {
-      const outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);
+      let outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);
+      const results = 'results' in outcome ? outcome.results : [];
+      const endsRefused =
+        admission !== undefined && isRefusedForOverload(results.at(-1) ?? response);
+      const isRefused = endsRefused && results.length <= 1;
+      if (endsRefused && !isRefused) outcome = { results: results.slice(0, -1) };
       const redirect = redirectOf(outcome);
-      let responseMs = isFromGroup(response) ? clock.monotonicMs() : undefined;
+      let responseMs = isFromGroup(response) && !isRefused ? clock.monotonicMs() : undefined;
       if (responseMs !== undefined) admission?.onResponse(group, nowMs, responseMs);
-      const isRefused = admission !== undefined && isRefusedForOverload(response);
       // A burst goes on while its group completes other parts of it.
       if (isRefused) responseMs = admission.lastResponseMsByGroup.get(group);
       for (const call of open) call.onAttemptEnded(responseMs, redirect);

@@ -1,0 +1,74 @@
+/**
+ * Flow control by the followers' apply lag.
+ *
+ * A follower acknowledges an entry once it has stored it, so commits do not slow down a leader that
+ * applies faster. The followers would become unready, and none could take over soon. So they report
+ * their lag in `conflictTerm`, which every release ignores in a successful response.
+ *
+ * While no quorum keeps up, the leader spends only a share of its time on new commands. It never
+ * stops, so a light load is not delayed by followers that replay a long log or run a long entry.
+ */
+import type { ServerContext, ServerEvent } from '../../machines/context.js';
+import type { ServerId } from '../../machines/entry.js';
+import type { AppendEntriesResponse, Message } from '../../machines/messages.js';
+import { isQuorum } from '../../machines/quorum.js';
+
+/** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
+const lagMsMax = 200;
+/** A follower that has been silent for this long, in ms, does not count as keeping up. */
+const reportAgeMsMax = 1_000;
+const throttledShare = 1 / 4;
+/** The work that a throttled leader may do ahead of its share, in ms. */
+const burstMs = 20;
+/** Limits the wait after one long entry, in ms of work. */
+const debtMsMax = 200;
+
+/** Returns the message that a follower sends while its applier has entries left. */
+export function withApplyLag(
+  message: Message,
+  { log, commitIndex }: ServerContext,
+  lastApplied: number,
+): Message {
+  if (message.type !== 'AppendEntriesResponse' || !message.success) return message;
+  const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
+  const lagMs = first && last ? Math.floor(last.stampMs - first.stampMs) : 0;
+  return lagMs > 0 ? { ...message, conflictTerm: lagMs } : message;
+}
+
+export class ApplyLagThrottle {
+  readonly #server: { readonly id: ServerId; readonly workMs: number };
+  readonly #reports = new Map<ServerId, AppendEntriesResponse>();
+  #isThrottled = false;
+  /** A leaky bucket: the work beyond the leader's share, as of the statechart's latest step. */
+  #debtMs = 0;
+  #workMs = 0;
+  #atMs = 0;
+
+  constructor(server: { readonly id: ServerId; readonly workMs: number }) {
+    this.#server = server;
+  }
+
+  /** The most work that the log may hold when a command is admitted, in ms. It can be negative. */
+  get backlogMsMax(): number {
+    if (!this.#isThrottled) return Infinity;
+    return burstMs - this.#debtMs - (this.#server.workMs - this.#workMs);
+  }
+
+  onStep(event: ServerEvent, { leadership, configuration }: ServerContext): void {
+    const isReport = event.type === 'AppendEntriesResponse' && event.success;
+    if (isReport) this.#reports.set(event.from, event);
+    if (!this.#isThrottled && !(isReport && event.conflictTerm >= lagMsMax)) return;
+    const { atMs } = event;
+    const { workMs } = this.#server;
+    const debtMs = this.#debtMs + workMs - this.#workMs - throttledShare * (atMs - this.#atMs);
+    this.#debtMs = this.#isThrottled ? Math.min(debtMsMax, Math.max(0, debtMs)) : 0;
+    [this.#workMs, this.#atMs] = [workMs, atMs];
+    this.#isThrottled = leadership !== undefined && !isQuorum(configuration.voters, this.#keepsUp);
+  }
+
+  readonly #keepsUp = (id: ServerId): boolean => {
+    const report = this.#reports.get(id);
+    if (report === undefined) return id === this.#server.id;
+    return report.conflictTerm < lagMsMax && this.#atMs - report.atMs < reportAgeMsMax;
+  };
+}
