@@ -29,7 +29,6 @@ export function badInput(message: string, cause?: unknown): CliError {
 /** Maps the option names in library errors to the corresponding CLI flags. */
 const flagsByOptionName = {
   plainTextBeyondLoopback: '--plain-text-beyond-loopback',
-  noPasswordBeyondLoopback: '--redis-without-password',
   'tls (ca, cert and key)': '--tls-ca, --tls-cert and --tls-key',
 } as const;
 

@@ -63,6 +63,29 @@ describe('the program', () => {
     ]);
   });
 
+  it('takes the admin port by either name, and prefers a flag to a variable', async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const serve = (args: string) => run(...`serve --id s1 --data d --machines m${args}`.split(' '));
+    for (const flag of [' --admin', ' --redis']) {
+      const ends = ['=h:1', '-without-password', '-tls-cert=c', '-tls-key=k', '-tls-client-ca=a'];
+      expect((await serve(flag + ends.join(flag))).actionArgs).toMatchObject([
+        {
+          redis: { host: 'h', port: 1 },
+          redisWithoutPassword: true,
+          redisTlsCert: 'c',
+          redisTlsKey: 'k',
+          redisTlsClientCa: 'a',
+        },
+      ]);
+    }
+    expect((await serve(' --admin=h:1 --redis=h:2')).printed).toContain('either --admin or');
+    expect((await serve(' --admin-tls-cert=c')).printed).toContain('and --admin-tls-key');
+    vi.stubEnv('RAFTCHART_REDIS', 'h:3');
+    vi.stubEnv('RAFTCHART_ADMIN', 'h:4');
+    for (const [args, port] of Object.entries({ ' --admin=h:1': 1, ' --redis=h:2': 2, '': 4 }))
+      expect((await serve(args)).actionArgs).toMatchObject([{ redis: { port } }]);
+  });
+
   it.each(['--bootstrap', '--found'])('bootstraps a server with %s', async (flag) => {
     const serve = (args: string) => run(...`serve --id s1 --data d ${flag} ${args}`.split(' '));
     const { actionArgs } = await serve('--servers s1=h:1 --groups 2');

@@ -10,6 +10,7 @@ import type { TransferOptions } from './cluster/admin/transfer.js';
 import { addBackupCommands } from './cluster/backup/backupCommands.js';
 import { addRedisLogin, addRedisProtection } from './cluster/client/redisOptions.js';
 import type { ServersOptions } from './cluster/client/serverReports.js';
+import { addAdminPortOptions } from './cluster/config/adminOptions.js';
 import { addLiveViewOptions } from './cluster/config/liveViewOptions.js';
 import {
   addClientProtection,
@@ -215,14 +216,14 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(
       optionWithDefault(
         '--redis <address>',
-        'address for Redis clients',
+        'address for Redis clients of the store',
         listenAddressValue,
         defaultAddress,
       ),
     )
     .option(
       '--announce <host[:port]>',
-      'Redis address that cluster clients are given, for NAT and containers; default: --redis',
+      'address given to commands and clients, for NAT and containers; default: --admin or --redis',
       announcedAddressValue,
     )
     .option(
@@ -231,7 +232,7 @@ function addServe(raftchart: Command, actions: Actions): void {
       listenAddressValue,
     )
     .addOption(redisClusterOption())
-    .addOption(passwordOption('password for Redis clients (AUTH)'))
+    .addOption(passwordOption('password of the admin port, or for Redis clients (AUTH)'))
     .option(
       '--redis-without-password',
       'accept Redis clients from other machines without a password: they have full control',
@@ -240,7 +241,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(clientMemoryOption())
     .option(
       '--drain-ms <ms>',
-      'when stopping, wait up to this long for Redis clients and activities; 0 to 600000',
+      'when stopping, wait up to this long for clients and activities; 0 to 600000',
       drainMsValue,
       5_000,
     )
@@ -256,7 +257,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(
       new Option(
         '--machines <module>',
-        'host the machines of this module instead of keys; --redis then serves only administration',
+        'host the machines of this module instead of keys',
       ).conflicts('redisCluster'),
     )
     .option('--web <address>', 'with --machines: address for the web handler', listenAddressValue)
@@ -264,6 +265,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(logLevelOption())
     .addOption(new Option('--supervised').hideHelp())
     .addHelpText('after', `\n${environmentHelp}`);
+  addAdminPortOptions(serve, defaultAddress);
   addLiveViewOptions(serve);
   serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
   addServerProtection(addRedisProtection(addFirstStartOptions(serve))).action(
@@ -332,7 +334,7 @@ function addAdminCommands(raftchart: Command, actions: Actions): void {
 
 /** Adds the options of a command that queries all servers. */
 function addConnectOptions(command: Command): Command {
-  const description = 'Redis addresses of the servers';
+  const description = 'addresses of the servers, as in their --admin or --redis';
   command
     .addOption(
       optionWithDefault('--connect <addresses>', description, addressesValue, defaultAddresses),

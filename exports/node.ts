@@ -18,6 +18,7 @@ export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
+export { aclFile } from '../services/host/redis/nodeAclFile.js';
 export {
   type BackupFileOptions,
   backupToFile,

@@ -17,7 +17,7 @@ ENV NODE_ENV=production \
     PATH=/app/node_modules/.bin:$PATH \
     RAFTCHART_MACHINES=/app/machines.ts \
     RAFTCHART_DATA=/data/server \
-    RAFTCHART_REDIS=0.0.0.0:7001 \
+    RAFTCHART_ADMIN=0.0.0.0:7001 \
     RAFTCHART_LISTEN=0.0.0.0:7101 \
     RAFTCHART_HTTP=0.0.0.0:7201
 EXPOSE 7001 7101 7201

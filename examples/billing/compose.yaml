@@ -17,7 +17,7 @@ x-server: &server
     RAFTCHART_LISTEN: 0.0.0.0:7101
     RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
     # For backups and changes of the members. Workers and the API tier send the password as a token.
-    RAFTCHART_REDIS: 0.0.0.0:7001
+    RAFTCHART_ADMIN: 0.0.0.0:7001
     RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to a long random password}
     # For probes, metrics, the console and "raftchart actors". Only the admin token allows repairs.
     RAFTCHART_HTTP: 0.0.0.0:7201

@@ -30,7 +30,7 @@ const servers = [0, 1, 2].map((n) => ({
   raft: at(2 + n),
   http: at(5 + n),
   web: at(8 + n),
-  redis: at(15 + n),
+  admin: at(15 + n),
 }));
 const env = {
   ...process.env,
@@ -101,9 +101,9 @@ await build({
   logLevel: 'error',
   build: { outDir: env.PAGE },
 });
-for (const { id, http, web, redis } of servers) {
+for (const { id, http, web, admin } of servers) {
   const identity = [`--id=${id}`, `--data=${join(folder, id)}`];
-  const ports = [`--http=${http}`, `--web=${web}`, `--redis=${redis}`];
+  const ports = [`--http=${http}`, `--web=${web}`, `--admin=${admin}`];
   execFileSync(process.execPath, [
     raftchart,
     'init',

@@ -489,7 +489,10 @@ export class HostProcess implements KvServer, HasMonitoredSource {
     const { filesMax, clientsMax } = this.#platform.capClients(defaultRedisLimits.clientsMax);
     if (clientsMax === defaultRedisLimits.clientsMax) return;
     const cause = `at most ${clientsMax} are accepted, as this process may open ${filesMax} files`;
-    this.#log('Redis clients', `${cause}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
+    this.#log(
+      this.#clientsName,
+      `${cause}; allow more with "ulimit -n", or LimitNOFILE of systemd`,
+    );
   }
 
   #createRedisServer(port: CommandPort): RedisServer {
@@ -512,8 +515,12 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       tls: this.#options.redisTls,
       lingerMs: drainMs,
       limits: { clientBytesMax, ...this.#platform.redisLimits, clientsMax },
-      report: (line) => this.#log('Redis clients', line),
+      report: (line) => this.#log(this.#clientsName, line),
     });
+  }
+
+  get #clientsName(): string {
+    return this.#platform.clientsName ?? 'Redis clients';
   }
 
   get #hasSeveralGroups(): boolean {

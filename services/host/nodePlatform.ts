@@ -11,9 +11,12 @@ import type { HostPlatform } from './platform.js';
 import { nodeRedisPlatform } from './redis/nodeRedisServer.js';
 import type { KvServerOptions } from './serverOptions.js';
 
-export function nodePlatform(options: KvServerOptions): HostPlatform {
+export function nodePlatform(
+  options: KvServerOptions,
+  clientsName?: HostPlatform['clientsName'],
+): HostPlatform {
   const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
-  const redisPlatform = nodeRedisPlatform();
+  const redisPlatform = nodeRedisPlatform(clientsName);
   const { clock } = redisPlatform;
   // If a Redis password is set, remote clients of the Raft port must present that password too.
   // Otherwise the Raft port would expose the data without a password.

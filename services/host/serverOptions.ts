@@ -1,4 +1,4 @@
-/** The options of a key-value server. */
+/** The options of a server process. */
 import type { TlsSource } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
@@ -21,39 +21,21 @@ export interface KvGroupOptions {
   readonly folder: string;
 }
 
-export interface KvServerOptions extends KvGroupOptions {
+/** The options that servers of replicated actors and of the store have in common. */
+export interface HostOptions {
   /** This server's id, the same in each of its groups. */
   readonly id: ServerId;
-  /** Further groups that this process hosts behind the same Redis port. Default: none. */
-  readonly groups?: readonly KvGroupOptions[] | undefined;
-  /** The host for Redis clients. Default: 127.0.0.1. */
-  readonly redisHost?: string;
-  /** The port for Redis clients. */
-  readonly redisPort: number;
   /**
-   * The Redis address (`host:port`) that cluster clients are given, for NAT and containers.
-   * Default: `redisHost` and `redisPort`. A wildcard host is replaced by the Raft address's host.
-   */
-  readonly announce?: string | undefined;
-  /**
-   * The password that Redis clients must send with AUTH. If neither `tls` nor `clientToken` is set,
+   * The password of the admin port or Redis port. If neither `tls` nor `clientToken` is set,
    * native clients on other machines also use this password as their token. Default: none.
    */
   readonly password?: string;
   /**
-   * The Redis users, as the text of an ACL file or a function that returns it; see `aclFile`.
+   * That port's users, as the text of an ACL file or a function that returns it; see `aclFile`.
    * Default: one user, who may do everything.
    */
   readonly acl?: string | (() => string) | undefined;
-  /** Certificates for Redis clients, who must then use TLS; see `tlsFiles`. Default: none. */
-  readonly redisTls?: RedisTlsSource | undefined;
-  /**
-   * Treats every Redis client as cluster-aware, as Redis Cluster does: clients are redirected to a
-   * slot's leader, and keyspace commands cover only the slots that this process leads. Default
-   * false.
-   */
-  readonly isForClusters?: boolean | undefined;
-  /** Accepts Redis clients from other machines without a `password`. Default false. */
+  /** Opens the admin port or Redis port to other machines without a `password`. Default false. */
   readonly noPasswordBeyondLoopback?: boolean | undefined;
   /**
    * TLS certificates for the connections of other servers and of native clients. Default: none, in
@@ -70,13 +52,7 @@ export interface KvServerOptions extends KvGroupOptions {
    * machine's memory after subtracting 256 MiB.
    */
   readonly dataBytesMax?: number | undefined;
-  /**
-   * `maxmemory-clients`: the limit on the buffers of all Redis clients together, in bytes. Above
-   * it, the clients that hold the most are closed. 0 means no limit. Default: a quarter of
-   * `dataBytesMax`, and at least 128 MiB.
-   */
-  readonly clientBytesMax?: number | undefined;
-  /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
+  /** How long `stop` waits for activities, and for clients to read replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
   /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings> | undefined;
@@ -91,4 +67,32 @@ export interface KvServerOptions extends KvGroupOptions {
    * rises as soon as every server supports it.
    */
   readonly holdLevel?: number | undefined;
+}
+
+export interface KvServerOptions extends KvGroupOptions, HostOptions {
+  /** Further groups that this process hosts behind the same Redis port. Default: none. */
+  readonly groups?: readonly KvGroupOptions[] | undefined;
+  /** The host for Redis clients. Default: 127.0.0.1. */
+  readonly redisHost?: string;
+  /** The port for Redis clients. */
+  readonly redisPort: number;
+  /**
+   * The Redis address (`host:port`) that cluster clients are given, for NAT and containers.
+   * Default: `redisHost` and `redisPort`. A wildcard host is replaced by the Raft address's host.
+   */
+  readonly announce?: string | undefined;
+  /** Certificates for Redis clients, who must then use TLS; see `tlsFiles`. Default: none. */
+  readonly redisTls?: RedisTlsSource | undefined;
+  /**
+   * Treats every Redis client as cluster-aware, as Redis Cluster does: clients are redirected to a
+   * slot's leader, and keyspace commands cover only the slots that this process leads. Default
+   * false.
+   */
+  readonly isForClusters?: boolean | undefined;
+  /**
+   * `maxmemory-clients`: the limit on the buffers of all Redis clients together, in bytes. Above
+   * it, the clients that hold the most are closed. 0 means no limit. Default: a quarter of
+   * `dataBytesMax`, and at least 128 MiB.
+   */
+  readonly clientBytesMax?: number | undefined;
 }

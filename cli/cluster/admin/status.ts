@@ -214,7 +214,7 @@ function groupDocument({ name, servers }: GroupView): object {
     ...leaderFields(servers),
     servers: servers.map(({ id = null, process, report = null }) => {
       const cause =
-        process === undefined ? 'no usable Redis address is known' : `it does not host ${name}`;
+        process === undefined ? 'no usable address is known' : `it does not host ${name}`;
       return {
         id,
         address: process === undefined ? null : addressText(process.address),

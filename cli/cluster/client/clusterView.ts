@@ -168,7 +168,7 @@ export function respondingGroup({ seedProcesses, groups }: ClusterView, name: st
 
 export function unresponsiveGroupError({ name, servers }: GroupView): CliError {
   const cause = servers.find(({ process }) => process?.error)?.process?.error?.message;
-  const remedy = 'start its servers, or give the Redis address of one with --connect';
+  const remedy = 'start its servers, or give the address of one with --connect';
   return new CliError(`no server of ${name} responds: ${cause ?? remedy}`);
 }
 

@@ -240,7 +240,7 @@ function noReplyMessage(
 ): string {
   const remedy = commands.some(([name]) => name === 'SET')
     ? 'the key may have been set anyway: check before you retry'
-    : 'is this its Redis port? ' +
+    : 'is this its admin port or Redis port? ' +
       'Servers use a different port among themselves. If it uses TLS, add --tls-ca';
   return `${addressText(address)} did not reply (${reason}); ${remedy}`;
 }

@@ -17,7 +17,7 @@ export interface ClientTlsOptions {
 }
 
 const serverOptions = [
-  ['aclFile', '--acl-file', "users of Redis clients, in the format of Redis's ACL file"],
+  ['aclFile', '--acl-file', "users and their rights, in the format of Redis's ACL file"],
   ['redisTlsCert', '--redis-tls-cert', 'certificate for Redis clients, who must then use TLS'],
   ['redisTlsKey', '--redis-tls-key', 'key of that certificate'],
   [
@@ -33,8 +33,10 @@ export function addRedisProtection(command: Command): Command {
   return command.hook('preAction', () => {
     const { redisTlsCert, redisTlsKey, redisTlsClientCa } = command.opts<RedisProtectionOptions>();
     const usesTls = (redisTlsCert ?? redisTlsKey ?? redisTlsClientCa) !== undefined;
+    const kind = command.getOptionValue('machines') === undefined ? 'Redis' : 'admin';
+    const flag = `--${kind.toLowerCase()}-tls`;
     if (usesTls && (redisTlsCert === undefined || redisTlsKey === undefined))
-      command.error('error: TLS for Redis clients needs --redis-tls-cert and --redis-tls-key');
+      command.error(`error: TLS for ${kind} clients needs ${flag}-cert and ${flag}-key`);
   });
 }
 

@@ -5,11 +5,12 @@ import { aclFile } from '../../../services/host/redis/nodeAclFile.js';
 import { sha256 } from '../../../services/host/redis/nodeRedisServer.js';
 import { loadRedisTls } from '../../../services/host/redis/nodeRedisTls.js';
 import type { KvServerOptions } from '../../../services/host/serverOptions.js';
-import { throwAsCliError } from '../../cliError.js';
+import { CliError } from '../../cliError.js';
 import type { RedisProtectionOptions } from '../client/redisOptions.js';
 
 interface CommandOptions extends RedisProtectionOptions {
   readonly redis?: { readonly host: string };
+  readonly machines?: string;
   readonly password?: string;
   readonly redisWithoutPassword?: boolean;
 }
@@ -25,11 +26,15 @@ export function loadRedisProtection(
     redisTls: cert === undefined ? undefined : tlsFiles({ cert, key, clientCa }),
     noPasswordBeyondLoopback: options.redisWithoutPassword,
   };
+  const kind = options.machines === undefined ? 'Redis' : 'admin';
   try {
     loadRedisUsers({ ...protection, redisHost: options.redis?.host }, sha256);
-    if (protection.redisTls !== undefined) loadRedisTls(protection.redisTls, () => {});
+    if (protection.redisTls !== undefined)
+      loadRedisTls(protection.redisTls, () => {}, `${kind} clients`);
   } catch (error) {
-    throwAsCliError(error);
+    const flag = `--${kind.toLowerCase()}-without-password`;
+    const message = (error as Error).message.replace('noPasswordBeyondLoopback', flag);
+    throw new CliError(message, { cause: error });
   }
   return protection;
 }

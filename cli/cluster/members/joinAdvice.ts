@@ -50,7 +50,7 @@ export function joinInstructions(
     addressOwner === undefined ? '' : ` in place of ${addressOwner.id}, whose address this is`;
   return [
     `Waiting to be added to the cluster${replacementText}. ` +
-      'Run this, with the Redis address of any member:',
+      'Run this, with the admin or Redis address of any member:',
     `  ${memberCommand(report, server, addressOwner?.id)}`,
   ];
 }

@@ -42,7 +42,11 @@ export interface LogFlags {
   readonly logLevel?: LogLevel;
 }
 
-type ServeLogOptions = LogFlags & { readonly cluster: string; readonly redis: Address };
+type ServeLogOptions = LogFlags & {
+  readonly cluster: string;
+  readonly redis: Address;
+  readonly machines?: string;
+};
 
 /**
  * Returns a supervisor that logs the server's reports. State changes go to stdout, and everything
@@ -54,7 +58,7 @@ export function terminalSupervisor(
   abort: (message: string) => void,
 ): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
-  const clientsText = `Redis clients on ${addressText(redis)}`;
+  const clientsText = `${options.machines === undefined ? 'Redis' : 'admin'} clients on ${addressText(redis)}`;
   const states = new StateChangeTracker();
   const loggerOptions: Parameters<typeof nodeLogger>[0] = {
     format,

@@ -179,6 +179,9 @@ type Processes = Omit<
 
 const processes: CoverageTable<Processes> = {
   version: editions((it) => it.at(-1)!.version),
+  adminPort: notDrawn('It is passed on as `redisPort`. Test: adminPort.all.e2e.'),
+  adminHost: notDrawn('It is passed on as `redisHost`. Test: adminPort.all.e2e.'),
+  adminTls: notDrawn('It is passed on as `redisTls`. Test: adminPort.all.e2e.'),
   bootstrap: notDrawn('It initializes a real folder. Test: connect.all.e2e.'),
   timeoutMs: notDrawn('It limits the first wait for a real socket, before any event.'),
 };

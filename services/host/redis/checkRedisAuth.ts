@@ -48,7 +48,7 @@ export function loadRedisUsers(options: RedisAuthOptions, sha256?: Sha256): AclU
     return users;
   const asUser = acl === undefined ? '' : ` as user ${fromBytewise(openUser.name)}`;
   throw new Error(
-    `Redis clients on ${host} can come from other machines, and need no password${asUser}; ` +
+    `clients on ${host} can come from other machines, and need no password${asUser}; ` +
       'set a password, or, in a network where you trust everybody, noPasswordBeyondLoopback',
   );
 }

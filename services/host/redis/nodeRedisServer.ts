@@ -7,6 +7,7 @@ import { createRedisTlsServer, loadRedisTls } from './nodeRedisTls.js';
 import type {
   ClientListener,
   ClientSocket,
+  ClientsName,
   ListenerHandlers,
   RedisPlatform,
   RedisTlsSource,
@@ -28,10 +29,11 @@ const listenerOptions = {
 /** The first two bytes that a TLS client sends. */
 const [tlsHandshakeType, tlsMajorVersion] = [0x16, 3];
 
-export function nodeRedisPlatform(): RedisPlatform {
+export function nodeRedisPlatform(clientsName?: ClientsName): RedisPlatform {
   return {
     clock: systemClock(),
-    createListener,
+    clientsName,
+    createListener: (handlers, tls) => createListener(handlers, tls, clientsName),
     memory() {
       const { heapUsed, external, rss } = process.memoryUsage();
       return { usedBytes: heapUsed + external, residentBytes: rss };
@@ -41,7 +43,11 @@ export function nodeRedisPlatform(): RedisPlatform {
   };
 }
 
-function createListener(handlers: ListenerHandlers, tlsSource?: RedisTlsSource): ClientListener {
+function createListener(
+  handlers: ListenerHandlers,
+  tlsSource?: RedisTlsSource,
+  clientsName?: ClientsName,
+): ClientListener {
   const onSocket = (socket: Socket): void => handlers.onSocket(toClientSocket(socket));
   const onPlainSocket = (socket: Socket): void => {
     // Detect a TLS client. Its handshake parses as an incomplete request, so it would hang.
@@ -56,7 +62,7 @@ function createListener(handlers: ListenerHandlers, tlsSource?: RedisTlsSource):
   let listener: { readonly server: Server; readonly closeHandshakes?: () => void } | undefined;
   return {
     listen(host, tcpPort, done) {
-      tls = tlsSource && loadRedisTls(tlsSource, handlers.onTlsNotice);
+      tls = tlsSource && loadRedisTls(tlsSource, handlers.onTlsNotice, clientsName);
       listener = tls
         ? createRedisTlsServer(tls, listenerOptions, onSocket, handlers.onFailedHandshake)
         : { server: createServer(listenerOptions, onPlainSocket) };

@@ -9,25 +9,25 @@ import {
   validateKeyPair,
 } from '../../../actors/transport/tcp/nodeTls.js';
 import { describePart, findDefects } from '../../../actors/transport/tcp/nodeTlsFiles.js';
-import type { ListenerHandlers, RedisTlsSource } from './platform.js';
+import type { ClientsName, ListenerHandlers, RedisTlsSource } from './platform.js';
 
 const handshakeTimeoutMs = 10_000;
 /** The maximum number of unfinished TLS handshakes. Beyond it, the oldest connection is closed. */
 const handshakesMax = 4_096;
 const serverAuthUsage = '1.3.6.1.5.5.7.3.1';
 
-const redisRules: TlsRules = {
-  name: 'TLS for Redis clients',
-  needsCa: false,
-  defectsOf: (material) => findDefects(material, false),
-};
-
 /** Loads the certificates. Throws an error that names the unusable file and the cause. */
 export function loadRedisTls(
   source: RedisTlsSource,
   onError: (message: string) => void,
+  clientsName: ClientsName = 'Redis clients',
 ): ReloadingTls {
-  const tls = new ReloadingTls(source, onError, redisRules);
+  const rules: TlsRules = {
+    name: `TLS for ${clientsName}`,
+    needsCa: false,
+    defectsOf: (material) => findDefects(material, false),
+  };
+  const tls = new ReloadingTls(source, onError, rules);
   const needsClientCertificate = tls.material.clientCas !== undefined;
   const error = tls.setValidator((material) => {
     const { options, chain, clientCas } = material;
@@ -39,7 +39,7 @@ export function loadRedisTls(
       return `${describePart(options, 'cert')} needs the extended key usage serverAuth`;
     return validateKeyPair(material);
   });
-  if (error !== undefined) throw new Error(`${redisRules.name} cannot be used: ${error}`);
+  if (error !== undefined) throw new Error(`${rules.name} cannot be used: ${error}`);
   return tls;
 }
 

@@ -5,7 +5,12 @@ import type { ListenerTlsOptions } from '../../../actors/transport/tcp/nodeTlsFi
 /** Certificates, or a function that is polled for them so that they can be renewed. */
 export type RedisTlsSource = ListenerTlsOptions | (() => ListenerTlsOptions);
 
+/** What messages call the port's clients. A server of actors has only administrative commands. */
+export type ClientsName = 'Redis clients' | 'admin clients';
+
 export interface RedisPlatform {
+  /** Default: `Redis clients`. */
+  readonly clientsName?: ClientsName;
   readonly clock: Clock;
   /** Creates a listener, which opens no socket before `listen` is called. */
   createListener(handlers: ListenerHandlers, tls?: RedisTlsSource): ClientListener;

@@ -105,7 +105,7 @@ export class RedisServer {
             socket.destroy();
           }
         },
-        onError: (error) => report(`A Redis client could not connect: ${error.message}.`),
+        onError: (error) => report(`A client could not connect: ${error.message}.`),
         onFailedHandshake(host, reason) {
           frontEnd.totals.failedHandshakes++;
           report(`the TLS handshake with ${host ?? 'a client'} failed: ${reason}`);
@@ -160,7 +160,7 @@ export class RedisServer {
 
 function listenErrorFor(address: string, cause: Error & { readonly code?: string }): Error {
   const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
-  const message = `Cannot serve Redis clients on ${address}: ${reason}.`;
+  const message = `Cannot serve clients on ${address}: ${reason}.`;
   return new Error(`${message} Choose another port or address.`, { cause });
 }
 

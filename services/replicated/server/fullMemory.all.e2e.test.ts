@@ -23,9 +23,9 @@ async function start(machines: Replicated<any>, server: MachineServer, count: nu
 }
 
 async function serverWithTwoGroups(machines: Replicated<any>): Promise<MachineServer> {
-  const { server, redisPort } = await localServer(machines, { dataBytesMax, groups: 2 });
+  const { server, adminPort } = await localServer(machines, { dataBytesMax, groups: 2 });
   // A move of shards would start their activities again.
-  const redis = redisClient(redisPort);
+  const redis = redisClient(adminPort);
   await eventually(async () => {
     const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
     expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);

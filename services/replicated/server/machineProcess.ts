@@ -2,7 +2,7 @@
  * One process of a cluster that hosts replicated machines, with one group or several.
  *
  * The host (`../../host/hostProcess.ts`) provides membership, shard moves, identities, backups and
- * monitoring. Its Redis port serves only those administrative commands.
+ * monitoring. Its admin port serves only those administrative commands.
  *
  * Parts:
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.

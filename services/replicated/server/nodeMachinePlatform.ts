@@ -13,7 +13,7 @@ const heapOverheadBytes = 128 * 1024 * 1024;
  * when the reserve for accepted work is in use.
  */
 export function machinePlatform(options: KvServerOptions): HostPlatform {
-  const platform = nodePlatform(options);
+  const platform = nodePlatform(options, 'admin clients');
   const heapBytes = getHeapStatistics().heap_size_limit;
   return {
     ...platform,

@@ -29,7 +29,7 @@ export async function startMachineServer(
   machines: Replicated<any>,
   options: ServeMachinesOptions,
 ): Promise<MachineServer & HasMonitoredSource> {
-  const { folder, redisPort } = options;
+  const { folder, adminPort = options.redisPort } = options;
   if (options.bootstrap === true) await bootstrapGroups(options);
   if ((await promisify(inspectFolder)(folder)).type === 'empty') {
     const message = `${folder} holds no server: for a new cluster, pass bootstrap: true once`;
@@ -41,10 +41,17 @@ export async function startMachineServer(
     .filter((group) => !isGroupRemoved(group.folder))
     .map(({ number }) => groupOptionsOf(options, number));
   const first = groupOptionsOf(options, 1);
-  const processOptions = { ...options, ...first, groups, redisPort: redisPort ?? 0 };
+  const processOptions = {
+    ...options,
+    ...first,
+    groups,
+    redisPort: adminPort ?? 0,
+    redisHost: options.adminHost ?? options.redisHost,
+    redisTls: options.adminTls ?? options.redisTls,
+  };
   const process = new MachineProcess(machines, processOptions, {
     ...machinePlatform(processOptions),
-    ...(redisPort === undefined && { createListener: () => noListener }),
+    ...(adminPort === undefined && { createListener: () => noListener }),
   });
   process.onGroupRemoval((name) =>
     markGroupRemoved(name, groups.find(({ cluster }) => cluster === name)?.folder ?? folder),

@@ -1,17 +1,17 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 import type { Status } from '../../../actors/observing/status.js';
+import type { ListenerTlsOptions } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { KvServerOptions } from '../../host/serverOptions.js';
+import type { HostOptions } from '../../host/serverOptions.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { Replicated } from '../replicate.js';
 
-type SharedOptions = Omit<
-  KvServerOptions,
-  'cluster' | 'servers' | 'groups' | 'redisPort' | 'isForClusters' | 'clientBytesMax'
->;
-
-/** The options of {@link serveMachines}. Those of `kvServer` have the same meaning here. */
-export interface ServeMachinesOptions extends SharedOptions {
+/** The options of {@link serveMachines}. */
+export interface ServeMachinesOptions extends HostOptions {
+  /** The folder that holds this server's data. */
+  readonly folder: string;
+  /** The address to listen on (`host:port`). Default: this server's entry in `servers`. */
+  readonly listen?: string;
   /** Name of the cluster. Default: `main`. */
   readonly cluster?: string | undefined;
   /**
@@ -24,7 +24,22 @@ export interface ServeMachinesOptions extends SharedOptions {
   /** With `bootstrap`: the number of groups that share the instances. Default: 1. */
   readonly groups?: number | undefined;
   /** The port for `raftchart status`, `member`, `shards` and `backup`. Default: none. */
+  readonly adminPort?: number | undefined;
+  /** The host of the admin port. Default: 127.0.0.1. */
+  readonly adminHost?: string | undefined;
+  /** Certificates for the admin port, which then needs TLS; see `tlsFiles`. Default: none. */
+  readonly adminTls?: ListenerTlsOptions | (() => ListenerTlsOptions) | undefined;
+  /**
+   * The address (`host:port`) at which commands reach the admin port, for NAT and containers.
+   * Default: `adminHost` and `adminPort`. A wildcard host is replaced by the Raft address's host.
+   */
+  readonly announce?: string | undefined;
+  /** @deprecated Use `adminPort`. */
   readonly redisPort?: number | undefined;
+  /** @deprecated Use `adminHost`. */
+  readonly redisHost?: string;
+  /** @deprecated Use `adminTls`. */
+  readonly redisTls?: ServeMachinesOptions['adminTls'];
 }
 
 /**

@@ -20,7 +20,7 @@ const keys = Array.from({ length: 100 }, (_, number) => `c${number}`);
 async function twoGroups(secondOptions = {}) {
   const first = await localServer(machines);
   const second = await localServer(machines, { cluster: 'shop/2', ...secondOptions });
-  const redis = redisClient(first.redisPort);
+  const redis = redisClient(first.adminPort);
   const plan = (change: object) =>
     eventually(() => redis.call('RAFTCHART', 'PLAN', JSON.stringify(change)));
   const report = async () => (await redis.call('RAFTCHART', 'SHARDS')) as string;

@@ -141,7 +141,7 @@ export class GroupReconciler {
     const isUpToDate = fronts[server] === redisAddress && (!isLeader || leader === server);
     // A group accepts no announcement before it has received a plan.
     if (group.leaderId() === undefined || isUpToDate || plan.number === 0) return;
-    this.attemptAction(`cannot record the Redis address in ${group.name}`, (done) =>
+    this.attemptAction(`cannot record the announced address in ${group.name}`, (done) =>
       group.submitControl({ order: 'announce', server, front: redisAddress, isLeader }, done),
     );
   }
@@ -155,7 +155,7 @@ export class GroupReconciler {
     );
     if (removedServer === undefined || membersWanted.length > 0) return;
     this.attemptAction(
-      `cannot delete the Redis address of ${removedServer} in ${group.name}`,
+      `cannot delete the announced address of ${removedServer} in ${group.name}`,
       (done) => group.submitControl({ order: 'announce', server: removedServer, front: '' }, done),
     );
   }

@@ -30,8 +30,8 @@ const cart = setup({
 const machines = replicate({ cart }, { storedAs: { cart: 'basket' } });
 const keys = Array.from({ length: 40 }, (_, number) => `c${number}`);
 
-const changePlan = (redisPort: number) => {
-  const redis = redisClient(redisPort);
+const changePlan = (adminPort: number) => {
+  const redis = redisClient(adminPort);
   return (change: object) => redis.call('RAFTCHART', 'PLAN', JSON.stringify(change));
 };
 
@@ -55,9 +55,9 @@ describe('connect', () => {
     await addToAll(1);
 
     const second = await localServer(machines, { cluster: 'shop/2' });
-    const plan = changePlan(first.redisPort);
+    const plan = changePlan(first.adminPort);
     await eventually(() => plan({ type: 'join', groups: { 'shop/2': [second.address] } }));
-    const redis = redisClient(first.redisPort);
+    const redis = redisClient(first.adminPort);
     await eventually(async () => {
       const { groups } = JSON.parse((await redis.call('RAFTCHART', 'SHARDS')) as string);
       expect(groups).toMatchObject([{ slots: 128 }, { slots: 128 }]);
@@ -157,15 +157,15 @@ describe('connect', () => {
       const store = kvServer(options);
       await new Promise((resolve) => store.start(resolve));
       onTestFinished(() => new Promise<void>((resolve) => store.stop(resolve)));
-      return { address: options.servers.s1, redisPort: options.redisPort };
+      return { address: options.servers.s1, adminPort: options.adminPort };
     };
     const pairs = [
       [await startStore('shop'), await localServer(machines, { cluster: 'shop/2' })],
       [await localServer(machines), await startStore('shop/2')],
     ] as const;
     await expect(connect(pairs[0][0].address, patient)).rejects.toThrow('host no machines');
-    for (const [{ redisPort }, { address }] of pairs) {
-      const plan = changePlan(redisPort);
+    for (const [{ adminPort }, { address }] of pairs) {
+      const plan = changePlan(adminPort);
       const join = { type: 'join', groups: { 'shop/2': [address] } };
       await eventually(() => expect(plan(join)).rejects.toThrow('hosts another service'));
     }

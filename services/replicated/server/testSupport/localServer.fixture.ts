@@ -26,7 +26,7 @@ export function stoppedLater<T extends { stop(): Promise<void> }>(resource: T): 
 export async function singleMember(cluster: string) {
   const port = await freeBasePort([0, 1, 10]);
   const servers = { s1: `127.0.0.1:${port}` };
-  return { id: 's1', cluster, servers, folder: temporaryFolder(), redisPort: port + 1 };
+  return { id: 's1', cluster, servers, folder: temporaryFolder(), adminPort: port + 1 };
 }
 
 export async function localServer(
@@ -35,5 +35,5 @@ export async function localServer(
 ) {
   const options = { ...(await singleMember('shop')), drainMs: 0, ...more };
   const server = stoppedLater(await serveMachines(machines, { ...options, bootstrap: true }));
-  return { server, options, address: options.servers!['s1']!, redisPort: options.redisPort! };
+  return { server, options, address: options.servers!['s1']!, adminPort: options.adminPort! };
 }
