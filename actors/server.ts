@@ -4,7 +4,6 @@ import type { Observable } from 'rxjs';
 import { proposal, type ServerId } from '../machines/entry.js';
 import type { FailureType, RequestOutcome } from '../machines/outcome.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
-import { errorMessageOf } from './applying/applier.js';
 import { toBytesStateMachine } from './applying/bytesStateMachine.js';
 import {
   type Codec,
@@ -30,7 +29,7 @@ import type { Rpc } from './observing/rpcs.js';
 import type { Status } from './observing/status.js';
 import { type Stream, toStream } from './observing/stream.js';
 import type { EntryOutcome } from './outcome.js';
-import { RaftError, type RaftErrorCode } from './raftError.js';
+import { errorMessageOf, RaftError, type RaftErrorCode } from './raftError.js';
 import { type Random, systemRandom } from './random.js';
 import { clearFailure, reportFailure } from './reportFailure.js';
 import { Router } from './routing/router.js';

@@ -17,7 +17,7 @@ x-server: &server
     nofile: 65536
 
 x-environment: &environment
-  RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to the password for Redis clients}
+  RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to the password for clients}
   # For the console and "raftchart actors". The store needs none.
   RAFTCHART_HTTP_ADMIN_TOKEN: ${ADMIN_TOKEN:-}
   # The Raft port is not published. Every container on this network has full control through it.

@@ -1,6 +1,6 @@
 /**
- * `raftchart/node`: servers, clients and workers of replicated actors, and the adapters for files,
- * TCP with TLS, metrics and logs.
+ * `raftchart/node`: servers and workers of replicated actors, and the adapters for files,
+ * TCP with TLS, metrics and logs. It also exports `connect` of `raftchart/client`, with its types.
  */
 
 export {
@@ -9,11 +9,8 @@ export {
   publishEvents,
 } from '../actors/observing/nodeDiagnostics.js';
 export { directoryStore } from '../actors/store/nodeDirectoryStore.js';
-export {
-  type TcpClientOptions,
-  type TcpClientPort,
-  tcpClientPort,
-} from '../actors/transport/tcp/nodeTcpClient.js';
+export type { TcpClientOptions } from '../actors/transport/tcp/nodeTcpClient.js';
+export { type TcpClientPort, tcpClientPort } from '../actors/transport/tcp/nodeTcpClientPort.js';
 export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';

@@ -136,7 +136,7 @@ describe('imports', () => {
     '': ['machines', 'actors', 'services', 'exports', 'tools', 'vitest'],
   };
   /** Packages that the tests of any folder may import. */
-  const forTests = ['@xstate/test', 'vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
+  const forTests = ['@xstate/test', 'vitest', 'fast-check', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
   const webServers = ['fastify', 'hono', '@hono/node-server'];
   const sockets = ['socket.io', 'socket.io-client', '@socket.io/redis-adapter'];

@@ -96,7 +96,7 @@ const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
  *
  * @example
  * ```ts
- * import { checkChart } from 'raftchart/testing';
+ * import { checkChart } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const order = createMachine({

@@ -94,7 +94,7 @@ export const createTestMachine: typeof createMachine = createMachine;
  *
  * @example
  * ```ts
- * import { createTestModel } from 'raftchart/testing';
+ * import { createTestModel } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const order = createMachine({

@@ -83,7 +83,7 @@ const titleStateMax = 40;
  *
  * @example
  * ```ts
- * import { paths } from 'raftchart/testing';
+ * import { paths } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const order = createMachine({

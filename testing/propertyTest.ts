@@ -62,7 +62,7 @@ const optionNames: OptionNames<PropertyTestOptions<AnyStateMachine>> = {
  * ```ts
  * import { strictEqual } from 'node:assert';
  * import * as fc from 'fast-check';
- * import { propertyTest } from 'raftchart/testing';
+ * import { propertyTest } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const session = createMachine({

@@ -97,7 +97,7 @@ const optionNames: OptionNames<TestEventsOptions<AnyStateMachine>> = {
  *
  * @example
  * ```ts
- * import { testEvents } from 'raftchart/testing';
+ * import { testEvents } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const order = createMachine({

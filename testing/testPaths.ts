@@ -70,7 +70,7 @@ const optionNames: OptionNames<TestPathsOptions<AnyStateMachine>> = {
  * @example
  * ```ts
  * import { strictEqual } from 'node:assert';
- * import { coverageText, testPaths } from 'raftchart/testing';
+ * import { coverageText, testPaths } from 'raftchart/testing/charts';
  * import { createMachine } from 'xstate';
  *
  * const session = createMachine({

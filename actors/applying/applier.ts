@@ -17,6 +17,7 @@ import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
 import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
+import { errorMessageOf } from '../raftError.js';
 import { tickLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import { decoder, encoder } from '../wire/utf8.js';
@@ -305,10 +306,6 @@ export class Applier {
       answer: { index, threw: true, bytes: encoder.encode(errorMessageOf(error)) },
     };
   }
-}
-
-export function errorMessageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
 /** An entry as the state machine sees it. Its random numbers depend only on index and term. */

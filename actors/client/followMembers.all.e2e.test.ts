@@ -5,7 +5,7 @@ import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, joinServer, type Server } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { systemClock } from '../time/clock.js';
-import { tcpClientPort } from '../transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import { type ClientOf, createClient } from './createClient.js';
 

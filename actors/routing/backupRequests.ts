@@ -6,8 +6,9 @@
  * point-in-time view of its own state. No request writes to the log. Pauses and views expire, so
  * the client may disappear at any moment.
  */
-import { errorMessageOf } from '../applying/applier.js';
+
 import { jsonCodec } from '../applying/stateMachine.js';
+import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';

@@ -15,10 +15,10 @@
  * Unlike a session, this needs no replicated state, and works with leaders of every release.
  */
 import type { Subscription } from 'rxjs';
-import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
+import { errorMessageOf } from '../raftError.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';

@@ -1,8 +1,8 @@
 /** Evaluates queries whose read index is confirmed, with backpressure for slow clients. */
 
-import { errorMessageOf } from '../applying/applier.js';
 import type { Steps } from '../applying/slicing.js';
 import type { ReadCallback } from '../pending/readQueue.js';
+import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { TimeoutClock } from '../time/requestClock.js';

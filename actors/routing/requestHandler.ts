@@ -4,7 +4,6 @@
  */
 
 import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/entry.js';
-import { errorMessageOf } from '../applying/applier.js';
 import { isDecision } from '../applying/logAhead.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
@@ -16,6 +15,7 @@ import {
 } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
 import { AdmissionQueue } from '../overload/admissionQueue.js';
+import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';

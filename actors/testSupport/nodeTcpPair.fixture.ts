@@ -16,11 +16,6 @@ export function startRawServer(onConnection: (socket: Socket) => void, port = 0)
   return new Promise((resolve) => server.listen(port, loopback, () => resolve(server)));
 }
 
-/** Returns the port of a listening server. */
-export function portOf(server: Server): number {
-  return (server.address() as { port: number }).port;
-}
-
 /** Stops a plain TCP server. The caller must destroy its sockets. */
 export function closeRawServer(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));

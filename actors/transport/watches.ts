@@ -9,8 +9,8 @@
  * keep open, only the oldest completes in each interval, as a heartbeat. The others cost nothing.
  */
 
-import { errorMessageOf } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import { errorMessageOf } from '../raftError.js';
 import { ShortLivedMap } from '../shortLivedMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from './transport.js';

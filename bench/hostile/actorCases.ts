@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnyEventObject } from 'xstate';
 import { createClient } from '../../actors/client/createClient.js';
-import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
 import { actorCluster, hostileMachines } from './actorMachines.js';
 import { ActorCluster } from './cappedCluster.js';
 import { type HostileCase, outcomeOf } from './hostileCase.js';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';

@@ -1,8 +1,7 @@
 /** The API tier. It has no state, so any number of these processes may run. */
 import { readdirSync, readFileSync } from 'node:fs';
 import Fastify, { type FastifyRequest } from 'fastify';
-import { RaftError } from 'raftchart';
-import { connect } from 'raftchart/node';
+import { connect, RaftError } from 'raftchart/client';
 import { customerOf } from './customers.ts';
 import type { Bill, machines } from './machines.ts';
 

@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replicate } from 'raftchart';
-import { coverageText, createTestCluster, testPaths } from 'raftchart/testing';
+import { createTestCluster } from 'raftchart/testing';
+import { coverageText, testPaths } from 'raftchart/testing/charts';
 import { createActor } from 'xstate';
 import { orderMachine } from '../order/orderMachine.js';
 

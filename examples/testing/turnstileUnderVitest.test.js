@@ -1,7 +1,8 @@
 /** Tests a turnstile, from its statechart and on a cluster in virtual time, with vitest. */
 import * as fc from 'fast-check';
 import { replicate } from 'raftchart';
-import { createTestCluster, paths, propertyTest } from 'raftchart/testing';
+import { createTestCluster } from 'raftchart/testing';
+import { paths, propertyTest } from 'raftchart/testing/charts';
 import { expect, it, test } from 'vitest';
 import { createActor, setup } from 'xstate';
 

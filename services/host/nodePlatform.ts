@@ -3,7 +3,7 @@ import { systemRandom } from '../../actors/random.js';
 import { ServerActor } from '../../actors/serverActor.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
-import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
 import { dataBytesMax } from './nodeMemoryLimit.js';
 import { capClients, openFilesMax } from './nodeOpenFiles.js';

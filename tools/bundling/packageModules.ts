@@ -4,13 +4,14 @@
  * Node spends most of a start on finding, reading and linking modules, so the package has a few
  * shared chunks instead. All entry points are bundled together, so no module exists twice, and the
  * command line shares its classes and state with a user's module that imports the library. Nothing
- * is minified: a stack trace names the functions, with the lines of the bundle.
+ * is minified: a stack trace names the functions, and `errorOrigins.ts` adds the source.
  * Code that no entry point reaches, such as the lab scenarios, stays out of the package.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
 import { builtInApps } from '../../services/mapReduce/tasks/nodeLoadApp.js';
+import { errorOrigins } from './errorOrigins.js';
 
 /** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
 const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
@@ -46,7 +47,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     tsconfig: false,
     external: (name) =>
       !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
-    plugins: [keepLocations(modules), checkXstateFirst()],
+    plugins: [errorOrigins(modules), keepLocations(modules), checkXstateFirst()],
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
       handle(level === 'warn' ? 'error' : level, log);
@@ -55,7 +56,8 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
   try {
     const { output } = await build.generate({
       format: 'esm',
-      chunkFileNames: 'chunks/[name].js',
+      chunkFileNames: ({ name, moduleIds }) =>
+        `chunks/${name.startsWith('library') ? contentsName(modules, moduleIds) : name}.js`,
       banner: ({ moduleIds }) => licensesOf(path.dirname(modules), moduleIds),
       paths: { 'xstate/graph': '#xstateGraph' },
       minifyInternalExports: false,
@@ -65,7 +67,9 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
       },
     });
     return new Map(
-      output.flatMap((file) => (file.type === 'chunk' ? [[file.fileName, file.code]] : [])),
+      output.flatMap((file) =>
+        file.type === 'chunk' ? [[file.fileName, withSourcePaths(file.code)]] : [],
+      ),
     ).set('xstateGraph.cjs', lazyGraph);
   } finally {
     await build.close();
@@ -82,7 +86,27 @@ const smallEntries = {
   web: 'exports/web.js',
   machines: 'exports/machines.js',
   client: 'actors/client/createClient.js',
+  connect: 'services/replicated/server/client/nodeOpenClient.js',
+  charts: 'exports/testingCharts.js',
 };
+
+const basicBytesMax = 3_000;
+
+/** Frequent programs. The modules that only they need are grouped by these programs alone. */
+const nodePrograms = {
+  connect: ['exports/client.js', smallEntries.connect],
+  status: ['cli/cluster/admin/status.js'],
+  init: ['cli/cluster/serve/init.js'],
+  serve: ['cli/cluster/serve/serve.js'],
+  embedded: ['services/replicated/server/nodeMachineServer.js'],
+  entry: ['exports/node.js'],
+};
+
+/** A layer imports only lower ones. The store, for example, does not load the highest. */
+function layerOf(name: string): number {
+  if (/^(?:machines|actors)\b/u.test(name)) return 0;
+  return /^(?:exports|services.replicated)\b/u.test(name) ? 2 : 1;
+}
 
 /**
  * Returns a function that names the chunk of each module of the main entry point. Left alone, the
@@ -110,13 +134,51 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
       ['commands', closureOf(lightCommands)] as const,
     ];
     const entryIds = new Set(entries.map((name) => path.resolve(modules, name)));
-    const nameOf = (id: string) =>
-      ['library', ...users.flatMap(([name, closure]) => (closure.has(id) ? name : []))].join('-');
-    const ids = [...closureOf(['index.js'])].filter((id) => !entryIds.has(id));
-    return new Map(ids.map((id) => [id, nameOf(id)]));
+    const nameOf = (id: string, candidates: typeof users) =>
+      ['library', ...candidates.flatMap(([name, closure]) => (closure.has(id) ? name : []))].join(
+        '-',
+      );
+    // A file costs as much as about 10 kB of code, so the small modules of many users share one.
+    const isBasic = (id: string) =>
+      users.filter(([, closure]) => closure.has(id)).length > 1 &&
+      [...closureOf([id])].every((it) => path.isAbsolute(it) && statSync(it).size < basicBytesMax);
+    const assigned = new Map<string, string>();
+    for (const id of closureOf(['index.js'])) {
+      const name = path.isAbsolute(id) && isBasic(id) ? 'basics' : nameOf(id, users);
+      const isLarge = /^library(?:-connect)?$/u.test(name);
+      assigned.set(id, isLarge ? `${name}-${layerOf(path.relative(modules, id))}` : name);
+    }
+    const nodeUsers = Object.entries({ ...nodePrograms, lightCommands }).map(
+      ([name, roots]) => [name, closureOf(roots)] as const,
+    );
+    const others = closureOf(
+      entries.filter((name) => !/^exports\/(?:client|kv|\w*node)\./iu.test(name)),
+    );
+    for (const id of closureOf(Object.values(nodePrograms).flat()))
+      if (path.isAbsolute(id) && !others.has(id)) assigned.set(id, `${nameOf(id, nodeUsers)}-node`);
+    for (const id of entryIds) assigned.delete(id);
+    return assigned;
   };
   return (id: string, context: ChunkingContext): string | undefined =>
     (names ??= assignNames(context)).get(id);
+}
+
+/** Names a chunk after its only source, or after the subsystems that its sources belong to. */
+function contentsName(modules: string, moduleIds: readonly string[]): string {
+  if (moduleIds.length === 1) return path.basename(moduleIds[0]!, '.js');
+  const subsystems = moduleIds.map(
+    (id) =>
+      path
+        .relative(modules, id)
+        .split(path.sep)
+        .find((name) => name !== 'services')!,
+  );
+  return [...new Set(subsystems)].sort().join('-');
+}
+
+/** Makes the comment above each module name its source, for readers and `nodeStackSources.ts`. */
+function withSourcePaths(code: string): string {
+  return code.replaceAll(/^(\/\/ [\w/]+)\.js$/gmu, '$1.ts');
 }
 
 /** Returns a comment with the license of each bundled package that a chunk contains. */

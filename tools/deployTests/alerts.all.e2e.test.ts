@@ -8,7 +8,7 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import {

@@ -10,7 +10,7 @@ const { exports } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
   readonly exports: Readonly<Record<string, unknown>>;
 };
 /** The entry points that need Node's files or sockets. */
-const nodeOnlyEntries = ['./node', './kv', './mapreduce/node', './package.json'];
+const nodeOnlyEntries = ['./node', './client', './kv', './mapreduce/node', './package.json'];
 const entries = Object.keys(exports).filter((entry) => !nodeOnlyEntries.includes(entry));
 
 const sizes = new Map<string, number>();

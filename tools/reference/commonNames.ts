@@ -9,14 +9,15 @@ import { defaultSettings } from '../../machines/settings.js';
 /** All that a newcomer imports. To add a name, move the material of another to the reference. */
 export const recommendedNames: Readonly<Record<string, string>> = {
   raftchart:
-    'replicate activity sendToInstance createCluster RaftError ' +
+    'replicate activity sendToInstance createCluster ' +
     'fromReducer bootstrapServer createServer createClient',
   'raftchart/node':
-    'connect serveMachines createMonitoringHandler tlsFiles ' +
-    'directoryStore tcpTransport tcpClientPort',
+    'serveMachines createMonitoringHandler tlsFiles ' + 'directoryStore tcpTransport tcpClientPort',
+  'raftchart/client': 'connect RaftError',
   'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
   'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
-  'raftchart/testing': 'testPaths paths propertyTest coverageText checkChart createTestCluster',
+  'raftchart/testing': 'createTestCluster',
+  'raftchart/testing/charts': 'testPaths paths propertyTest coverageText checkChart',
   'raftchart/properties': 'assertActorLaws assertLaws assertProtocol assertRaftAsync',
   'raftchart/sim': 'reducerModel',
   'raftchart/mapreduce/node': 'runMapReduce',
@@ -35,6 +36,8 @@ export interface EntryTopics {
   readonly runsIn: 'anywhere' | 'Node';
   /** The page that teaches the entry point, relative to `docs`. */
   readonly guide: string;
+  /** An entry point whose page describes the names that both export. */
+  readonly lighterEntry?: string;
   readonly topics: readonly Topic[];
 }
 
@@ -81,10 +84,10 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
   'raftchart/node': {
     runsIn: 'Node',
     guide: '2-guides/actors/deploy.md',
+    lighterEntry: 'raftchart/client',
     topics: [
       topic('devServer', 'DevServerOptions'),
       topic('serveMachines', 'ServeMachinesOptions', 'MachineServer'),
-      topic('connect', 'ConnectOptions', 'MachinesClient'),
       topic('startWorker', 'ActivityWorkerOptions', 'ActivityWorker'),
       topic('directoryStore'),
       topic('tcpTransport', 'TcpOptions TlsOptions', 'tlsFiles'),
@@ -93,6 +96,11 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       topic('logEvents', 'LogOptions', 'publishEvents'),
       topic('backupToFile', 'BackupFileOptions'),
     ],
+  },
+  'raftchart/client': {
+    runsIn: 'Node',
+    guide: '2-guides/actors/clients.md',
+    topics: [topic('connect', 'ConnectOptions', 'MachinesClient')],
   },
   'raftchart/kv': {
     runsIn: 'Node',
@@ -156,7 +164,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       topic('assertShardLaws', 'ShardSearch'),
     ],
   },
-  'raftchart/testing': {
+  'raftchart/testing/charts': {
     runsIn: 'anywhere',
     guide: '2-guides/testing/model-based-testing.md',
     topics: [
@@ -166,6 +174,13 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
       topic('testEvents', 'TestEventsOptions'),
       topic('checkChart', 'CheckChartOptions'),
       topic('createTestModel'),
+    ],
+  },
+  'raftchart/testing': {
+    runsIn: 'anywhere',
+    guide: '2-guides/testing/test-cluster.md',
+    lighterEntry: 'raftchart/testing/charts',
+    topics: [
       topic('createTestCluster', 'TestClusterOptions', 'TestCluster'),
       topic('loseRpcs', '', 'duplicateRpcs'),
       topic('logStoreContract', '', 'LogStoreUnderTest'),

@@ -29,8 +29,9 @@ export function entryPage(
   purpose: string,
   items: readonly ApiItem[],
   topics: readonly Topic[],
+  namesOnOtherPage: Iterable<string | undefined> = [],
 ): string {
-  const common = new Set(topics.flatMap(namesOf));
+  const common = new Set([...topics.flatMap(namesOf), ...namesOnOtherPage]);
   const others = items.filter((item) => isExported(item) && !common.has(item.name!));
   const deprecated = others.filter(({ docComment }) => docComment?.includes('@deprecated'));
   const advanced = others.filter((item) => !deprecated.includes(item));

@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
 import type { Actions } from '../../cli/actions.js';
 import { program } from '../../cli/program.js';
-import type { ApiItem } from './apiItem.js';
-import { commonNames, recommendedNames } from './commonNames.js';
+import { type ApiItem, isExported } from './apiItem.js';
+import { commonNames, namesOf, recommendedNames } from './commonNames.js';
 import { metricsPage } from './metricsPage.js';
 import { optionsPage } from './optionsPage.js';
 import { redisCommandsPage } from './redisCommandsPage.js';
@@ -45,10 +45,21 @@ export function writeReference(): ReadonlyMap<string, string> {
   const pages = new Map<string, string>();
   const scratchFolder = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
   try {
+    const modelFile = path.join(scratchFolder, 'entry.api.json');
+    const itemsByEntry = new Map(
+      entryPoints().map(({ name, types }) => [name, itemsOf(types, modelFile)]),
+    );
     for (const { name, types: typesPath } of entryPoints()) {
-      const items = itemsOf(typesPath, path.join(scratchFolder, 'entry.api.json'));
-      const { topics } = commonNames[name]!;
-      pages.set(fileOf(name), entryPage(name, purposeOf(typesPath), items, topics));
+      const { topics, lighterEntry = '' } = commonNames[name]!;
+      const elsewhere = new Set(
+        itemsByEntry
+          .get(lighterEntry)
+          ?.filter(isExported)
+          .map((item) => item.name),
+      );
+      for (const ownName of topics.flatMap(namesOf)) elsewhere.delete(ownName);
+      const items = itemsByEntry.get(name)!;
+      pages.set(fileOf(name), entryPage(name, purposeOf(typesPath), items, topics, elsewhere));
     }
   } finally {
     rmSync(scratchFolder, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
-import { tcpClientPort } from './nodeTcpClient.js';
+import { tcpClientPort } from './nodeTcpClientPort.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import { tcpTransport } from './nodeTcpTransport.js';
 

@@ -19,7 +19,8 @@ import {
 import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import { certificateName } from '../peerIdentity.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
-import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
+import type { TcpClientOptions } from './nodeTcpClient.js';
+import { type TcpClientPort, tcpClientPort } from './nodeTcpClientPort.js';
 
 const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };
 

@@ -7,9 +7,7 @@
  */
 
 import type { TLSSocket } from 'node:tls';
-import type { Observable } from 'rxjs';
 import { decodeReport } from '../../membersFormat.js';
-import { Subject } from '../../observing/rxjsImports.js';
 import type { MemberStatus } from '../../observing/status.js';
 import { backoffMs } from '../../time/retry.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
@@ -77,44 +75,18 @@ export interface TcpClientOptions {
   readonly watchHoldMs?: number;
 }
 
-/** Sends a client's requests to a cluster. */
-export interface TcpClientPort {
-  /** Sends a request once connected. Calls `done` exactly once, asynchronously. */
-  request(request: ForwardRequest, done: ResponseCallback): void;
-  /** Emits connection errors, reporting each distinct reason only once. */
-  readonly notices$: Observable<TransportNotice>;
-  /** Fails all pending requests, and calls back once all sockets are closed. Idempotent. */
-  close(done?: () => void): void;
-}
-
-/**
- * Creates a client port, which dials on the first request. Throws for invalid options.
- *
- * @example
- * ```ts
- * import { createClient } from 'raftchart';
- * import { tcpClientPort } from 'raftchart/node';
- *
- * const port = tcpClientPort({ cluster: 'shop', servers: ['127.0.0.1:7401'] });
- * const client = createClient({ port }); // It connects at its first request.
- * await client.stop();
- * ```
- */
-export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
-  return new TcpClient(options);
-}
-
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
 const unverifiedAddressTimeoutMs = 1_000;
 
 const noBytes = new Uint8Array(0);
 
-export class TcpClient implements TcpClientPort {
+export class TcpClient {
   /** Called after the notice of a connection whose credentials or cluster name do not fit. */
   onLastingFailure: (peer: string, failure: LastingFailure) => void = () => {};
-  readonly notices$ = new Subject<TransportNotice>();
+  /** Called with connection errors, once for each distinct reason. */
+  onNotice: (notice: TransportNotice) => void = () => {};
   readonly #errorReporter = new PeerErrorReporter((peer, reason) =>
-    this.notices$.next({ type: 'refused', peer, reason }),
+    this.onNotice({ type: 'refused', peer, reason }),
   );
   readonly #addresses: ServerAddresses;
   readonly #options: TcpClientOptions;

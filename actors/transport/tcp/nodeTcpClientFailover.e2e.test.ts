@@ -6,7 +6,7 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
-import { type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
+import { type TcpClientPort, tcpClientPort } from './nodeTcpClientPort.js';
 
 function sendCommand(client: TcpClientPort): ForwardAnswer[] {
   const responses: ForwardAnswer[] = [];

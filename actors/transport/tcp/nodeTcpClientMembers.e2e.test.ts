@@ -7,7 +7,7 @@ import {
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer } from '../transport.js';
-import { tcpClientPort } from './nodeTcpClient.js';
+import { tcpClientPort } from './nodeTcpClientPort.js';
 
 function clientOf(port: number) {
   const client = tcpClientPort({ servers: [`${loopback}:${port}`], cluster: 'contract' });

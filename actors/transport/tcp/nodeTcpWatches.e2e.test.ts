@@ -9,7 +9,8 @@ import { createClient } from '../../client/createClient.js';
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
-import { type TcpClientOptions, tcpClientPort } from './nodeTcpClient.js';
+import type { TcpClientOptions } from './nodeTcpClient.js';
+import { tcpClientPort } from './nodeTcpClientPort.js';
 
 const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });

@@ -3,7 +3,10 @@ import { type Redis, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import {
+  type TcpClientPort,
+  tcpClientPort,
+} from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { sleep } from '../../../cli/polling.js';
 import { Clerk, KvError } from '../../../services/kv/clerk.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';

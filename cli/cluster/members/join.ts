@@ -12,7 +12,10 @@ import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { addressText, isSameAddress } from '../../../actors/transport/address.js';
-import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import {
+  type TcpClientPort,
+  tcpClientPort,
+} from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { groupFolder } from '../../../services/host/nodeDataFolder.js';
 import { slotCodec } from '../../../services/host/protocol/slotCodec.js';

@@ -1,5 +1,5 @@
 /** Tests the component alone, from its chart, and writes the result into the page. */
-import { coverageText, testPaths } from 'raftchart/testing';
+import { coverageText, testPaths } from 'raftchart/testing/charts';
 import { act } from 'react';
 import { createRoot } from 'react-dom/client';
 import { SearchBox } from './searchBox.jsx';

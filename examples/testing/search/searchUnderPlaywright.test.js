@@ -11,7 +11,7 @@ import process from 'node:process';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
-import { paths } from 'raftchart/testing';
+import { paths } from 'raftchart/testing/charts';
 import { build, preview } from 'vite';
 import { events, loaded, loadFailed, searchChart } from './searchChart.js';
 

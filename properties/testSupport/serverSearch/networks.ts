@@ -4,7 +4,7 @@ import type { Link } from '../../../actors/observing/linkOperators.js';
 import { internalsOf } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
-import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
 import type { Transport } from '../../../actors/transport/transport.js';
 import type { ServerId } from '../../../machines/entry.js';

@@ -175,5 +175,3 @@ export function decodeRedirect(reply: Reply): ShardObjection | undefined {
   if (code === undefined) return undefined;
   return { why: code === 'MOVED' ? 'moved' : 'busy', shard: Number(slot), to };
 }
-
-export { dropSlots, exportSlots, fitSlots } from './slotTransfer.js';

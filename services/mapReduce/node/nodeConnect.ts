@@ -1,7 +1,7 @@
 /** Connects submitters and workers to a cluster that coordinates jobs. */
 import { createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { type TlsOptions, tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import { JobRefused } from '../job/jobRefused.js';

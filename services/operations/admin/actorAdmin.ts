@@ -301,3 +301,6 @@ export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] a
 export const changeOperations = ['start', ...repairOperations] as const;
 
 export type RepairOperation = (typeof repairOperations)[number];
+
+/** The description of an instance lists at most this many waiting messages. */
+export const describedMessagesMax = 100;

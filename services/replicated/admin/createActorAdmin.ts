@@ -21,6 +21,7 @@ import {
   type ActorAdmin,
   type AdminFilter,
   type AdminPageRequest,
+  describedMessagesMax,
   type InstanceName,
   type InstanceSummary,
   instanceConditions,
@@ -55,7 +56,7 @@ import {
   invalidCursor,
   pageFields,
 } from './adminRequests.js';
-import { describedMessagesMax, type InspectQuery, type InspectReplies } from './inspectQueries.js';
+import type { InspectQuery, InspectReplies } from './inspectQueries.js';
 import { readDeployProgress } from './readDeployProgress.js';
 
 /**

@@ -2,7 +2,9 @@
  * What one server knows about its instances beyond the replicated state: the stacks of errors, the
  * outcomes of the attempts that it ran, and whether timers or messages fall behind.
  */
+
 import type { InstanceWarning } from '../../../actors/failedActors.js';
+import { withSources } from '../../../actors/nodeStackSources.js';
 import { instanceConditions } from '../../operations/admin/actorAdmin.js';
 import { Histogram } from '../../operations/monitoring/histogram.js';
 import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
@@ -41,7 +43,7 @@ export class Diagnostics {
   /** Returns the field `stack` for an error of an instance, if this server has it. */
   stackField(address: string, message: string): { readonly stack?: string } {
     const stack = this.#stacks.get(stackKeyOf(address, message));
-    return stack === undefined ? {} : { stack };
+    return stack === undefined ? {} : { stack: withSources(stack) };
   }
 
   reportRejection(address: string, event: Packed, error: Error): void {

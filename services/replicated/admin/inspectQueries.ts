@@ -10,6 +10,7 @@ import type {
   InstanceName,
   WaitingMessage,
 } from '../../operations/admin/actorAdmin.js';
+import { describedMessagesMax } from '../../operations/admin/actorAdmin.js';
 import type { MachineOverview } from '../../operations/monitoring/machineOverview.js';
 import type { WorkerReport } from '../activities/workerReport.js';
 import type { InstanceViews } from '../instanceViews.js';
@@ -47,7 +48,6 @@ export interface InspectReplies {
   readonly messages: readonly WaitingMessage[];
 }
 
-export const describedMessagesMax = 100;
 /** A description omits a longer input, and the payload of a longer event. In characters of JSON. */
 const payloadLengthMax = 10_000;
 /** A dump takes no further page of the table once it has this many characters. */

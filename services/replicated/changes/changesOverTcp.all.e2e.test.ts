@@ -6,7 +6,7 @@ import { bootstrapServer, createServer, type Server } from '../../../actors/serv
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { loopback } from '../../../actors/testSupport/nodeTcpPair.fixture.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';

@@ -4,7 +4,7 @@ import { bootstrapServer } from '../../../../actors/bootstrap.js';
 import { createClient } from '../../../../actors/client/createClient.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { createAuthority } from '../../../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { tcpClientPort } from '../../../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpClientPort } from '../../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { redisClient } from '../../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
 import { kvServer } from '../../../kv/service/nodeKvServer.js';

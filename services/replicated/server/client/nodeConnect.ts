@@ -28,7 +28,8 @@ interface HasMachines {
  * @example
  * ```ts
  * import { replicate } from 'raftchart';
- * import { connect, devServer } from 'raftchart/node';
+ * import { connect } from 'raftchart/client';
+ * import { devServer } from 'raftchart/node';
  * import { createMachine } from 'xstate';
  *
  * const machines = replicate({ cart: createMachine({}) });

@@ -24,10 +24,10 @@ export async function openClient(
   let realName: string | undefined;
   const refusingPeers = new Set<string>();
   const observe = (port: TcpClient): void => {
-    port.notices$.subscribe((it) => {
+    port.onNotice = (it) => {
       if (it.type === 'refused')
         reasons.set(it.peer, it.reason.replace(/; trying the next server$/u, ''));
-    });
+    };
     port.onLastingFailure = (peer, { clusterId }) => {
       if (cluster === undefined) realName ??= clusterId;
       if (realName !== undefined || refusingPeers.add(peer).size >= seeds.length) hopeless.abort();
