@@ -10,7 +10,6 @@ import type { TransferOptions } from './cluster/admin/transfer.js';
 import { addBackupCommands } from './cluster/backup/backupCommands.js';
 import { addRedisLogin, addRedisProtection } from './cluster/client/redisOptions.js';
 import type { ServersOptions } from './cluster/client/serverReports.js';
-import { addAdminPortOptions } from './cluster/config/adminOptions.js';
 import { addLiveViewOptions } from './cluster/config/liveViewOptions.js';
 import {
   addClientProtection,
@@ -20,6 +19,7 @@ import {
   type ProtectionOptions,
 } from './cluster/config/securityOptions.js';
 import {
+  addAdminPortOptions,
   addBootstrapOption,
   addServerCommand,
   assertListedInServers,

@@ -30,19 +30,17 @@ export {
 } from '../services/operations/monitoring/nodeMonitoringHandler.js';
 export type { Monitorable } from '../services/operations/monitoring/source.js';
 export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
-export { type ConnectOptions, connect } from '../services/replicated/server/client/nodeConnect.js';
+export { connect } from '../services/replicated/server/client/nodeConnect.js';
+export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';
 export {
   type ActivityWorker,
   type ActivityWorkerOptions,
   startWorker,
 } from '../services/replicated/server/client/nodeWorker.js';
-export {
-  type DevServer,
-  type DevServerOptions,
-  devServer,
-} from '../services/replicated/server/dev/nodeDevServer.js';
-export {
-  type MachineServer,
-  type ServeMachinesOptions,
-  serveMachines,
-} from '../services/replicated/server/nodeServeMachines.js';
+export type { DevServer, DevServerOptions } from '../services/replicated/server/dev/devServer.js';
+export { devServer } from '../services/replicated/server/dev/nodeDevServer.js';
+export type {
+  MachineServer,
+  ServeMachinesOptions,
+} from '../services/replicated/server/machineServer.js';
+export { serveMachines } from '../services/replicated/server/nodeServeMachines.js';

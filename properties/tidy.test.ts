@@ -232,8 +232,15 @@ describe('imports', () => {
     ).toEqual([]);
   });
 
-  it('have no cycles between files', () => {
-    expect(cyclesIn(new Map(sources.map((file) => [file.path, localImports(file)])))).toEqual([]);
+  it('have no cycles between files, not even through types or `import()`', () => {
+    const stemOf = (path: string) => path.replace(/\.\w+$/u, '');
+    const targetsOf = ({ path, text }: File) =>
+      [...text.matchAll(/(?:from |import[ (]\s*)'(\.[^']+)'/gu)].map(([, name]) =>
+        stemOf(join(path, '..', name!)),
+      );
+    expect(cyclesIn(new Map(sources.map((file) => [stemOf(file.path), targetsOf(file)])))).toEqual(
+      [],
+    );
   });
 
   /** Returns the files and packages that Node loads before the program at `path` starts. */

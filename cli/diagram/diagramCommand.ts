@@ -1,10 +1,15 @@
 /** Declares the `diagram` and `lint` commands, their options and their help texts. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { failingRules, lintRules, warningRules } from '../../diagram/lint/lintRules.js';
-import type { Actions } from '../actions.js';
 import type { DiagramOptions } from './diagram.js';
 import { builtInChartNames, diagramFormats } from './diagramNames.js';
 import type { LintOptions } from './lint.js';
+
+/** A part of `../actions.ts`, which reaches this file through the diagrams in Markdown. */
+interface Actions {
+  diagram(machines: string[], options: DiagramOptions): Promise<void>;
+  lint(files: string[], options: LintOptions): Promise<void>;
+}
 
 const helpText = `
 Examples:

@@ -14,8 +14,7 @@ import { badInput, CliError } from '../cliError.js';
 import { compiledMainPath } from '../managedProcess.js';
 import { countText } from '../terminal/formatCount.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import type { DevOptions } from './devCommand.js';
-import type { DevOrder, DevReport } from './devProcess.js';
+import type { DevOptions, DevOrder, DevReport } from './devProcess.js';
 import { SourceWatcher } from './sourceWatcher.js';
 
 /** A process that has not stopped after this many ms is killed, since its module may hang. */

@@ -1,15 +1,9 @@
 /** Defines `raftchart dev`. */
+
 import { type Command, Option } from 'commander';
 import type { Actions } from '../actions.js';
 import { folderValue, portValue } from '../optionValues.js';
-
-export interface DevOptions {
-  readonly data: string;
-  readonly port: number;
-  readonly reset?: boolean;
-  /** Whether this is the process that runs the module, and takes its orders over IPC. */
-  readonly supervised?: boolean;
-}
+import type { DevOptions } from './devProcess.js';
 
 export function addDev(raftchart: Command, actions: Actions): void {
   raftchart

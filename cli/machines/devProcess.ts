@@ -7,11 +7,19 @@ import process from 'node:process';
 import { modulePath } from '../../services/loading/nodeErrorLocation.js';
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import { definitionOf } from '../../services/replicated/replicate.js';
+import type { DevServer } from '../../services/replicated/server/dev/devServer.js';
 import { UnfitInstances, unfitText } from '../../services/replicated/server/dev/devStore.js';
 import { resetFolder } from '../../services/replicated/server/dev/nodeDevFolder.js';
-import { type DevServer, devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
-import type { DevOptions } from './devCommand.js';
+import { devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
 import { loadMachinesModule, type MachinesModule } from './machinesModule.js';
+
+export interface DevOptions {
+  readonly data: string;
+  readonly port: number;
+  readonly reset?: boolean;
+  /** Whether this is the process that runs the module, and takes its orders over IPC. */
+  readonly supervised?: boolean;
+}
 
 /** What to do with the stored instances: keep all, forget those that do not fit, or delete all. */
 export type DevOrder = 'keep' | 'forget' | 'reset';

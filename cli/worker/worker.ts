@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { RaftError } from '../../actors/raftError.js';
 import { systemClock } from '../../actors/time/clock.js';
+import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
 import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
@@ -11,11 +12,23 @@ import {
   validateWorkerOptions,
 } from '../../services/replicated/server/client/nodeWorker.js';
 import { badInput, throwAsCliError } from '../cliError.js';
-import { readTokenFile, tlsPathsOf } from '../cluster/config/securityOptions.js';
+import {
+  type ProtectionOptions,
+  readTokenFile,
+  tlsPathsOf,
+} from '../cluster/config/securityOptions.js';
 import { HttpPort } from '../cluster/serve/httpPort.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import type { WorkerFlags } from './workerCommand.js';
+
+export interface WorkerFlags extends ProtectionOptions {
+  readonly servers: string;
+  readonly cluster?: string;
+  readonly concurrency?: number;
+  readonly leaseMs?: number;
+  readonly drainMs: number;
+  readonly http?: Address;
+}
 
 export async function runWorker(file: string, flags: WorkerFlags): Promise<void> {
   try {

@@ -1,22 +1,10 @@
 /** Defines `raftchart worker`. */
-import type { Command } from 'commander';
-import type { Address } from '../../actors/transport/address.js';
-import type { Actions } from '../actions.js';
-import {
-  addClientProtection,
-  assertClientTls,
-  type ProtectionOptions,
-} from '../cluster/config/securityOptions.js';
-import { countValue, drainMsValue, listenAddressValue } from '../optionValues.js';
 
-export interface WorkerFlags extends ProtectionOptions {
-  readonly servers: string;
-  readonly cluster?: string;
-  readonly concurrency?: number;
-  readonly leaseMs?: number;
-  readonly drainMs: number;
-  readonly http?: Address;
-}
+import type { Command } from 'commander';
+import type { Actions } from '../actions.js';
+import { addClientProtection, assertClientTls } from '../cluster/config/securityOptions.js';
+import { countValue, drainMsValue, listenAddressValue } from '../optionValues.js';
+import type { WorkerFlags } from './worker.js';
 
 export function addWorker(raftchart: Command, actions: Actions): void {
   const worker = raftchart

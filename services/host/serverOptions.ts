@@ -52,7 +52,7 @@ export interface HostOptions {
    * machine's memory after subtracting 256 MiB.
    */
   readonly dataBytesMax?: number | undefined;
-  /** How long `stop` waits for activities, and for clients to read replies, in ms. Default 5,000. */
+  /** How long `stop` waits for activities and for unread replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
   /** Timeouts and limits of the protocol. Default: `defaultSettings`. */
   readonly settings?: Partial<Settings> | undefined;

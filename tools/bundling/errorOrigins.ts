@@ -41,7 +41,7 @@ export function errorOrigins(modules: string): Plugin {
   };
 }
 
-/** The compiler only removes types and comments, so both texts have the errors in the same order. */
+/** The compiler only removes types and comments, so both have the errors in the same order. */
 export function withOrigins(compiled: string, source: string, name: string): string {
   const program = parseAst(compiled);
   const lines = source

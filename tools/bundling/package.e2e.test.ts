@@ -47,7 +47,7 @@ it('a source ships unless its path marks it as test code', slow, () => {
 
 describe('a program loads neither the server nor the simulator if it only', () => {
   const server =
-    /^machines\/(?:server|leader|rules)\b|^actors\/(?:server\w*|store|routing|applying\/applier)\b/u;
+    /^machines\/(?:server|leader|rules)\b|^actors\/(?:server|store|routing|applying\/applier)/u;
   const services =
     /^services\/(?:host|kv|replicated\/(?:instances|applying|state\/instanceStore))\b/u;
   const simulator = /^sim\/(?!random\.|valueKey\.)|^properties\/(?:laws|search)\//u;
@@ -101,10 +101,11 @@ describe('a stack trace', () => {
       Error.stackTraceLimit = 20;
       const actions = assign(({ context }) => context.no.field);
       const machines = replicate({ m: createMachine({ after: { 1: { actions } } }) });
-      const cluster = await createCluster({ servers: 1, stateMachine: machines.stateMachine });
+      const cluster = await createCluster({ servers: 1, stateMachine: machines });
       await machines.actor(cluster, 'm', 'k').start();
       let failure;
-      while (!failure) ({ failure } = await actorAdmin(cluster).describe({ machine: 'm', key: 'k' }));
+      while (!failure)
+        ({ failure } = await actorAdmin(cluster).describe({ machine: 'm', key: 'k' }));
       console.log(failure.stack);
       await cluster.stop();`);
     const frames = output.match(/at .*\/dist\/chunks\/.*\d\)?$/gmu) ?? [output];

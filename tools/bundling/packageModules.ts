@@ -102,10 +102,10 @@ const nodePrograms = {
   entry: ['exports/node.js'],
 };
 
-/** A layer imports only lower ones. The store, for example, does not load the highest. */
-function layerOf(name: string): number {
-  if (/^(?:machines|actors)\b/u.test(name)) return 0;
-  return /^(?:exports|services.replicated)\b/u.test(name) ? 2 : 1;
+/** A layer imports only those before it. The store, for example, does not load the last. */
+function layerOf(name: string): 'raft' | 'services' | 'replicated' {
+  if (/^(?:machines|actors)\b/u.test(name)) return 'raft';
+  return /^(?:exports|services.replicated)\b/u.test(name) ? 'replicated' : 'services';
 }
 
 /**
@@ -139,7 +139,10 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
         '-',
       );
     // A file costs as much as about 10 kB of code, so the small modules of many users share one.
+    // Each of those users loads all of it, so it has only what a client needs.
+    const connectIds = closureOf([smallEntries.connect]);
     const isBasic = (id: string) =>
+      connectIds.has(id) &&
       users.filter(([, closure]) => closure.has(id)).length > 1 &&
       [...closureOf([id])].every((it) => path.isAbsolute(it) && statSync(it).size < basicBytesMax);
     const assigned = new Map<string, string>();
@@ -154,8 +157,11 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
     const others = closureOf(
       entries.filter((name) => !/^exports\/(?:client|kv|\w*node)\./iu.test(name)),
     );
-    for (const id of closureOf(Object.values(nodePrograms).flat()))
-      if (path.isAbsolute(id) && !others.has(id)) assigned.set(id, `${nameOf(id, nodeUsers)}-node`);
+    for (const id of closureOf(Object.values(nodePrograms).flat())) {
+      if (!path.isAbsolute(id) || others.has(id)) continue;
+      const part = layerOf(path.relative(modules, id)) === 'replicated' ? 'replicated' : 'host';
+      assigned.set(id, `${nameOf(id, nodeUsers)}-node-${part}`);
+    }
     for (const id of entryIds) assigned.delete(id);
     return assigned;
   };
@@ -173,7 +179,10 @@ function contentsName(modules: string, moduleIds: readonly string[]): string {
         .split(path.sep)
         .find((name) => name !== 'services')!,
   );
-  return [...new Set(subsystems)].sort().join('-');
+  return [...new Set(subsystems)]
+    .filter((name) => name !== 'exports')
+    .sort()
+    .join('-');
 }
 
 /** Makes the comment above each module name its source, for readers and `nodeStackSources.ts`. */

@@ -7,8 +7,15 @@ import { addressText } from '../../../actors/transport/address.js';
 import { lookup } from '../../../actors/transport/tcp/nodeHostResolver.js';
 import { parseTls, readTlsFiles } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import { CliError } from '../../cliError.js';
-import type { ClientTlsOptions } from './redisOptions.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
+
+/** A client's TLS options, which name PEM files. `tls` turns TLS on without any files. */
+export interface ClientTlsOptions {
+  readonly tls?: boolean;
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+}
 
 /** The default reply timeout. It exceeds the 5,000 ms after which a server fails a command. */
 export const defaultReplyTimeoutMs = 10_000;

@@ -1,19 +1,13 @@
 /** Command-line options that secure the Redis port: users and TLS, for servers and for clients. */
+
 import { type Command, Option } from 'commander';
+import type { ClientTlsOptions } from './redisClient.js';
 
 export interface RedisProtectionOptions {
   readonly aclFile?: string;
   readonly redisTlsCert?: string;
   readonly redisTlsKey?: string;
   readonly redisTlsClientCa?: string;
-}
-
-/** A client's TLS options, which name PEM files. `tls` turns TLS on without any files. */
-export interface ClientTlsOptions {
-  readonly tls?: boolean;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
 }
 
 const serverOptions = [

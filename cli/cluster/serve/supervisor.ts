@@ -58,7 +58,8 @@ export function terminalSupervisor(
   abort: (message: string) => void,
 ): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
-  const clientsText = `${options.machines === undefined ? 'Redis' : 'admin'} clients on ${addressText(redis)}`;
+  const kind = options.machines === undefined ? 'Redis' : 'admin';
+  const clientsText = `${kind} clients on ${addressText(redis)}`;
   const states = new StateChangeTracker();
   const loggerOptions: Parameters<typeof nodeLogger>[0] = {
     format,

@@ -14,9 +14,9 @@ import type { ExecuteOptions } from '../../../services/replicated/client/replica
 import type { AcquireOptions } from '../../../services/replicated/recipes/acquire.js';
 import type { RunCronOptions } from '../../../services/replicated/recipes/runCron.js';
 import type { ListOptions, ReplicateOptions } from '../../../services/replicated/replicate.js';
-import type { ConnectOptions } from '../../../services/replicated/server/client/nodeConnect.js';
+import type { ConnectOptions } from '../../../services/replicated/server/client/nodeOpenClient.js';
 import type { ActivityWorkerOptions } from '../../../services/replicated/server/client/nodeWorker.js';
-import type { ServeMachinesOptions } from '../../../services/replicated/server/nodeServeMachines.js';
+import type { ServeMachinesOptions } from '../../../services/replicated/server/machineServer.js';
 import type { WebLimits } from '../../../services/replicated/web/server/httpEndpoint.js';
 import type { WebClientOptions } from '../../../services/replicated/web/webClient.js';
 import type { WebHandlerOptions } from '../../../services/replicated/web/webHandler.js';

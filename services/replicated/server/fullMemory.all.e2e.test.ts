@@ -8,7 +8,8 @@ import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
-import { type MachineServer, serveMachines } from './nodeServeMachines.js';
+import type { MachineServer } from './machineServer.js';
+import { serveMachines } from './nodeServeMachines.js';
 import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
 
 const dataBytesMax = 200_000;

@@ -15,9 +15,9 @@ import type { HasMonitoredSource } from '../../operations/monitoring/source.js';
 import { groupName, groupNumberMax, groupPort } from '../../sharding/admin/groupName.js';
 import type { Replicated } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';
+import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
 import { machinePlatform } from './nodeMachinePlatform.js';
 import { claimFolder } from './nodeMachinesFolder.js';
-import type { MachineServer, ServeMachinesOptions } from './nodeServeMachines.js';
 
 const noListener: ClientListener = {
   listen: (_host, _port, done) => done(),

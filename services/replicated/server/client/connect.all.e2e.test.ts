@@ -154,7 +154,7 @@ describe('connect', () => {
     const startStore = async (cluster: string) => {
       const options = await singleMember(cluster);
       await bootstrapServer({ ...options, store: directoryStore(options.folder) });
-      const store = kvServer(options);
+      const store = kvServer({ ...options, redisPort: options.adminPort });
       await new Promise((resolve) => store.start(resolve));
       onTestFinished(() => new Promise<void>((resolve) => store.stop(resolve)));
       return { address: options.servers.s1, adminPort: options.adminPort };

@@ -1,20 +1,8 @@
 /** `connect`: the client of `raftchart dev` and `raftchart serve --machines`. */
-import type { TcpClientOptions } from '../../../../actors/transport/tcp/nodeTcpClient.js';
+
 import type { MachinesByName } from '../../replicate.js';
 import type { MachinesClient } from './machinesClient.js';
-
-/** The options of {@link connect}. Those of `tcpClientPort` have the same meaning here. */
-export interface ConnectOptions extends Omit<TcpClientOptions, 'servers' | 'cluster'> {
-  /** The name that the cluster must have. Default: `main` with `tls`, and otherwise any name. */
-  readonly cluster?: string | undefined;
-  /** How long to wait for the first response of a leader, in ms. Default: 10,000. */
-  readonly timeoutMs?: number | undefined;
-  /**
-   * The version of the machines for which this program makes its events and inputs. The client's
-   * `actor` needs it for those that `migratePayloads` lists.
-   */
-  readonly version?: number | undefined;
-}
+import { type ConnectOptions, openClient } from './nodeOpenClient.js';
 
 interface HasMachines {
   readonly types?: { readonly machines: MachinesByName };
@@ -48,6 +36,5 @@ export async function connect<R extends HasMachines = HasMachines>(
   options: ConnectOptions = {},
 ): Promise<MachinesClient<NonNullable<R['types']>['machines']>> {
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
-  // A program that only imports `raftchart/node` does not pay for loading the client.
-  return (await import('./nodeOpenClient.js')).openClient(seeds, ownOptions) as never;
+  return openClient(seeds, ownOptions) as never;
 }

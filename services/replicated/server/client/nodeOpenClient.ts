@@ -9,8 +9,20 @@ import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptio
 import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
 import { assertClientVersion } from '../../upgrades/payloadVersions.js';
 import { type MachinesClient, machinesClient } from './machinesClient.js';
-import type { ConnectOptions } from './nodeConnect.js';
 import { RemoteGroups } from './remoteGroups.js';
+
+/** The options of {@link connect}. Those of `tcpClientPort` have the same meaning here. */
+export interface ConnectOptions extends Omit<TcpClientOptions, 'servers' | 'cluster'> {
+  /** The name that the cluster must have. Default: `main` with `tls`, and otherwise any name. */
+  readonly cluster?: string | undefined;
+  /** How long to wait for the first response of a leader, in ms. Default: 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * The version of the machines for which this program makes its events and inputs. The client's
+   * `actor` needs it for those that `migratePayloads` lists.
+   */
+  readonly version?: number | undefined;
+}
 
 export async function openClient(
   addresses: string | readonly string[],

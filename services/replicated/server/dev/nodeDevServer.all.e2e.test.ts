@@ -9,7 +9,8 @@ import { activity } from '../../activities/activity.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { createWebClient } from '../../web/webClient.js';
-import { type DevServer, type DevServerOptions, devServer } from './nodeDevServer.js';
+import type { DevServer, DevServerOptions } from './devServer.js';
+import { devServer } from './nodeDevServer.js';
 
 /** Returns a function that starts or reloads the server of a new folder. */
 function developer() {

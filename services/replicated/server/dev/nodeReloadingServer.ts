@@ -9,10 +9,10 @@ import type { ReadOptions } from '../../../../actors/server.js';
 import { systemClock } from '../../../../actors/time/clock.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
 import type { Replicated } from '../../replicate.js';
+import type { DevServer, DevServerOptions } from './devServer.js';
 import { DevStore, unfitText } from './devStore.js';
 import { platformOf, prepareFolder } from './nodeDevFolder.js';
 import { type DevHttp, listenForDevelopment } from './nodeDevHttp.js';
-import type { DevServer, DevServerOptions } from './nodeDevServer.js';
 
 const signals = ['SIGINT', 'SIGTERM'] as const;
 

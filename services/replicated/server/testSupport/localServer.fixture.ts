@@ -6,7 +6,8 @@ import { onTestFinished } from 'vitest';
 import { freeBasePort } from '../../../../cli/freePorts.js';
 import { hangTimeoutMs } from '../../../../properties/testSupport/eventually.js';
 import type { Replicated } from '../../replicate.js';
-import { type ServeMachinesOptions, serveMachines } from '../nodeServeMachines.js';
+import type { ServeMachinesOptions } from '../machineServer.js';
+import { serveMachines } from '../nodeServeMachines.js';
 
 export const patient = { timeoutMs: hangTimeoutMs };
 
