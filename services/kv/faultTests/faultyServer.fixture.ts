@@ -4,7 +4,7 @@ import { ManagedProcess } from '../../../cli/managedProcess.js';
 import { mainPath, userEnvironment } from '../../../cli/testSupport/commandRun.fixture.js';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 
-const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
+const faultsUrl = new URL('./nodeFaults.fixture.mjs', import.meta.url).href;
 
 /** The disk's behaviour until the next disk fault. */
 export type DiskFault =
@@ -36,7 +36,7 @@ export type InjectedFault =
 /** A command with arguments that runs `node`, such as `env` or `unshare`. */
 export type WrapperCommand = readonly string[];
 
-/** A `raftchart serve` process with nodeFaults.mjs preloaded. */
+/** A `raftchart serve` process with nodeFaults.fixture.mjs preloaded. */
 export class FaultyServer extends ManagedProcess {
   #lastMessageNumber = 0;
 
