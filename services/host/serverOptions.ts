@@ -31,7 +31,7 @@ export interface HostOptions {
    */
   readonly password?: string;
   /**
-   * That port's users, as the text of an ACL file or a function that returns it; see `aclFile`.
+   * The users, as the text of an ACL file or a function that returns it; see `aclFile`.
    * Default: one user, who may do everything.
    */
   readonly acl?: string | (() => string) | undefined;

@@ -45,6 +45,18 @@ it('a source ships unless its path marks it as test code', slow, () => {
   expect(sources.filter((file) => shipped.has(stemOf(file)) === testCode.test(file))).toEqual([]);
 });
 
+it('the chunks form no cycle, in which a module could run before its imports', slow, () => {
+  const finished = new Set<string>();
+  const visit = (file: string, chain: readonly string[]): void => {
+    if (finished.has(file)) return;
+    expect(chain).not.toContain(file);
+    for (const [, name] of textOf(file).matchAll(/^import .*"(\.[^"]+)";$/gmu))
+      visit(path.join(file, '..', name!), [...chain, file]);
+    finished.add(file);
+  };
+  for (const file of filesIn('dist/chunks')) visit(file, []);
+});
+
 describe('a program loads neither the server nor the simulator if it only', () => {
   const server =
     /^machines\/(?:server|leader|rules)\b|^actors\/(?:server|store|routing|applying\/applier)/u;
