@@ -118,7 +118,8 @@ describe('the files', () => {
       containers;
     const portOf = (name: string) => ports.find((port: any) => port.name === name).containerPort;
     expect(ports.map((port: any) => port.containerPort).join(' ')).toBe(EXPOSE);
-    expect(ENV).toContain(`RAFTCHART_REDIS=0.0.0.0:${portOf('redis')}`);
+    const variable = service === 'actors' ? 'RAFTCHART_ADMIN' : 'RAFTCHART_REDIS';
+    expect(ENV).toContain(`${variable}=0.0.0.0:${portOf('redis')}`);
     for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe])
       expect(ENV).toContain(`RAFTCHART_HTTP=0.0.0.0:${portOf(httpGet.port)}`);
     expect(USER).toBe(`${securityContext.runAsUser}:${securityContext.runAsGroup}`);

@@ -17,7 +17,7 @@ export interface Load {
 }
 
 function connect({ ip, spec }: Host): Redis {
-  const port = Number(spec.env['RAFTCHART_REDIS']!.split(':')[1]);
+  const port = Number((spec.env['RAFTCHART_ADMIN'] ?? spec.env['RAFTCHART_REDIS'])!.split(':')[1]);
   return ioredisClient(port, { host: ip, password, retryStrategy: null });
 }
 
