@@ -81,6 +81,12 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   /** The shortest counterexample of any property. */
   readonly counterexample: Counterexample<M> | undefined;
   readonly warnings: readonly string[];
+  /**
+   * What the verdict takes for granted of side effects, which do not run, such as `bus.emit causes
+   * no error`. Absent if there is nothing, or if an invariant forbids the status `error`: the search
+   * is incomplete instead.
+   */
+  readonly assumptions?: readonly string[];
 }
 
 const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
@@ -210,7 +216,7 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     counterexample = snapshot && counterexampleOf(failure, model.lines, snapshot);
     if (counterexample !== undefined) break;
   }
-  counterexample ??= confirmedByChildren(machine, options as never, tried, model.lines);
+  counterexample ??= confirmedByChildren(machine, options as never, tried);
   if (counterexample === undefined && candidates.length > 0)
     warnings.add(`in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`);
   const taken = new Set(arrivals.flatMap(({ path }) => path.state.lines));
@@ -226,6 +232,7 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     states,
     counterexample,
     warnings: warnings.messages,
+    ...(model.assumptions.length > 0 && { assumptions: model.assumptions }),
   };
 }
 
@@ -245,12 +252,11 @@ function forbidsErrors(condition: Condition, paths: Iterable<SearchPath>): boole
   }
 }
 
-/** Returns a failure that needs a child machine's result, if the running child can cause it too. */
+/** Returns the path to one of `failures` with the steps of the child machines, if there is one. */
 function confirmedByChildren(
   machine: AnyStateMachine,
   options: CheckChartOptions<AnyStateMachine>,
   failures: readonly Failure[],
-  names: readonly string[],
 ): Counterexample<any> | undefined {
   const withChild = failures.filter(({ path }) =>
     [path.initial, ...path.steps].some(({ pending }) =>
@@ -266,14 +272,10 @@ function confirmedByChildren(
       strict: false,
       onWarning() {},
     });
-    return withChild
-      .map((it) => counterexampleOf(it, names, it.path.state.snapshot))
-      .find(
-        ({ property, snapshot, transitions }) =>
-          property === real?.property &&
-          stateKeyText(snapshot) === stateKeyText(real.snapshot) &&
-          names.every((name) => transitions[name] === real.transitions[name]),
-      );
+    const isSame = ({ property, path }: Failure) =>
+      property === real?.property &&
+      stateKeyText(path.state.snapshot) === stateKeyText(real.snapshot);
+    return withChild.some(isSame) ? real : undefined;
   } catch {
     options.signal?.throwIfAborted();
     return undefined; // The child machine cannot run in a model.

@@ -180,7 +180,7 @@ describe('a complete search', () => {
     ).toBeUndefined();
   });
 
-  it('confirms the result of a child machine that can give it', () => {
+  it('lists the steps by which a child machine gives its result', () => {
     const check = (busy: object) => {
       const child = createMachine({ initial: 'busy', states: { busy, end: { type: 'final' } } });
       return checkChart(chart({ invoke: { id: 'job', src: child, onDone: 'sent' } }), {
@@ -188,7 +188,9 @@ describe('a complete search', () => {
         onWarning,
       }).counterexample;
     };
-    expect(check({ after: { 5: 'end' } })?.events).toEqual([{ type: 'xstate.done.actor.job' }]);
+    expect(check({ after: { 5: 'end' } })?.events).toEqual([
+      { type: 'xstate.after.5.(machine).busy' },
+    ]);
     expect(check({})).toBeUndefined();
   });
 
@@ -268,8 +270,7 @@ describe('a complete search', () => {
   });
 
   it.each<unknown>([
-    ({ event }: any) => new URL(event.user.page),
-    () => JSON.parse(String(readdirSync('none'))).user.name,
+    ({ event }: any) => console.log(event.user.page),
     () => structuredClone(process.env),
     async ({ context }: any) => context.user.name,
     enqueueActions(({ context, enqueue }: any) => enqueue(() => console.log(context.cart))),

@@ -242,9 +242,12 @@ export class Confirmation {
           receive: placeholder,
           sendBack: placeholder,
         };
-        dryRun.runInBackground(() => dryRun.callIfCopied(Object(logic).config, args));
-        // Other logic, such as an observable, may send or end as soon as it starts.
         const original = dryRun.originalOf(logic);
+        const start = () => dryRun.callIfCopied(Object(logic).config, args);
+        // A callback starts at once, so its error ends the replay.
+        if (isCallbackLogic(original) && !hearsFrom(actor)) dryRun.runEffect(start);
+        else dryRun.runInBackground(start);
+        // Other logic, such as an observable, may send or end as soon as it starts.
         dryRun.isUnreliable ||=
           !listedIds.has(id) &&
           !isPromiseLogic(original) &&

@@ -1,6 +1,6 @@
 /** Compares the verdicts on random charts with real XState actors. */
 import { afterEach, describe, expect, it } from 'vitest';
-import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { type AnyMachineSnapshot, createMachine, type EventObject } from 'xstate';
 import { checkChart } from './checkChart.js';
 import { NotAllTaken, testPaths } from './testPaths.js';
 import {
@@ -36,6 +36,12 @@ function caseOf(seed: number) {
 }
 
 const isAfter = ({ type }: EventObject) => /^xstate\.after\.[1-9]/u.test(type);
+
+async function replay(run: RealRun, events: readonly (EventObject & { ms?: number })[]) {
+  for (const event of events)
+    await run.perform(isAfter(event) || 'isDelayed' in event ? { type: 'timer' } : event, event.ms);
+  return run;
+}
 
 describe('on random charts', () => {
   afterEach(() => setOutside(false));
@@ -73,12 +79,7 @@ describe('on random charts', () => {
         const { counterexample } = checkChart(machine, { ...options, ...property });
         if (counterexample === undefined) continue;
         count++;
-        const run = new RealRun(machine, choose);
-        for (const event of counterexample.events as (EventObject & { ms?: number })[])
-          await run.perform(
-            isAfter(event) || 'isDelayed' in event ? { type: 'timer' } : event,
-            event.ms,
-          );
+        const run = await replay(new RealRun(machine, choose), counterexample.events);
         const message = `${name}: ${counterexample.message}`;
         expect(textOf(run.actor.getSnapshot()), message).toBe(textOf(counterexample.snapshot));
         for (let step = 0; step < 30 && 'canReach' in property; step++) {
@@ -88,6 +89,30 @@ describe('on random charts', () => {
       }
     }
     expect(count).toBeGreaterThan(chartCount);
+  });
+
+  it('a counterexample has the steps of child machines, also without `children`', async () => {
+    let count = 0;
+    for (let seed = 1; count < 8; seed++) {
+      expect(seed).toBeLessThan(1_000);
+      const choose = chooser(seed);
+      const invoke = {
+        id: 'child',
+        src: randomChart(choose, 'child'),
+        onDone: 'end',
+        onError: 'end',
+      };
+      const states = { open: { invoke, after: { 25: 'late' } }, late: {}, end: {} };
+      const machine = createMachine({ initial: 'open', states });
+      for (const state of ['late', 'end']) {
+        const invariants = { Avoid: ({ value }: AnyMachineSnapshot) => value !== state };
+        const { counterexample } = checkChart(machine, { invariants, limit: 60, onWarning() {} });
+        if (counterexample === undefined) continue;
+        const { actor } = await replay(new RealRun(machine, choose), counterexample.events);
+        expect(actor.getSnapshot().value, `chart ${seed}`).toBe(state);
+        if (counterexample.events.length > 1) count++;
+      }
+    }
   });
 
   it('a failure stays unconfirmed only if a real actor can avoid it', async () => {

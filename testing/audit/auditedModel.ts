@@ -7,7 +7,8 @@
  * - Values whose whole state `valueKey` shows, and functions and symbols that are constants.
  * - Child machines that run, promises, callbacks of the root, and actors whose events are listed.
  * - Actions, promises and callbacks whose source only reads actors and the context. The model
- *   cannot run them, because they have side effects. An action must also pass a dry run.
+ *   cannot run them, because they have side effects. Actions and callbacks must also pass dry
+ *   runs. That the calls which those skip return is not proved, but listed in `assumptions`.
  * - Steps whose functions are known to be pure, as audit/outsideReads.ts defines it.
  */
 import type {
@@ -18,6 +19,7 @@ import type {
   EventObject,
 } from 'xstate';
 import {
+  activeStateNodes,
   type BoundAction,
   hostedActor,
   implementationsOf,
@@ -35,10 +37,12 @@ import { type ChildrenOptions, createModel } from '../model/createModel.js';
 import { type Model, type ModelStart, type ModelState, statesIn } from '../model/model.js';
 import { ModelPlatform } from '../model/modelPlatform.js';
 import { isMutable } from './confinement.js';
-import { EffectErrors } from './effectErrors.js';
+import { EffectErrors, type EffectHistory } from './effectErrors.js';
 import { effectOf, referencesIn } from './hiddenEffects.js';
+import { withoutTracker } from './instrument.js';
 import { Closures, withoutMock } from './nodeClosures.js';
 import { type Doubt, OutsideReads } from './outsideReads.js';
+import { UnprovenError } from './unknowns.js';
 
 interface AuditOptions extends ModelStart, ChildrenOptions {
   readonly events?: unknown;
@@ -52,6 +56,7 @@ export interface AuditedState extends ModelState {
   readonly identities: string;
   /** Whether the path to this state skipped an effect, so that a real actor may leave the path. */
   readonly isDoubtful: boolean;
+  readonly effects: EffectHistory | undefined;
 }
 
 /** A chart's first steps are repeated often, to notice a random guard in a small chart too. */
@@ -82,6 +87,8 @@ export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
   /** The gaps that prevent a proof, but no counterexample, such as an object that is passed on. */
   readonly proofGaps = new Set<string>();
+  /** What the search takes for granted of the code that did not run. */
+  readonly assumptions: string[] = [];
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
   readonly platform = new ModelPlatform({
@@ -100,8 +107,8 @@ export class AuditedModel implements Model {
   #isImpure = false;
   readonly #reads = new OutsideReads(this.closures);
   readonly #errors = new EffectErrors(this.closures);
-  /** The names of the actions of which a dry run has skipped a part. */
-  readonly #unprovenActions = new Set<string>();
+  /** The actions and callbacks of which a dry run has skipped a part. */
+  readonly #unproven = new Set<string>();
   readonly #errorGaps = new Map<string, string>();
   readonly #machines = new Set<AnyStateMachine>();
   readonly #events = new Set<EventObject>();
@@ -224,7 +231,7 @@ export class AuditedModel implements Model {
     for (const code of this.#skippedActions) effects.add(code);
     for (const logic of logics) if (isCallbackLogic(logic)) effects.add(Object(logic).config);
     effects.addMembersOf(held);
-    this.#checkErrors(states, [...effects.doubts.keys()], forbidsErrors);
+    this.#checkErrors([...effects.doubts.keys()], forbidsErrors);
     for (const logic of logics) effects.add(Object(logic).config);
     reads.addMembersOf(held);
     for (const { config } of this.#machines) reads.add(config.context);
@@ -318,7 +325,12 @@ export class AuditedModel implements Model {
     this.#hasSkippedEffect = false;
     this.#actions = [];
     const state = step();
+    // With `children`, a step repeats the actions of its whole path.
+    this.#errors.history = this.#options.children === true ? undefined : before?.effects;
     for (const action of this.#actions) this.#auditAction(action, state);
+    for (const child of state.pending)
+      if (isCallbackLogic(child.logic) && !before?.pending.some((it) => it.actor === child.actor))
+        this.#auditCallback(child, state);
     const key = this.keyOf(state);
     const name = state.lines.join() || cause;
     const takenCount = (this.#countsByTransitions.get(name) ?? 0) + 1;
@@ -348,6 +360,7 @@ export class AuditedModel implements Model {
     return {
       ...state,
       text: key.text,
+      effects: this.#errors.history,
       identities: this.#options.abstract === undefined ? this.#identitiesOf(key) : '',
       isDoubtful: before?.isDoubtful === true || this.#hasSkippedEffect,
     };
@@ -384,63 +397,68 @@ export class AuditedModel implements Model {
     return [...contextsOf(state), ...this.#reads.confined];
   }
 
-  /** Records a gap if errors are forbidden, and code that does not run is not sure to return. */
-  #checkErrors(
-    states: readonly ModelState[],
-    outsideNames: readonly string[],
-    forbidsErrors: () => boolean,
-  ): void {
-    const unproven = new Set(this.#unprovenActions);
-    const callbacks = states.flatMap(({ pending }) =>
-      pending.filter(({ logic }) => isCallbackLogic(logic)),
-    );
-    if (outsideNames.length + unproven.size + callbacks.length === 0 || !forbidsErrors()) return;
-    if (outsideNames.length > 0) {
+  /** Assumes that code which did not run returns, or records a gap if errors are forbidden. */
+  #checkErrors(outsideNames: readonly string[], forbidsErrors: () => boolean): void {
+    const unproven = [...this.#unproven];
+    if (outsideNames.length + unproven.length === 0) return;
+    if (!forbidsErrors())
+      this.assumptions.push(
+        ...outsideNames.map((name) => `${name} causes no error`),
+        ...unproven.map((name) => `no skipped call or unknown data makes ${name} throw`),
+      );
+    else if (outsideNames.length > 0)
       this.proofGaps.add(
         `an invariant forbids errors, but code that does not run uses ` +
           `${namesText(outsideNames)}, and so may throw; ${provideRemedy}`,
       );
-      return;
-    }
-    for (const child of callbacks) {
-      const input = (child.actor as AnyActor | undefined)?.options?.input;
-      if (
-        !this.closures.hasInspector ||
-        !this.#errors.callbackReturns(Object(child.logic).config, input)
-      )
-        unproven.add(`the callback ${nameOf(child)}`);
-    }
-    if (unproven.size > 0)
+    else
       this.proofGaps.add(
-        `an invariant forbids errors, but ${namesText([...unproven])} may throw; ` +
+        `an invariant forbids errors, but ${namesText(unproven)} may throw; ` +
           `list the payloads that it reads in \`events\`, or ${provideRemedy}`,
       );
   }
 
-  #checkReturns(action: BoundAction): void {
-    const { type, exec, info } = action;
-    if (exec === undefined) return;
-    const { event } = Object(info);
-    const isInferred = this.#events.has(event) && !this.listedTypes.has(event.type);
+  #checkReturns(subject: string, check: () => boolean): void {
     try {
-      if (!this.closures.hasInspector || !this.#errors.actionReturns(action, isInferred))
-        this.#unprovenActions.add(`the action ${type}`);
+      if (!check()) this.#unproven.add(subject);
     } catch (error) {
       this.maySkipEvents = true;
-      const problem = `the action ${type} may throw "${messageOf(error)}"`;
-      const message = `${problem}; correct it, or ${provideRemedy}`;
-      if (!this.#errorGaps.has(type)) this.#errorGaps.set(type, message);
-      this.#skipEffect(this.#errorGaps.get(type)!);
+      const problem =
+        error instanceof UnprovenError
+          ? `, since ${error.message}; test the value first, list payloads in \`events\``
+          : ` "${withoutTracker(messageOf(error))}"; correct it`;
+      if (!this.#errorGaps.has(subject))
+        this.#errorGaps.set(subject, `${subject} may throw${problem}, or ${provideRemedy}`);
+      this.#skipEffect(this.#errorGaps.get(subject)!);
     }
+  }
+
+  #auditCallback(child: PendingChild, { snapshot }: ModelState): void {
+    const subject = `the callback ${nameOf(child)}`;
+    const input = (child.actor as AnyActor | undefined)?.options?.input;
+    // The search itself sends an error for which the chart has a transition.
+    const isHandled = activeStateNodes(snapshot).some(({ transitions }) =>
+      transitions.get(`xstate.error.actor.${child.id}`)?.some(({ guard }) => guard === undefined),
+    );
+    this.#checkReturns(subject, () => {
+      try {
+        return this.#errors.checkCallback(Object(child.logic).config, input);
+      } catch (error) {
+        if (isHandled) return false;
+        throw error;
+      }
+    });
   }
 
   #auditAction(action: BoundAction, state: ModelState): void {
     const { type, exec, info, params } = action;
     if (type.startsWith('xstate.')) return;
     const contexts = [Object(info).context, ...this.#watchedIn(state)];
-    this.#checkReturns(action);
+    const { event } = Object(info);
+    const isInferred = this.#events.has(event) && !this.listedTypes.has(event.type);
+    this.#checkReturns(`the action ${type}`, () => this.#errors.checkAction(action, isInferred));
     if (
-      !this.#errorGaps.has(type) &&
+      !this.#errorGaps.has(`the action ${type}`) &&
       !this.#skippedActions.has(exec) &&
       hasThrow(withoutMock(exec))
     )

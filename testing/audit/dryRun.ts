@@ -20,16 +20,20 @@ import {
   pureGlobals,
   textOf,
 } from './builtIns.js';
+import { referencesIn } from './hiddenEffects.js';
+import { instrument, trackerName } from './instrument.js';
 import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
+import { type Unknowns, UnprovenError } from './unknowns.js';
 
 /**
- * What a skipped call does. If `idle`, it returns undefined. If `quiet`, it returns a placeholder
- * that allows any use. If `busy`, it also calls its callbacks, and async code runs at once.
+ * What a skipped call does. If `idle`, it returns undefined. If `busy`, it calls its callbacks and
+ * returns a placeholder that allows any use, and async code runs at once. `Unknowns` tracks the
+ * result instead, and the run then excuses no error.
  */
-export type Surroundings = 'idle' | 'quiet' | 'busy';
+export type Surroundings = 'idle' | 'busy' | Unknowns;
 
 /** Ends a loop that waits for a skipped call. */
-const skipsMax = 1_000;
+const skipsMax = 10_000;
 const stringOrAsync =
   /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*")|(?<![.\w$])(?:async|await)\b(?!\s*:)/gu;
 
@@ -60,15 +64,18 @@ export class DryRun {
   /** The copies of the outside state that code has used. */
   readonly outside = new Set<unknown>();
   /** The names of the outside variables that count as unknown, whatever they hold at present. */
-  readonly unknownNames = new Set<PropertyKey>();
+  unknownNames = new Set<PropertyKey>();
   readonly #compiled: object[] = [];
   readonly #sources = platformSources();
   readonly #draws: unknown[];
   readonly #closures: Closures;
   readonly #surroundings: Surroundings;
+  readonly #unknowns: Unknowns | undefined;
   readonly #copies = new WeakMap<object, unknown>();
   readonly #originals = new WeakMap<object, unknown>();
   readonly #foreign = new WeakSet<object>();
+  /** The keys under which foreign functions were read. Many have no name of their own. */
+  readonly #keys = new WeakMap<object, string>();
   /** The inspector shows no identity of a variable, so two are the same if name and value are. */
   readonly #variables = new Map<string, Map<unknown, unknown>>();
   /** The objects and packages that have missed a call. */
@@ -83,14 +90,16 @@ export class DryRun {
     this.#closures = closures;
     isPureBuiltIn(undefined); // Lists the built-ins before a model patches them.
     this.#surroundings = surroundings;
+    this.#unknowns = typeof surroundings === 'object' ? surroundings : undefined;
+    this.placeholder = this.#unknowns?.outside ?? this.placeholder;
     this.outside.add(this.#variables);
   }
 
   /**
-   * Runs copied code as an action, and returns whether all of it ran. Rethrows its error if that
-   * `isCertain`, or if no skipped call explains it.
+   * Runs copied code as an action, and returns whether all of it ran. Rethrows its error if no
+   * skipped call explains it.
    */
-  runEffect(effect: () => unknown, isCertain?: (error: unknown) => boolean): boolean {
+  runEffect(effect: () => unknown): boolean {
     const wasInEffect = this.#isInEffect;
     this.#isInEffect = true;
     this.#skipCount = 0;
@@ -99,7 +108,7 @@ export class DryRun {
       effect();
       return this.#skipCount === 0;
     } catch (error) {
-      if (isCertain?.(error) === true || !this.#mayBeCauseOf(error)) throw error;
+      if (this.#unknowns !== undefined || !this.#mayBeCauseOf(error)) throw error;
       this.isUnreliable ||= this.#surroundings !== 'idle';
       return false;
     } finally {
@@ -129,9 +138,17 @@ export class DryRun {
   /** Returns an event whose missing payload is unknown, instead of undefined. */
   withAnyPayload(event: object): object {
     return new Proxy(event, {
+      has: (_, key) => key in event || this.#taint(false),
+      getOwnPropertyDescriptor: (_, key) =>
+        Reflect.getOwnPropertyDescriptor(event, key) ?? this.#taint(undefined),
+      ownKeys: () => this.#taint(Reflect.ownKeys(event)),
       get: (_, key) =>
         key in event || typeof key !== 'string' ? Reflect.get(event, key) : this.#skip([]),
     });
+  }
+
+  hasAssigned(variable: string): boolean {
+    return this.#variables.has(variable);
   }
 
   originalOf(value: any): any {
@@ -147,7 +164,7 @@ export class DryRun {
     if (value === console) return this.#wrap(value);
     if (
       Object(value) !== value ||
-      value === this.placeholder ||
+      this.#isUnknown(value) ||
       isPureBuiltIn(value) ||
       this.#originals.has(value)
     )
@@ -186,11 +203,22 @@ export class DryRun {
     return (
       this.#surroundings === 'idle' ||
       this.#hasInventedValue ||
-      !(
-        /\b(?:undefined|null)\b/u.test(error?.message) ||
-        (this.#surroundings === 'quiet' && /^(?:Assertion)?Error$/u.test(error?.name))
-      )
+      !/\b(?:undefined|null)\b/u.test(error?.message)
     );
+  }
+
+  #taint<T>(value: T): T {
+    this.#unknowns?.vary();
+    return value;
+  }
+
+  #isUnknown(value: unknown): boolean {
+    return value === this.placeholder || this.#unknowns?.has(value) === true;
+  }
+
+  /** Whether a value holds a proxy, on which pure code would not give the real result. */
+  #holdsProxy(value: unknown): boolean {
+    return referencesIn(value).some((it) => this.isForeign(it) || this.#isUnknown(it));
   }
 
   #copyOutside(value: unknown): unknown {
@@ -217,9 +245,7 @@ export class DryRun {
 
   #isCopyable(code: object): boolean {
     const text = textOf(code);
-    const mayNotEnd =
-      /\bwhile\s*\(|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
-    if (isNative(code) || mayNotEnd || /\bimport\s*\(/u.test(text)) return false;
+    if (isNative(code) || mayNotEnd(text) || /\bimport\s*\(/u.test(text)) return false;
     const parent = Object.getPrototypeOf(code);
     if (
       /^class\b/u.test(text) &&
@@ -263,14 +289,17 @@ export class DryRun {
   }
 
   /** Compiles a function without `async` and `await`, so that none of its code outlives the run. */
-  #compile(code: object): any {
-    const text = textOf(code).replace(stringOrAsync, '$1');
+  #compile(code: object, text = textOf(code)): any {
     for (const expression of [`(${text})`, `({${text}})`]) {
       let result: any;
       ignoringErrors(() => {
+        const body =
+          this.#unknowns === undefined
+            ? expression.replace(stringOrAsync, '$1')
+            : instrument(expression);
         // oxlint-disable-next-line no-implied-eval, no-new-func -- The code is already loaded.
         const create = new Function(
-          `with (arguments[0]) return function () { 'use strict'; return ${expression}; }`,
+          `with (arguments[0]) return function () { 'use strict'; return ${body}; }`,
         );
         const [count, wasInEffect] = [this.#skipCount, this.#isInEffect];
         this.#isInEffect = true; // A class may have static initializers.
@@ -296,10 +325,14 @@ export class DryRun {
         has: () => true,
         get: (_, name) => {
           if (typeof name !== 'string') return undefined;
+          if (name === trackerName) return this.#unknowns;
           if (coverageCounter.test(name))
             return () => ({ s: [], f: [], b: new Proxy({}, { get: () => [] }) });
           const owner = ownerOf(name);
           if (owner === undefined) {
+            if (name === 'structuredClone' && this.#unknowns !== undefined)
+              return (it: unknown) =>
+                isProxy(it) || this.#holdsProxy(it) ? it : structuredClone(it);
             if (pureGlobals.has(name)) return Reflect.get(globalThis, name);
             const value = Reflect.get(this.copy(globalThis), name);
             return value === undefined && !(name in globalThis) ? this.#skip([]) : value;
@@ -342,6 +375,7 @@ export class DryRun {
         return this.#skip([]);
       const member = original[key];
       if (typeof member !== 'function') return this.#copyOutside(member);
+      this.#keys.set(member, String(key));
       if (
         this.#isInEffect &&
         /^(?:toString|toJSON|Symbol\(Symbol.toPrimitive\))$/u.test(String(key))
@@ -367,7 +401,10 @@ export class DryRun {
           Reflect.apply(original, this.#unwrap(self), given),
         ),
       construct: (_, args) =>
-        this.#call(original, undefined, args, (given) => Reflect.construct(original, given)) ?? {},
+        this.#unknowns !== undefined
+          ? this.#skip([])
+          : (this.#call(original, undefined, args, (given) => Reflect.construct(original, given)) ??
+            {}),
     });
     this.#foreign.add(proxy);
     return this.#note(original, proxy);
@@ -384,6 +421,11 @@ export class DryRun {
     const owner = this.#closures.packageOf(code) ?? code;
     const isPure = isPureInPackage(this.#closures.packageOf(code), Object(code).name);
     if (this.#isInEffect) {
+      const canRun = owner === 'node:path' || (isPure && /^lodash/u.test(owner as string));
+      if (canRun && !this.#holdsProxy(args))
+        return Reflect.apply(code as () => unknown, undefined, args);
+      if (this.#unknowns !== undefined)
+        return source === undefined ? this.#track(code, args, this.#unknowns) : this.#skip([]);
       if (source === undefined) this.#stale.add(owner);
       if (
         source === undefined &&
@@ -413,6 +455,25 @@ export class DryRun {
     return this.copy(isDraw ? (this.#draws[this.drawCount++] ??= result) : result);
   }
 
+  /** Skips a foreign call. The user's own code still runs, with unknown private state and imports. */
+  #track(code: any, args: unknown[], unknowns: Unknowns): unknown {
+    this.#skip([]);
+    const text = textOf(code);
+    const packageName = this.#closures.packageOf(code);
+    if (/^node:(?:buffer|path)$/u.test(packageName ?? '')) return this.placeholder;
+    // The platform calls back later, when an error cannot reach the actor.
+    if (isNative(code) || packageName?.startsWith('node:') || /^async\b/u.test(text))
+      return unknowns.call(code.name, []);
+    if (packageName !== undefined) return unknowns.call(this.#keys.get(code) ?? code.name, args);
+    const source = text
+      .replaceAll(/\b(?:import|super)(?=\s*[.(])/gu, `${trackerName}.outside`)
+      .replaceAll('.#', '.$');
+    const compiled = mayNotEnd(text) ? undefined : this.#compile(code, source);
+    if (compiled === undefined)
+      throw new UnprovenError(`${code.name || 'a function'} cannot take a dry run`);
+    return Reflect.apply(compiled, this.placeholder, args);
+  }
+
   #skip(args: readonly unknown[]): unknown {
     if (!this.#isInEffect) this.isUnreliable = true;
     if (++this.#skipCount > skipsMax) throw new RangeError('too many skipped calls');
@@ -424,7 +485,11 @@ export class DryRun {
   }
 }
 
-function ignoringErrors(run: () => unknown): void {
+function mayNotEnd(text: string): boolean {
+  return /\bwhile\s*\(|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
+}
+
+export function ignoringErrors(run: () => unknown): void {
   try {
     run();
   } catch {

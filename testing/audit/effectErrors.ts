@@ -1,31 +1,41 @@
-/** Looks for errors of the actions and callbacks that a model skips, with a dry run of each. */
+/**
+ * Looks for errors of the actions and callbacks that a model skips, with dry runs of each. A check
+ * throws if the code may throw. Otherwise it returns whether all of the code ran on known data.
+ */
 import type { BoundAction } from '../../machines/xstateInternals.js';
-import { messageOf } from '../formatState.js';
-import { argumentUsesOf } from '../model/argumentUses.js';
+import { isNative } from '../model/argumentUses.js';
 import { textOf } from './builtIns.js';
-import { DryRun } from './dryRun.js';
-import { valueAt } from './hiddenEffects.js';
+import { DryRun, ignoringErrors } from './dryRun.js';
 import type { Closures } from './nodeClosures.js';
 import { OutsideReads } from './outsideReads.js';
+import { Unknowns, UnprovenError } from './unknowns.js';
+
+/** The effects on a path that use outside state, as a list from the latest backwards. */
+export interface EffectHistory {
+  readonly run: (dryRun: DryRun) => void;
+  readonly previous: EffectHistory | undefined;
+}
 
 export class EffectErrors {
+  /** The effects before the next one that is checked. */
+  history: EffectHistory | undefined;
+  readonly #failed = new WeakSet<object>();
   readonly #closures: Closures;
+  readonly #unknowns = new Unknowns();
   readonly #dryRun: DryRun;
-  /** The actions whose outside variables have been declared unknown. */
-  readonly #retried = new WeakSet<object>();
+  readonly #reads = new WeakMap<object, OutsideReads>();
 
   constructor(closures: Closures) {
     this.#closures = closures;
-    this.#dryRun = new DryRun(closures, 'quiet');
+    this.#dryRun = new DryRun(closures, this.#unknowns);
   }
 
-  /** Returns whether an action is sure to return. Throws its error, if the run shows one. */
-  actionReturns(action: BoundAction, hasUnknownPayload: boolean): boolean {
-    const { exec, info, params } = action;
+  checkAction({ exec, info, params }: BoundAction, hasUnknownPayload: boolean): boolean {
     if (exec === undefined || /^async\b/u.test(textOf(exec))) return true;
-    const dryRun = this.#dryRun;
     const { context, event, self } = Object(info);
-    const run = (): void => {
+    // The arguments of an enclosing `enqueueActions` belong to this path.
+    const known = hasUnknownPayload ? /^context\b/u : /^(?:context|event)\b/u;
+    return this.#check(exec, known, (dryRun) => {
       const args = {
         context: dryRun.copy(context),
         event: hasUnknownPayload ? dryRun.withAnyPayload(dryRun.copy(event)) : dryRun.copy(event),
@@ -33,57 +43,102 @@ export class EffectErrors {
         system: dryRun.placeholder,
       };
       dryRun.copy<any>(exec)(args, dryRun.copy(params));
-    };
-    try {
-      return dryRun.runEffect(run, (error) => comesFromContext(action, messageOf(error)));
-    } catch (error) {
-      if (this.#retried.has(exec)) throw error;
-      this.#retried.add(exec);
-      // Actions run in the order of the search, so outside state may be that of another path.
-      const reads = new OutsideReads(this.#closures, { entersPackages: false });
-      reads.add(exec);
-      // The arguments of an enclosing `enqueueActions` belong to this path.
-      const known = hasUnknownPayload ? /^context\b/u : /^(?:context|event)\b/u;
-      for (const [name, doubt] of reads.doubts)
-        if ((doubt === 'variable' || doubt === 'object') && !known.test(name))
-          dryRun.unknownNames.add(name.split('.')[0]!);
-      return this.actionReturns(action, hasUnknownPayload);
-    }
+    });
   }
 
-  /** Whether the body of a callback actor, its listeners and its cleanup are sure to return. */
-  callbackReturns(body: unknown, input: unknown): boolean {
-    const dryRun = this.#dryRun;
-    const { placeholder } = dryRun;
-    const run = (): void => {
+  /** Checks the body of a callback actor, its listeners and its cleanup. */
+  checkCallback(body: object, input: unknown): boolean {
+    return this.#check(body, /^input\b/u, (dryRun) => {
+      const { placeholder } = dryRun;
+      const listeners: ((event: unknown) => void)[] = [];
       const cleanup = dryRun.copy<any>(body)({
         input: dryRun.copy(input),
         self: placeholder,
         system: placeholder,
-        receive: (listener: (event: unknown) => void) => listener(placeholder),
+        receive: (listener: (event: unknown) => void) => void listeners.push(listener),
         sendBack() {},
         emit() {},
       });
+      for (const listener of listeners) listener(placeholder);
       cleanup?.();
+    });
+  }
+
+  #check(code: object, known: RegExp, run: EffectHistory['run']): boolean {
+    if (!this.#closures.hasInspector) return false;
+    const [dryRun, unknowns, reads] = [this.#dryRun, this.#unknowns, this.#readsOf(code)];
+    const doubts = [...reads.doubts].filter(([name]) => !known.test(name));
+    const state = doubts.filter(([, doubt]) => doubt === 'variable' || doubt === 'object');
+    const roots = state
+      .filter(([name, doubt]) => doubt === 'variable' || this.#isData(code, name))
+      .map(([name]) => rootOf(name));
+    if (reads.hasWrites || state.length > 0) this.history = { run, previous: this.history };
+    unknowns.outsideNames = doubts.map(([name]) => name);
+    const explore = (unknownNames: readonly string[]): boolean => {
+      dryRun.unknownNames = new Set(unknownNames);
+      return unknowns.explore(() => dryRun.runEffect(() => run(dryRun)));
     };
     try {
-      return dryRun.runEffect(run);
-    } catch {
-      return false;
+      return explore([]);
+    } catch (error) {
+      if (state.length === 0 || this.#failed.has(code)) throw error;
     }
+    // The outside state may be one that the program sets up later, or that of another path.
+    try {
+      explore(roots);
+      if (!roots.some((name) => dryRun.hasAssigned(name))) return false;
+    } catch (error) {
+      if (!(error instanceof UnprovenError) && roots.length === state.length) throw error;
+    }
+    this.#failed.add(code);
+    const variables = state.filter(([, it]) => it === 'variable').map(([name]) => rootOf(name));
+    this.#repeatHistory(variables.filter((name) => !dryRun.hasAssigned(name)));
+    this.#failed.delete(code);
+    return false;
+  }
+
+  /** Runs the effects of this path alone, on fresh copies. Throws the error of the latest. */
+  #repeatHistory(unknownNames: readonly string[]): void {
+    const runs: EffectHistory['run'][] = [];
+    for (let it = this.history; it !== undefined; it = it.previous) runs.unshift(it.run);
+    const unknowns = this.#unknowns;
+    // In `if (socket) socket.close()`, both must see the same value.
+    unknowns.outsideNames = unknowns.outsideNames.filter(
+      (name, _, all) => !all.some((it) => it !== name && rootOf(it) === rootOf(name)),
+    );
+    unknowns.explore(() => {
+      const dryRun = new DryRun(this.#closures, unknowns);
+      dryRun.unknownNames = new Set(unknownNames);
+      for (const run of runs.slice(0, -1))
+        ignoringErrors(() => dryRun.runEffect(() => run(dryRun)));
+      return dryRun.runEffect(() => runs.at(-1)!(dryRun));
+    });
+  }
+
+  #readsOf(code: object): OutsideReads {
+    if (!this.#reads.has(code)) {
+      const reads = new OutsideReads(this.#closures, { entersPackages: false });
+      reads.add(code);
+      for (const [name, doubt] of reads.doubts)
+        if (doubt === 'object') reads.add(this.#helperAt(code, name));
+      this.#reads.set(code, reads);
+    }
+    return this.#reads.get(code)!;
+  }
+
+  /** Whether a name is part of the program's data, rather than a helper or part of a library. */
+  #isData(code: object, name: string): boolean {
+    const { value } = this.#closures.resolve(code, [rootOf(name)]);
+    return !this.#helperAt(code, name) && !this.#dryRun.isForeign(this.#dryRun.copy(value));
+  }
+
+  /** Returns the function of a name such as `api.save`, unless it is a built-in method. */
+  #helperAt(code: object, name: string): object | undefined {
+    const { value } = this.#closures.resolve(code, name.split('.'));
+    return typeof value === 'function' && !isNative(value) ? value : undefined;
   }
 }
 
-/** Whether an error is about a member that the action uses, and that the context lacks. */
-function comesFromContext({ exec, info }: BoundAction, message: string): boolean {
-  return argumentUsesOf(exec!).some(({ path, name }) => {
-    if (path[1] !== 'context') return false;
-    return (name === undefined ? path : [...path, name]).some((key, index) => {
-      const holder: any = valueAt([info], path.slice(0, index));
-      return holder === undefined || holder === null
-        ? message.endsWith(`of ${holder} (reading '${key}')`)
-        : message.endsWith(`${path[index - 1]}.${key} is not a function`) &&
-            !(key in Object(holder));
-    });
-  });
+function rootOf(name: string): string {
+  return name.split('.')[0]!;
 }

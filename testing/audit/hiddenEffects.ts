@@ -77,7 +77,7 @@ function escapesOf(
   });
 }
 
-export function valueAt(root: unknown, path: readonly string[]): unknown {
+function valueAt(root: unknown, path: readonly string[]): unknown {
   let value: any = root;
   try {
     for (const key of path) value = value?.[key];

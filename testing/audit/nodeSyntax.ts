@@ -1,4 +1,4 @@
-/** Parses loaded scripts with the Babel that jiti bundles, which also resolves their variables. */
+/** Parses loaded scripts with a Babel plugin in jiti's `transform`, which also resolves variables. */
 import { loadedScripts, type ScriptLocation } from './nodeLoadedScripts.js';
 
 /** Babel's `NodePath` and `Binding`, for which jiti ships no types. */
@@ -15,14 +15,15 @@ export interface Script {
 
 const scripts = new Map<string, Script>();
 
-function parse(source: string): Syntax {
+let jiti: { transform(options: object): string } | undefined;
+
+/** Returns the `Program` of a source. Throws if it cannot be parsed. */
+export function parse(source: string): Syntax {
   // Any file of the package will do. This form keeps the build from inserting a URL for this one,
   // which a browser's bundler would look for.
   const { url } = import.meta;
   const require = process.getBuiltinModule('node:module').createRequire(url);
-  const transform = require(
-    require.resolve('jiti/package.json').replace(/package\.json$/u, 'dist/babel.cjs'),
-  );
+  jiti ??= require('jiti').createJiti(url, { fsCache: false, debug: false });
   let program: Syntax;
   const plugin = {
     manipulateOptions: (_: unknown, parser: object) =>
@@ -32,7 +33,7 @@ function parse(source: string): Syntax {
       throw new Error('parsed'); // Ends the transformation before it changes the tree.
     },
   };
-  transform({ source, filename: 'script.js', babel: { plugins: [plugin] } });
+  jiti!.transform({ source, filename: 'script.js', babel: { plugins: [plugin] } });
   if (program === undefined) throw new SyntaxError('a script cannot be parsed');
   return program;
 }

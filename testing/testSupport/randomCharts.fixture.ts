@@ -1,4 +1,5 @@
 /** Random charts with promises, timers, children and odd values, and real actors that run them. */
+import { statSync } from 'node:fs';
 import { inspect } from 'node:util';
 import {
   type AnyActorRef,
@@ -73,6 +74,8 @@ export const outsideUses: readonly object[] = [
     actions: ({ context }: any) => (context.isUsed = true),
   },
   { actions: ({ context }: any) => context.missing.name },
+  { actions: () => statSync('missing', { throwIfNoEntry: false })!.size },
+  { actions: ({ context, event }: any) => event.extra === 1 && context.missing.name },
 ];
 
 export function randomChart(choose: Choose, id = 'root', outsideUse?: object): AnyStateMachine {

@@ -1,0 +1,158 @@
+/** Compares the verdicts on actions and callbacks that do not run with real actors. */
+import { randomUUID } from 'node:crypto';
+import { EventEmitter } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { Subject } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { type AnyStateMachine, createActor, createMachine, fromCallback } from 'xstate';
+import { z } from 'zod';
+import { checkChart } from '../checkChart.js';
+
+type Action = (args: any) => unknown;
+
+const _ = createRequire(import.meta.url)('lodash');
+const bus = new EventEmitter();
+const subject = new Subject();
+const schema = z.string();
+const notify = (...values: unknown[]) => bus.emit('note', values);
+const api = { nameOf: (user: any) => user.name };
+notify(api);
+const logger = new (class {
+  #prefix = 'app';
+  info(user: any) {
+    notify(this.#prefix, user.name);
+  }
+})();
+
+const chart = (open: object, sent: object = {}) =>
+  createMachine({
+    context: { user: null, count: 1, none: Object.freeze([]), names: Object.freeze(['a']) },
+    initial: 'open',
+    states: { open: { on: { go: 'sent', skip: 'sent' }, ...open }, sent },
+  } as never);
+const canReach = { Sent: ({ value }: any) => value === 'sent' };
+
+function statusOf(machine: AnyStateMachine): string {
+  const actor = createActor(machine);
+  actor.subscribe({ error() {} });
+  actor.start().send({ type: 'go', kind: 'b', items: [{ id: 1 }] });
+  return actor.getSnapshot().status;
+}
+
+describe.each([false, true])('with children: %s', (children) => {
+  const check = (machine: AnyStateMachine) =>
+    checkChart(machine, { canReach, children, onWarning() {} });
+  function expectError(machine: AnyStateMachine): void {
+    const { isComplete, warnings } = check(machine);
+    expect([isComplete, warnings.join()]).toEqual([false, expect.stringContaining('may throw')]);
+    expect(statusOf(machine)).toBe('error');
+  }
+  function expectNoError(machine: AnyStateMachine): void {
+    let count = 0;
+    bus.removeAllListeners().on('note', () => count++);
+    expect({ ...check(machine), count }).toMatchObject({ ok: true, warnings: [], count: 0 });
+    expect(statusOf(machine)).toBe('active');
+  }
+
+  it.each<Action>([
+    ({ context }) => _.last(context.none).id,
+    ({ context }) => _.find(context.none).id,
+    ({ context }) => _.nth(context.none, 0).trim(),
+    ({ context }) => [..._.find(context.none)],
+    ({ context }) => api.nameOf(_.find(context.none)),
+    ({ context }) => _.forEach(context.names, (it: any) => it.owner.id),
+    ({ context }) => _.find(context.names)?.owner.id,
+    ({ context }) => existsSync('none') || context.user.name,
+    ({ context }) => `${existsSync('none')}`.startsWith('f') && context.user.name,
+    ({ context }) => [0].includes(bus.listenerCount('none')) && context.user.name,
+    ({ context }) => schema.parse(context.count),
+    ({ context }) => api.nameOf(context.user),
+    ({ context }) => logger.info(context.user),
+    ({ context }) => [import.meta.url, context.user.name],
+    ({ context }) => Math.random() > 1e-12 && context.user.name,
+    ({ context, event }) => 'kind' in event && context.user.name,
+    ({ context, event }) => context.names.find((it: string) => it === event.kind).length,
+    ({ context, event }) => event.items.map(() => context.user.name),
+    ({ context, event: { kind } }) => {
+      switch (kind) {
+        case 'b':
+          return context.user.name;
+        default:
+          return 0;
+      }
+    },
+    () => Object.keys(_.find([])),
+    () => _.find([])(),
+    () => _.misspelt([]),
+    ({ event }) => JSON.parse(event.kind),
+    ({ event }) => new URL(event.kind),
+    () => structuredClone({ notify }),
+  ])('an action that throws makes the search incomplete: %s', (exit) =>
+    expectError(chart({ exit })),
+  );
+
+  it.each<Action>([
+    ({ context }) => notify(_.last(context.names).length),
+    ({ context }) => notify(_.find(context.none)?.id ?? 'none'),
+    ({ context }) => {
+      const found = _.find(context.none);
+      if (found !== undefined) notify(found.id);
+    },
+    ({ context }) => _.map(context.names, notify),
+    ({ context }) => subject.next({ id: randomUUID().slice(0, 8), count: context.count }),
+    ({ context, event }) => notify(`${event.kind}`, context.user === null ? '' : context.user.name),
+    ({ event }) => notify(event.kind.trim().toUpperCase(), JSON.stringify(event)),
+    ({ event }) => notify(event.items.map(({ id }: any) => id).join(), event.items[0].id),
+    ({ event }) => notify(event.error instanceof Error ? event.error.message : String(event.error)),
+    ({ event }) => notify(`${event.kind}`, structuredClone({ items: event.items })),
+    () => notify(new Date().toISOString().split('T')[1]!.slice(0, 8)),
+    () => process.env.RAFTCHART_DEBUG && process.stdout.write('debug'),
+    () => (async () => ({ id: (await _.find([])).id }))().catch(String),
+    ({ event }) => {
+      for (let index = 0; index < event.items.length; index++) notify(index);
+    },
+    () => Promise.resolve().then(String).catch(String),
+    () => logger.info({ name: Buffer.from('a').toString('hex') }),
+    () => {
+      try {
+        return _.find([]).id;
+      } catch {
+        return notify('none');
+      }
+    },
+  ])('an action that only notifies leaves it complete: %s', (exit) =>
+    expectNoError(chart({ exit })),
+  );
+
+  it('a callback is checked like an action', () => {
+    const invoking = (body: (args: any) => any) => chart({ invoke: { src: fromCallback(body) } });
+    expectError(invoking(({ input }) => input.name));
+    expectError(invoking(() => () => _.find([]).id));
+    expectNoError(
+      invoking(({ sendBack }) => {
+        const subscription = subject.subscribe((it: any) => sendBack({ type: it.type }));
+        const timer = setInterval(notify, 1_000);
+        return () => [subscription.unsubscribe(), clearInterval(timer)];
+      }),
+    );
+  });
+
+  it('an action sees the outside state of its own path', () => {
+    const stack: { id: number }[] = [];
+    expectNoError(chart({ entry: () => stack.push({ id: 1 }), exit: () => stack.pop()!.id }));
+    let request: AbortController | undefined;
+    const entry = () => (request = new AbortController());
+    const exit = () => [request!.abort(), (request = undefined)];
+    const release = () => (request ? request.abort() : undefined);
+    expectNoError(chart({ entry, exit }, { entry: release }));
+    expectError(chart({ entry, exit }, { entry: exit }));
+  });
+
+  it('the verdict names the calls that it takes to return', () => {
+    expect(check(chart({ exit: () => notify() })).assumptions).toContain(
+      'bus.emit causes no error',
+    );
+    expect(check(chart({ exit: () => console.log('sent') })).assumptions).toBeUndefined();
+  });
+});

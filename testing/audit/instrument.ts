@@ -1,0 +1,109 @@
+/**
+ * Rewrites a function so that it reports its values and conditions to `Unknowns`. A proxy alone
+ * cannot see `if (value)` or `value === 1`.
+ */
+import { isAssigned, keyOf, parse, type Syntax } from './nodeSyntax.js';
+
+/** The variable through which rewritten code reaches its `Unknowns`. */
+export const trackerName = '$unknowns';
+
+const valueType = /^(?:Identifier|TemplateLiteral|\w*(?:Member|Call|New|Binary|Unary)Expression)$/u;
+const clockOrRandom = /^(?:Math\.random\(\)|Date\.now\(\)|new Date(?:\(\))?)$/u;
+
+const rewritten = new Map<string, string>();
+let conditionCount = 0;
+
+/** Throws if `source` is not an expression. */
+export function instrument(source: string): string {
+  if (rewritten.has(source)) return rewritten.get(source)!;
+  const characters = source.split('');
+  parse(source).traverse({
+    enter(path: Syntax) {
+      if (path.node.async !== true) return;
+      // The error of an async function does not reach its caller, so its body is left out.
+      const { start, end, body } = path.node;
+      const keyword = source.indexOf('async', start);
+      characters.fill('', keyword, keyword + 'async'.length);
+      characters.fill('', body.extra?.parenStart ?? body.start, end);
+      characters[end - 1] = `{ return ${trackerName}.call('', []); }`;
+      path.skip();
+    },
+    exit(path: Syntax) {
+      if (!path.isExpression() || !canWrap(path)) return;
+      const { start, end } = path.node;
+      for (const [method, ...args] of reportsOf(path)) {
+        characters[start] = ` ${trackerName}.${method}(${trackerName}.uses, (${characters[start]}`;
+        characters[end - 1] += `), ${args.join()})`;
+      }
+    },
+  });
+  return rewritten.set(source, characters.join('')).get(source)!;
+}
+
+/** Removes the traces of the rewriting from the message of an error. */
+export function withoutTracker(message: string): string {
+  return message.replaceAll(/\$unknowns\.\w+/gu, '');
+}
+
+/** Whether a call around an expression leaves its meaning unchanged. */
+function canWrap(path: Syntax): boolean {
+  const { key, node, parent } = path;
+  if (/^(?:callee|tag|quasi|label)$/u.test(key) || parent.shorthand === true) return false;
+  if (isAssigned(path) || (path.isIdentifier() && !path.isReferencedIdentifier())) return false;
+  if (path.find((it: Syntax) => it.key === 'callee' && it.parentPath.isNewExpression()))
+    return false;
+  if (key !== 'object' || parent.optional === true) return true;
+  return node.computed === true
+    ? path.isMemberExpression()
+    : !/^(?:Optional|Identifier|Member)/u.test(node.type);
+}
+
+/** Returns the methods that see an expression, innermost first, with their further arguments. */
+function reportsOf(path: Syntax): string[][] {
+  const reports: string[][] = [];
+  const text = path.getSource().replaceAll(/__vi\w+__\./gu, '');
+  const label = JSON.stringify(text.replace(/^\(0, ?([^)]+)\)/u, '$1').replaceAll(/\s+/gu, ' '));
+  const [, root] = /^([\w$]+)[\w$.?]*$/u.exec(text) ?? [];
+  if (clockOrRandom.test(text)) reports.push(['vary']);
+  else if (valueType.test(path.type)) {
+    if (root !== undefined && path.scope.getBinding(root) === undefined)
+      reports.push(['readOutside', label.replaceAll('?', '')]);
+    reports.push(['derive', label, JSON.stringify(operationOf(path))]);
+  }
+  const outcomes = outcomesOf(path);
+  if (outcomes !== undefined)
+    reports.push(['decide', String(conditionCount++), `() => [${outcomes.join()}]`]);
+  if (path.key === 'test' && path.parentPath.isLoop())
+    reports.push(['repeat', String(conditionCount++)]);
+  if (path.parentPath.isExpressionStatement() && path.getFunctionParent() !== null)
+    reports.push(['discard']);
+  return reports;
+}
+
+/** Returns the name of the function that an expression calls. An index counts as `at`. */
+function operationOf({ node }: Syntax): string {
+  if (node.computed === true) return 'at';
+  const callee = node.callee?.expressions?.at(-1) ?? node.callee;
+  if (callee === undefined) return '';
+  const holder = callee.object?.name;
+  return holder === 'assert' ? holder : (callee.name ?? keyOf({ node: callee }) ?? '');
+}
+
+/** For a condition, returns the source of the values that lead elsewhere than an object does. */
+function outcomesOf({ key, parent, parentPath }: Syntax): string[] | undefined {
+  if (key === 'discriminant')
+    return parentPath
+      .get('cases')
+      .filter(({ node }: Syntax) => node.test !== null)
+      .map((it: Syntax) => it.get('test').getSource());
+  if (key === 'left' && /^[=!]==?$/u.test(parent.operator)) {
+    const other = parentPath.get('right').getSource();
+    return /^(?:null|undefined|void 0)$/u.test(other) ? [other] : undefined;
+  }
+  const isCondition =
+    (key === 'test' && parent.type !== 'SwitchCase') ||
+    (key === 'left' && parent.type === 'LogicalExpression') ||
+    (key === 'object' && parent.optional === true) ||
+    parent.operator === '!';
+  return isCondition ? ['undefined'] : undefined;
+}

@@ -1,0 +1,187 @@
+/**
+ * Taint tracking for the values that a dry run does not know, and a search of the branches on them.
+ *
+ * The result of a skipped call may be anything. Code may drop it, pass it on, print it or test it,
+ * but reading a member of an untested result throws. Data from outside, such as an unlisted payload
+ * or a browser's global, is taken to have the members that the code reads.
+ */
+import { oneOf, textOf } from './builtIns.js';
+
+/** The members of promises, subscriptions and timers, and those that printing reads. */
+const handleMember = oneOf`then catch finally pipe subscribe unsubscribe unref toJSON`;
+/** The functions that return a date, or a part of a logger, metric, socket or store. */
+const returnsObject = oneOf`now dayjs moment child labels to status getState`;
+/** The built-in methods that always return a value. */
+const alwaysReturns = oneOf`to[A-Z]\w+ trim\w* pad\w+ replace\w* slice substring split join map
+  filter charAt get(?:UTC)?(?:Time|FullYear|Month|Date|Day|Hours|Minutes|Seconds)`;
+const mayFindNothing = oneOf`at get find findLast match exec (?:min|max)By`;
+/** The functions whose purpose is to throw on a wrong argument. */
+const validates = oneOf`parse assert\w* invariant validate\w* verify\w* BigInt`;
+/** The functions that call back later, or with data of their own. */
+const keepsCallback = oneOf`then catch finally on(?:ce|[A-Z]\w+)? off subscribe \w+Listener set\w*
+  request\w+ queueMicrotask`;
+
+const runsMax = 256;
+/** Ends a loop that only a `break` on an unknown condition would leave. */
+const decisionsMax = 10_000;
+
+interface Unknown {
+  /** Whether the value may be null or undefined. */
+  mayBeMissing: boolean;
+  /** Whether its members may be. */
+  readonly isResult: boolean;
+  /** The expression that gave it. */
+  label?: string;
+}
+
+/** Code depends on an unknown value in a way that may throw. */
+export class UnprovenError extends Error {}
+
+export class Unknowns {
+  readonly #values = new WeakMap<object, Unknown>();
+  /** Grows whenever code meets an unknown value. An expression during which it grows is tainted. */
+  uses = 0;
+  /** The outside data that may change, by its name in the code. */
+  outsideNames: readonly string[] = [];
+  /** Stands for data from outside. */
+  readonly outside: any = this.#data();
+  #hasReadOutside = false;
+  /** The outcome of each condition in this run, and the runs that are left. */
+  #choices = new Map<number, number>();
+  #pending: Map<number, number>[] = [];
+  readonly #rounds = new Map<number, number>();
+  #decisionCount = 0;
+
+  /** Repeats `run` for each outcome of its unknown conditions. Returns whether all were exact. */
+  explore(run: () => boolean): boolean {
+    let isExact = true;
+    this.#hasReadOutside = false;
+    this.#pending = [new Map()];
+    for (const choices of this.#pending) {
+      if (this.#pending.length > runsMax)
+        throw new UnprovenError('it has too many conditions on unknown values');
+      this.#choices = choices;
+      this.#decisionCount = 0;
+      this.#rounds.clear();
+      isExact = run() && isExact;
+    }
+    return isExact && !this.#hasReadOutside;
+  }
+
+  has(value: any): boolean {
+    return this.#values.has(value);
+  }
+
+  /** Returns the result of a skipped call, after it has tried the callbacks among `args`. */
+  call(name: string, args: readonly unknown[], item = () => this.#result()): unknown {
+    this.uses++;
+    if (keepsCallback.test(name)) return this.#create({ mayBeMissing: false, isResult: true });
+    for (const it of args)
+      if (typeof it === 'function' && !/^class\b|\[native code\]/u.test(textOf(it)))
+        it(item(), item());
+    return this.#result();
+  }
+
+  // Rewritten code calls the next six methods with `uses` before an expression, and its value.
+
+  vary(): unknown {
+    this.uses++;
+    return this.#data();
+  }
+
+  readOutside(_: number, value: unknown, name: string): unknown {
+    return Object(value) !== value && this.outsideNames.includes(name) ? this.vary() : value;
+  }
+
+  derive(before: number, value: any, label: string, operation: string): unknown {
+    const unknown = this.#values.get(value);
+    if (unknown === undefined && this.uses === before) return value;
+    this.uses++;
+    if (validates.test(operation)) throw new UnprovenError(`${label} did not run on real data`);
+    if (unknown !== undefined) {
+      unknown.label ??= label;
+      return returnsObject.test(operation) ? this.#data() : value;
+    }
+    if (value === undefined || value === null || mayFindNothing.test(operation))
+      return this.#create({ mayBeMissing: true, isResult: true, label });
+    if (Array.isArray(value) && !/^(?:map|entries)$/u.test(operation))
+      return this.#create({ mayBeMissing: false, isResult: true, label });
+    return Object(value) !== value || value instanceof Date ? this.#data() : value;
+  }
+
+  decide(before: number, value: any, condition: number, outcomes: () => unknown[]): unknown {
+    const unknown = this.#values.get(value);
+    if (unknown === undefined) return value;
+    this.uses = before;
+    if (++this.#decisionCount > decisionsMax)
+      throw new UnprovenError('it has a loop on an unknown value');
+    const others = outcomes();
+    if (!this.#choices.has(condition)) {
+      for (const index of others.keys())
+        this.#pending.push(new Map(this.#choices).set(condition, index));
+      this.#choices.set(condition, others.length);
+    }
+    const choice = this.#choices.get(condition)!;
+    if (choice < others.length) return others[choice];
+    unknown.mayBeMissing = false;
+    return value;
+  }
+
+  /** A loop on an unknown condition ends after two rounds. */
+  repeat(_: number, value: unknown, loop: number): unknown {
+    if (!this.has(value)) return value;
+    const round = ((this.#rounds.get(loop) ?? 0) + 1) % 3;
+    this.#rounds.set(loop, round);
+    return round > 0;
+  }
+
+  discard(before: number): void {
+    this.uses = before;
+  }
+
+  #data(): unknown {
+    return this.#create({ mayBeMissing: false, isResult: false });
+  }
+
+  #result(): unknown {
+    return this.#create({ mayBeMissing: true, isResult: true });
+  }
+
+  /** `name` is the key under which another unknown value holds this one. */
+  #create(unknown: Unknown, name = ''): unknown {
+    const { isResult } = unknown;
+    const members = new Map<PropertyKey, unknown>();
+    const part = (key?: string) => this.#create({ mayBeMissing: isResult, isResult }, key);
+    const access = (key: PropertyKey): true => {
+      this.uses++;
+      this.#hasReadOutside ||= proxy === this.outside;
+      const needsObject =
+        typeof key === 'string' ? !handleMember.test(key) : key === Symbol.iterator;
+      if (unknown.mayBeMissing && needsObject)
+        throw new UnprovenError(
+          `it uses \`${String(key)}\` of ${unknown.label ?? 'a value'}, which is unknown`,
+        );
+      return true;
+    };
+    const proxy: object = new Proxy(Object.bind(undefined), {
+      get(_, key) {
+        access(key);
+        if (key === Symbol.toPrimitive) return () => 1;
+        if (key === Symbol.iterator) return () => [part(), part()].values();
+        if (!members.has(key)) members.set(key, part(String(key)));
+        return members.get(key);
+      },
+      set: (_, key) => access(key),
+      has: (_, key) => access(key),
+      ownKeys: (target) => access('keys') && Reflect.ownKeys(target),
+      apply: (_, __, args) => {
+        if (name === '') access('call');
+        const result = this.call(name, args, part);
+        return (!isResult || name === 'join') && alwaysReturns.test(name) ? this.#data() : result;
+      },
+      construct: () => access('constructor') && this.outside,
+    });
+    this.#values.set(proxy, unknown);
+    return proxy;
+  }
+}
