@@ -19,7 +19,7 @@ import {
   parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
 import { valueKey } from '../sim/valueKey.js';
-import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
+import { AuditedModel, type AuditedState } from './audit/auditedModel.js';
 import { DryRun } from './audit/dryRun.js';
 import { referencesIn } from './audit/hiddenEffects.js';
 import type { PathStep, SearchPath } from './explore.js';
@@ -88,6 +88,7 @@ export class Confirmation {
     const model = this.#model;
     const { initial, steps, state } = failure.path;
     if (model.gaps.size === 0) return state.snapshot;
+    if ((state as AuditedState).mayHaveThrown) return undefined;
     const isExact = !model.isUntrusted && !(state as AuditedState).isDoubtful;
     const hasAllEvents =
       failure.doubtfulKey === undefined &&
@@ -95,7 +96,7 @@ export class Confirmation {
         (it) => model.childGaps(it, this.#search.inferred.listedIds).length === 0,
       );
     const real = isExact && hasAllEvents ? undefined : this.#onRealActors(failure);
-    if (real !== undefined) return real;
+    if (real !== undefined) return this.#mayThrowInChild(failure.path) ? undefined : real;
     const followsModel =
       isExact || (!model.maySkipEvents && holdsForAnyData(this.#machine, failure));
     return hasAllEvents &&
@@ -103,6 +104,22 @@ export class Confirmation {
       recursWithOtherSeeds(this.#machine, this.#options, failure)
       ? state.snapshot
       : undefined;
+  }
+
+  /** Whether an effect of a child machine, which the search did not run, may throw on a path. */
+  #mayThrowInChild(path: SearchPath): boolean {
+    const { listedIds } = this.#search.inferred;
+    const pending = [path.initial, ...path.steps].flatMap((it) => it.pending);
+    if (!pending.some(({ id, logic }) => isMachine(logic) && !listedIds.has(id))) return false;
+    try {
+      const model = new AuditedModel(this.#machine, { ...this.#options, children: true });
+      for (const type of this.#model.listedTypes) model.listedTypes.add(type);
+      let state = model.initialState();
+      for (const event of replayOf(path)) state = stepOf(model, state, event);
+      return (state as AuditedState).mayHaveThrown;
+    } catch {
+      return false; // The path needs a listed result of another child, so the replay decides.
+    }
   }
 
   #onRealActors(failure: Failure): AnyMachineSnapshot | undefined {
@@ -242,12 +259,9 @@ export class Confirmation {
           receive: placeholder,
           sendBack: placeholder,
         };
-        const original = dryRun.originalOf(logic);
-        const start = () => dryRun.callIfCopied(Object(logic).config, args);
-        // A callback starts at once, so its error ends the replay.
-        if (isCallbackLogic(original) && !hearsFrom(actor)) dryRun.runEffect(start);
-        else dryRun.runInBackground(start);
+        dryRun.runInBackground(() => dryRun.callIfCopied(Object(logic).config, args));
         // Other logic, such as an observable, may send or end as soon as it starts.
+        const original = dryRun.originalOf(logic);
         dryRun.isUnreliable ||=
           !listedIds.has(id) &&
           !isPromiseLogic(original) &&

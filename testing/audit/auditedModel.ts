@@ -56,6 +56,8 @@ export interface AuditedState extends ModelState {
   readonly identities: string;
   /** Whether the path to this state skipped an effect, so that a real actor may leave the path. */
   readonly isDoubtful: boolean;
+  /** Whether an action or callback on the path has failed its dry run. */
+  readonly mayHaveThrown: boolean;
   readonly effects: EffectHistory | undefined;
 }
 
@@ -122,6 +124,7 @@ export class AuditedModel implements Model {
   #actions: BoundAction[] = [];
   #stepCount = 0;
   #hasSkippedEffect = false;
+  #mayHaveThrown = false;
 
   constructor(machine: AnyStateMachine, options: AuditOptions) {
     this.#options = options;
@@ -323,6 +326,7 @@ export class AuditedModel implements Model {
 
   #audit(cause: string, before: AuditedState | undefined, step: () => ModelState): AuditedState {
     this.#hasSkippedEffect = false;
+    this.#mayHaveThrown = before?.mayHaveThrown === true;
     this.#actions = [];
     const state = step();
     // With `children`, a step repeats the actions of its whole path.
@@ -360,6 +364,7 @@ export class AuditedModel implements Model {
     return {
       ...state,
       text: key.text,
+      mayHaveThrown: this.#mayHaveThrown,
       effects: this.#errors.history,
       identities: this.#options.abstract === undefined ? this.#identitiesOf(key) : '',
       isDoubtful: before?.isDoubtful === true || this.#hasSkippedEffect,
@@ -422,7 +427,7 @@ export class AuditedModel implements Model {
     try {
       if (!check()) this.#unproven.add(subject);
     } catch (error) {
-      this.maySkipEvents = true;
+      this.#mayHaveThrown = true;
       const problem =
         error instanceof UnprovenError
           ? `, since ${error.message}; test the value first, list payloads in \`events\``

@@ -36,7 +36,8 @@ const canReach = { Sent: ({ value }: any) => value === 'sent' };
 function statusOf(machine: AnyStateMachine): string {
   const actor = createActor(machine);
   actor.subscribe({ error() {} });
-  actor.start().send({ type: 'go', kind: 'b', items: [{ id: 1 }] });
+  if (actor.start().getSnapshot().status === 'active')
+    actor.send({ type: 'go', kind: 'b', items: [{ id: 1 }] });
   return actor.getSnapshot().status;
 }
 
@@ -147,6 +148,16 @@ describe.each([false, true])('with children: %s', (children) => {
     const release = () => (request ? request.abort() : undefined);
     expectNoError(chart({ entry, exit }, { entry: release }));
     expectError(chart({ entry, exit }, { entry: exit }));
+  });
+
+  it('no counterexample leads through an action that may throw', () => {
+    const invariants = { Open: ({ value }: any) => value === 'open' };
+    const find = (open: object) =>
+      checkChart(chart(open), { invariants, children, onWarning() {} }).counterexample;
+    const inChild = (entry: Action) => ({ invoke: { src: createMachine({ entry }) } });
+    expect(find({ entry: () => _.find([]).id })).toBeUndefined();
+    expect(find(inChild(() => _.find([]).id))).toBeUndefined();
+    expect(find(inChild(() => notify()))?.events).toEqual([{ type: 'go' }]);
   });
 
   it('the verdict names the calls that it takes to return', () => {
