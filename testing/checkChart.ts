@@ -83,8 +83,8 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   readonly warnings: readonly string[];
   /**
    * What the verdict takes for granted of side effects, which do not run, such as `bus.emit causes
-   * no error`. Absent if there is nothing, or if an invariant forbids the status `error`: the search
-   * is incomplete instead.
+   * no error`. Absent if there is nothing, or if an invariant forbids the status `error`: the
+   * search is incomplete instead.
    */
   readonly assumptions?: readonly string[];
 }

@@ -90,7 +90,7 @@ export class AuditedModel implements Model {
   /** The gaps that prevent a proof, but no counterexample, such as an object that is passed on. */
   readonly proofGaps = new Set<string>();
   /** What the search takes for granted of the code that did not run. */
-  readonly assumptions: string[] = [];
+  assumptions: readonly string[] = [];
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
   readonly platform = new ModelPlatform({
@@ -407,10 +407,10 @@ export class AuditedModel implements Model {
     const unproven = [...this.#unproven];
     if (outsideNames.length + unproven.length === 0) return;
     if (!forbidsErrors())
-      this.assumptions.push(
+      this.assumptions = [
         ...outsideNames.map((name) => `${name} causes no error`),
         ...unproven.map((name) => `no skipped call or unknown data makes ${name} throw`),
-      );
+      ];
     else if (outsideNames.length > 0)
       this.proofGaps.add(
         `an invariant forbids errors, but code that does not run uses ` +

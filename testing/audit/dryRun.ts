@@ -421,7 +421,7 @@ export class DryRun {
     const owner = this.#closures.packageOf(code) ?? code;
     const isPure = isPureInPackage(this.#closures.packageOf(code), Object(code).name);
     if (this.#isInEffect) {
-      const canRun = owner === 'node:path' || (isPure && /^lodash/u.test(owner as string));
+      const canRun = owner === 'node:path' || (isPure && (owner as string).startsWith('lodash'));
       if (canRun && !this.#holdsProxy(args))
         return Reflect.apply(code as () => unknown, undefined, args);
       if (this.#unknowns !== undefined)
@@ -455,7 +455,7 @@ export class DryRun {
     return this.copy(isDraw ? (this.#draws[this.drawCount++] ??= result) : result);
   }
 
-  /** Skips a foreign call. The user's own code still runs, with unknown private state and imports. */
+  /** Skips a foreign call. The user's code still runs, with unknown private state and imports. */
   #track(code: any, args: unknown[], unknowns: Unknowns): unknown {
     this.#skip([]);
     const text = textOf(code);

@@ -6,15 +6,15 @@ import { createRequire } from 'node:module';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, createActor, createMachine, fromCallback } from 'xstate';
-import { z } from 'zod';
 import { checkChart } from '../checkChart.js';
 
 type Action = (args: any) => unknown;
 
-const _ = createRequire(import.meta.url)('lodash');
+const require = createRequire(import.meta.url);
+const _ = require('lodash');
 const bus = new EventEmitter();
 const subject = new Subject();
-const schema = z.string();
+const schema = require('zod').string();
 const notify = (...values: unknown[]) => bus.emit('note', values);
 const api = { nameOf: (user: any) => user.name };
 notify(api);

@@ -1,4 +1,4 @@
-/** Parses loaded scripts with a Babel plugin in jiti's `transform`, which also resolves variables. */
+/** Parses scripts with a Babel plugin in jiti's `transform`, which also resolves variables. */
 import { loadedScripts, type ScriptLocation } from './nodeLoadedScripts.js';
 
 /** Babel's `NodePath` and `Binding`, for which jiti ships no types. */
