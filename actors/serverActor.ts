@@ -72,7 +72,7 @@ import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { AdmittedCommands } from './overload/admittedCommands.js';
-import { ApplyLagThrottle, withApplyLag } from './overload/applyLag.js';
+import { ApplyLagThrottle, addApplyLag } from './overload/applyLag.js';
 import { GroupCommit } from './pending/groupCommit.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
@@ -271,9 +271,8 @@ export class ServerActor {
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: (effect) => {
-        if (!this.#applyLoop.isBehind) return this.#rpcs.send(effect);
-        const message = withApplyLag(effect.message, this.#context!, this.lastApplied);
-        this.#rpcs.send({ to: effect.to, message });
+        if (this.#applyLoop.isBehind) addApplyLag(effect.message, this.#context!, this.lastApplied);
+        this.#rpcs.send(effect);
       },
       post: (event) => this.#mailbox.post(event),
       onSync: (ms) => this.#syncLatencies.observed && this.#syncLatencies.next(ms),

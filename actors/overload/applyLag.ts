@@ -23,16 +23,17 @@ const burstMs = 20;
 /** Limits the wait after one long entry, in ms of work. */
 const debtMsMax = 200;
 
-/** Returns the message that a follower sends while its applier has entries left. */
-export function withApplyLag(
+/** Completes a response that a follower is about to send while its applier has entries left. */
+export function addApplyLag(
   message: Message,
   { log, commitIndex }: ServerContext,
   lastApplied: number,
-): Message {
-  if (message.type !== 'AppendEntriesResponse' || !message.success) return message;
+): void {
+  if (message.type !== 'AppendEntriesResponse' || !message.success) return;
   const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
   const lagMs = first && last ? Math.floor(last.stampMs - first.stampMs) : 0;
-  return lagMs > 0 ? { ...message, conflictTerm: lagMs } : message;
+  // Observers match a sent message to its effect by identity, so it is not copied.
+  if (lagMs > 0) Object.assign(message, { conflictTerm: lagMs });
 }
 
 export class ApplyLagThrottle {
