@@ -24,6 +24,8 @@ export interface ConnectOptions {
   readonly time: ServerTime;
   readonly context: () => ServerContext | undefined;
   readonly post: (event: ServerEvent) => void;
+  /** Returns false for a message that the server has no memory for. */
+  readonly admit: (message: Message) => boolean;
   readonly onStoreId: (id: ServerId, storeId: string) => void;
   readonly onRemoved: () => void;
   /** Called if the transport's `send` throws, or a link fails. */
@@ -35,6 +37,9 @@ export function connectTransport(options: ConnectOptions): readonly Unsubscribab
   const { clock, clusterTime } = time;
   const deliver = (message: Message): void => {
     message.atMs = clock.monotonicMs();
+    // A dropped message still shows that the leader is alive.
+    if (!options.admit(message))
+      return post({ type: 'pieceArrived', from: message.from, atMs: message.atMs });
     rpcs.onReceived(message);
     post(message);
     if (message.type !== 'AppendEntriesRequest') return;

@@ -641,6 +641,7 @@ export class ServerActor {
       time: this.#time,
       context: () => this.#context,
       post: (event) => this.#mailbox.post(event),
+      admit: (message) => this.#snapshots.admit(message),
       onStoreId: (id, storeId) => {
         store.remember(id, storeId);
         this.#members.recordStoreId(id, storeId);

@@ -76,6 +76,7 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.versions && { versions: (index) => machine.versions!(index) }),
     ...(machine.snapshotNeed && { snapshotNeed: (index) => machine.snapshotNeed!(index) }),
     ...(machine.replayCostFactor && { replayCostFactor: () => machine.replayCostFactor!() }),
+    ...(machine.logBudget && { logBudget: () => machine.logBudget!() }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.whenWarned && { whenWarned: (listener) => machine.whenWarned!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),

@@ -111,6 +111,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
   snapshotNeed?(snapshotIndex: number): 'due' | 'unsafe' | undefined;
   /** @internal The cost of replaying a byte of log, relative to restoring one. Default: 1. */
   replayCostFactor?(): number;
+  /** @internal Returns how much log fits into the memory. It lowers the settings for snapshots. */
+  logBudget?(): LogBudget | undefined;
   /**
    * Registers a listener for failed instances. Called once, before the first apply. The state
    * machine calls `listener` for each instance that fails, and may do so during an apply. The
@@ -175,3 +177,9 @@ export const jsonCodec: Codec = {
   decode: (bytes) =>
     bytes.length === 0 ? undefined : (JSON.parse(decoder.decode(bytes)) as unknown),
 };
+
+/** @internal The entries that a server may collect between two snapshots, or during a restore. */
+export interface LogBudget {
+  readonly entries: number;
+  readonly bytes: number;
+}

@@ -40,6 +40,17 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([10]);
   });
 
+  it.each([
+    { entries: 10, bytes: Infinity },
+    { entries: Infinity, bytes: 10_000 },
+  ])('once the log fills the budget %o', (budget) => {
+    const { clock, stateMachine, apply, taken } = startSnapshots();
+    Object.assign(stateMachine, { logBudget: () => budget });
+    apply(...commands(12, 1_000 - 128));
+    clock.settle();
+    expect(taken()).toEqual([10]);
+  });
+
   it('only after the log has grown by the size of the previous snapshot', () => {
     const { clock, state, apply, taken } = startSnapshots({ snapshotAfterBytes: 1_000 });
     state.push(...Array<number>(5_000).fill(7)); // makes the state larger than the log
@@ -191,6 +202,20 @@ describe('a starting server', () => {
 });
 
 describe('a follower that has received a snapshot', () => {
+  it('takes no entries beyond the budget until it has restored it', () => {
+    const { clock, stateMachine, snapshots, put } = startSnapshots();
+    Object.assign(stateMachine, { logBudget: () => ({ entries: 100, bytes: 20 }) });
+    const admit = (count: number): boolean => {
+      const entries = commands(count, 10).map((bytes) => ({ bytes }));
+      return snapshots.admit({ type: 'AppendEntriesRequest', entries } as never);
+    };
+    put(baseAt(7), [4, 5]);
+    snapshots.restore(baseAt(7));
+    expect([1, 1, 1, 0].map(admit)).toEqual([true, true, false, true]);
+    clock.settle();
+    expect(admit(5)).toBe(true);
+  });
+
   it('reports the covered index first, then restores the state', () => {
     const { clock, state, snapshots, put, happened: calls, told: events, apply } = startSnapshots();
     apply(Uint8Array.of(1));

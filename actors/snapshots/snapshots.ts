@@ -16,6 +16,7 @@
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
  * A state machine whose replay is expensive lowers that bound with `replayCostFactor`.
+ * One with a memory limit lowers both settings with `logBudget`.
  * After a failure, the next automatic attempt waits for one second. The state machine can also ask
  * for a snapshot, so that no replay needs an old version of its code.
  *
@@ -27,8 +28,9 @@
  * - The statechart learns of a snapshot only once the snapshot is durable.
  * - A received snapshot is committed to the store only if it is complete, its checksums match, and
  *   its base is the announced one.
- * - The state machine keeps its old state until a whole snapshot has been read and verified. No
- *   entries are applied and no snapshot is started during a restore.
+ * - The state machine keeps its old state until a whole snapshot has been read and verified,
+ *   unless it lacks the memory for both. No entries are applied and no snapshot is started during a
+ *   restore.
  * - Failing to take, send or receive a snapshot is reported and retried. Failing to restore the
  *   newest stored snapshot stops the server.
  *
@@ -46,6 +48,7 @@ import type { ServerSnapshot } from '../../machines/server.js';
 import type { Settings } from '../../machines/settings.js';
 import type { AppliedSize, Applier } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import type { LogBudget } from '../applying/stateMachine.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 import { asError, RaftError } from '../raftError.js';
 import type { LogStore } from '../store/logStore.js';
@@ -82,6 +85,7 @@ const snapshotAfterSteps = 50_000_000;
 const stepsPerSnapshotByte = 4;
 /** At this pace, a snapshot ends within a quarter of the log that makes the next one due. */
 const snapshotBytesPerLogByte = 4;
+const unlimited: LogBudget = { entries: Infinity, bytes: Infinity };
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
@@ -105,6 +109,7 @@ export class Snapshots {
   #retryAtMs = Number.NEGATIVE_INFINITY;
   /** Last entry of a snapshot that is yet to be restored. While set, no entries are applied. */
   #restoreTarget: LogBase | undefined;
+  readonly #receivedDuringRestore = { entries: 0, bytes: 0 };
   /** Whether a snapshot starts as soon as the current batch of entries is applied. */
   #isRequested = false;
   #isStopped = false;
@@ -183,11 +188,12 @@ export class Snapshots {
     const bytesMin = this.#snapshotBytes / (stateMachine.replayCostFactor?.() ?? 1);
     const stepsMax = Math.max(snapshotAfterSteps, stepsPerSnapshotByte * this.#snapshotBytes);
     const isReplayLong = applier.workSteps - this.#workStepsAtStart >= stepsMax;
+    const budget = stateMachine.logBudget?.() ?? unlimited;
     const isDue =
       need === 'due' ||
       (isReplayLong && entries > 0) ||
-      entries >= settings.snapshotAfterEntries ||
-      bytes >= Math.max(settings.snapshotAfterBytes, bytesMin);
+      entries >= Math.min(settings.snapshotAfterEntries, budget.entries) ||
+      bytes >= Math.max(Math.min(settings.snapshotAfterBytes, budget.bytes), bytesMin);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
   }
 
@@ -295,6 +301,20 @@ export class Snapshots {
 
   // ---- restoring
 
+  /**
+   * Returns false if a message must be dropped, because the entries that wait for the end of a
+   * restore fill the log's budget. The leader sends them again, as after any loss.
+   */
+  admit(message: Message): boolean {
+    if (!this.isRestoring || message.type !== 'AppendEntriesRequest') return true;
+    const received = this.#receivedDuringRestore;
+    const { entries, bytes } = this.#options.stateMachine.logBudget?.() ?? unlimited;
+    if (received.entries >= entries || received.bytes >= bytes) return message.entries.length === 0;
+    received.entries += message.entries.length;
+    for (const entry of message.entries) received.bytes += entry.bytes.length;
+    return true;
+  }
+
   restoreAtStartup(
     base: LogBase,
     done: (error: Error | undefined, snapshot?: Snapshot) => void,
@@ -333,6 +353,7 @@ export class Snapshots {
       }
       if (isSuperseded) return this.#restoreNewest(newestBase);
       this.#restoreTarget = undefined;
+      Object.assign(this.#receivedDuringRestore, { entries: 0, bytes: 0 });
       emit({ type: 'snapshotInstalled', index: base.index, bytes: this.#snapshotBytes });
       this.#options.onRestored();
     });

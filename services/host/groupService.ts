@@ -96,8 +96,6 @@ export interface GroupStore {
   heldBytes(): number;
   /** Returns the part of `heldBytes` that is on the JavaScript heap. Default: 0. */
   heapBytes?(): number;
-  /** Returns the part of `heldBytes` that waiting messages take. Default: 0. */
-  backlogBytes?(): number;
   /** Returns the number of keys, and the number of keys with an expiry. */
   counts(): { readonly keys: number; readonly expires: number };
 }

@@ -438,8 +438,6 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       heapBytes: () => this.#groups.reduce((sum, { heapBytes }) => sum + heapBytes, 0),
-      largestBacklogBytes: () =>
-        this.#groups.reduce((max, { backlogBytes }) => Math.max(max, backlogBytes), 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),
       redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,

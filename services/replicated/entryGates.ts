@@ -44,6 +44,12 @@ export class EntryGates {
     return this.#current ?? directRunner;
   }
 
+  /** Call it before the store is replaced. The latest speculation still refers to it. */
+  releaseStore(): void {
+    this.onOtherChange();
+    this.#host.view.context.dropStore();
+  }
+
   /** Call it if the state changes other than by `apply` or `tick`. */
   onOtherChange(): void {
     this.#hashSeals.discard();

@@ -11,6 +11,7 @@ import {
   versionedStateOf,
 } from './machineVersions.js';
 import { type PackedState, parseState } from './packing/packedState.js';
+import { Rejection } from './rejection.js';
 import type { Interrupter } from './sandbox/interrupter.js';
 import type { StepContext } from './sandbox/stepContext.js';
 import { MigrationTimeout, withinTimeLimit } from './sandbox/timeLimit.js';
@@ -69,6 +70,18 @@ export class InstanceViews {
   install(store: InstanceStore): void {
     this.#store = store;
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
+  }
+
+  /** Frees the instances until the next `install`. Watchers wait, and other reads are rejected. */
+  dropStore(): void {
+    this.#store = new InstanceStore(this.#store.counters);
+    this.#store.isPlaceholder = true;
+    this.watchers.recent.reset(this.#store.version);
+  }
+
+  assertReadable(): void {
+    if (this.#store.isPlaceholder)
+      throw new Rejection('overloaded', 'this server is installing a snapshot; try again later');
   }
 
   /** Returns this server's code for the log's version. */

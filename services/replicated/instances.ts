@@ -16,6 +16,7 @@ import {
   type AppliedEntry,
   CannotApply,
   type IncrementalRestore,
+  type LogBudget,
 } from '../../actors/applying/stateMachine.js';
 import { capabilities, supports } from '../../actors/capabilities.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../../actors/failedActors.js';
@@ -25,7 +26,12 @@ import type {
   InstanceStatistics,
   MachineOverview,
 } from '../operations/monitoring/machineOverview.js';
-import type { MovePrerequisite, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
+import type {
+  IncrementalTake,
+  MovePrerequisite,
+  Shardable,
+  ShardPiece,
+} from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { type SystemCommand } from './activities/systemCommand.js';
 import { WorkerFeed } from './activities/workerFeed.js';
@@ -61,6 +67,7 @@ import { newestRules, rulesUpgradeCommand } from './semanticsVersions.js';
 import { type ChartsInUse, chartsInUse } from './sharding/chartsInUse.js';
 import { shardsOfRequest } from './sharding/shardsOfRequest.js';
 import {
+  beginImport,
   dropShards,
   exportShards,
   importShards,
@@ -82,7 +89,13 @@ import {
 } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './state/instancesSnapshot.js';
-import { cacheLengthMax, fitIntoBudget } from './state/memoryBudget.js';
+import {
+  cacheLengthMax,
+  fitIntoBudget,
+  fitsBeside,
+  logBudgetOf,
+  type StoreUsage,
+} from './state/memoryBudget.js';
 import { shardCount } from './state/shardMapping.js';
 import type { ChartSet } from './state/storedCharts.js';
 import { Deployment, hasCodeFor } from './upgrades/deployment.js';
@@ -141,7 +154,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   assumedCharts: ChartSet | undefined;
   /** Set by a process that limits the memory of its groups. */
   memory: GroupMemory | undefined;
-  readonly #memoryGuard = new MemoryGuard(() => this.memory);
+  readonly #memoryGuard = new MemoryGuard({
+    getMemory: () => this.memory,
+    getStore: this.#getStore,
+    onWait: (work) => this.#diagnostics.reportMemoryWait(work, this.#log?.clock.monotonicMs() ?? 0),
+  });
+  /** The usage of the instances that a restore has dropped. It counts until the restore ends. */
+  #droppedUsage: StoreUsage | undefined;
   readonly #interruptions: Interruptions;
   #log: LogAhead<unknown> | undefined;
   #intercept: SearchHooks['intercept'] | undefined;
@@ -252,7 +271,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #fitIntoBudget(store = this.#context.store): void {
     const memory = this.memory?.own;
     if (memory === undefined) return;
-    fitIntoBudget(store, memory, this.#context.store);
+    fitIntoBudget(store, memory, this.usage);
     this.#context.watchers.recent.lengthMax = cacheLengthMax(memory);
   }
 
@@ -300,6 +319,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   // ---- snapshots and replay
 
   snapshot(): Iterable<Uint8Array> {
+    this.#context.assertReadable();
     return writeInstancesSnapshot(this.#context.store.freeze());
   }
 
@@ -312,7 +332,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   beginRestore(): IncrementalRestore {
     const install = (store: InstanceStore): void => {
       this.#digests.onRestore();
-      this.#gates?.onOtherChange();
+      this.#releaseStore();
+      this.#droppedUsage = undefined;
       this.#versionUse.reset(store);
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#replica.upgrader.rescan();
@@ -321,9 +342,26 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#deployment?.onEntry(0);
       this.#deployment?.reconcile();
     };
-    return new InstancesSnapshotReader(this.#options.releases, install, (store) =>
-      this.#fitIntoBudget(store),
-    );
+    return new InstancesSnapshotReader(this.#options.releases, install, (store) => {
+      const memory = this.memory?.own;
+      if (memory !== undefined && !fitsBeside(store, memory)) this.#dropStore();
+      this.#fitIntoBudget(store);
+    });
+  }
+
+  /** Makes room for a snapshot. Its server stops if the restore fails, so nothing is lost. */
+  #dropStore(): void {
+    const { bytes, heldBytes, heapBytes } = this.#context.store;
+    if (heldBytes === 0) return;
+    this.#droppedUsage = { bytes, heldBytes, heapBytes };
+    this.#releaseStore();
+    this.#context.dropStore();
+  }
+
+  /** Ends all references that would keep a replaced store in memory. */
+  #releaseStore(): void {
+    this.#gates?.releaseStore();
+    this.#deployment?.releaseStore();
   }
 
   replay() {
@@ -391,6 +429,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   replayCostFactor(): number {
     return 4;
+  }
+
+  logBudget(): LogBudget | undefined {
+    const memory = this.memory?.own;
+    return memory && logBudgetOf(memory);
   }
 
   machineOverviews(): readonly MachineOverview[] {
@@ -540,6 +583,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     watchers.recent.addArrival({ ...arrival, version: store.version });
   }
 
+  beginTake(): IncrementalTake {
+    return beginImport(this.#getStore);
+  }
+
   drop(shards: Shards): void {
     this.#gates?.onOtherChange();
     dropShards(this.#context.store, shards);
@@ -561,7 +608,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     const address = this.#context.addressOf({ machine, key });
-    listener(this.#context.updateOf(address));
+    if (!this.#context.store.isPlaceholder) listener(this.#context.updateOf(address));
     return this.#context.watchers.follow(address, -1, (update) => {
       const taggedUpdate = {
         ...update(),
@@ -577,8 +624,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   /** The memory that the instances take. */
-  get usage(): Pick<InstanceStore, 'bytes' | 'heldBytes' | 'heapBytes' | 'backlogBytes'> {
-    return this.#context.store;
+  get usage(): StoreUsage {
+    return this.#droppedUsage ?? this.#context.store;
   }
 
   get size(): { readonly instances: number; readonly timers: number; readonly activities: number } {

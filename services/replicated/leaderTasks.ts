@@ -134,6 +134,7 @@ export class LeaderTasks {
     this.#stopAdopting();
     this.#stopDeploying?.();
     this.runner.stop();
+    this.#options.memoryGuard.reset();
     this.#outboxSender.stop();
     this.#idExpiry.stop();
     this.rollout.stop();

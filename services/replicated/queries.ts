@@ -77,6 +77,7 @@ export class Queries {
   watch(request: WireQuery, respond: (response: object) => void): Unsubscribe {
     const { replica, workerFeed } = this.#sources;
     const query = decodeQuery(request);
+    if (query.kind !== 'changes') replica.context.assertReadable();
     if (query.kind === 'claims') return workerFeed.watch(query.request, respond);
     const log = query.kind === 'deploy' && this.#sources.getLog();
     if (log) return reportDeploy(log, () => replica.context.store, respond);
@@ -88,6 +89,7 @@ export class Queries {
   #read(query: Query): object | undefined {
     const { replica, workerFeed, diagnostics } = this.#sources;
     const views = replica.context;
+    if (query.kind !== 'changes') views.assertReadable();
     switch (query.kind) {
       case 'instance': {
         const instance = views.store.get(views.addressOf(query.request));

@@ -40,6 +40,9 @@ export const directRunner: StepRunner = { runStep: (step, compute) => compute(st
 /** The event of the steps that check an instance against new machines, or adapt it to them. */
 export const upgradeEvent = { type: 'xstate.replicated.upgrade' };
 
+/** The event of the steps in which the leader decides whether an inbox takes a message. */
+export const inboxEvent = { type: 'xstate.replicated.inbox' };
+
 /** Thrown for a step that cannot be stored until a temporary shortage ends. It has no effect. */
 export class Backpressure extends Rejection {
   constructor(message: string, reason: RejectionReason = 'overloaded') {

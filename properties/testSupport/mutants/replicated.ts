@@ -310,9 +310,9 @@ const interfaceMutants: readonly Mutant[] = [
   ),
   mutant(
     'no-finishers',
-    'No instance may go on beyond the reserve.',
+    'No instance may go on once its account is half used.',
     ['A Full Cluster Recovers'],
-    ['speculation/memoryGuard.ts', '!hasRoom || finishers.size >= countMax', 'true'],
+    ['speculation/memoryLoans.ts', '!hasPlace && account.finishers.size > 0', 'true'],
   ),
   mutant(
     'full-starts-activities',

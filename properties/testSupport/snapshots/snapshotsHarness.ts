@@ -66,5 +66,18 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     store.putSnapshot(base, encodeSnapshot(content), () => clock.settle());
   };
   const taken = () => told.flatMap((e) => (e.type === 'snapshotTaken' ? [e.index] : []));
-  return { clock, store, state, applier, snapshots, posted, told, happened, apply, put, taken };
+  return {
+    clock,
+    store,
+    state,
+    stateMachine,
+    applier,
+    snapshots,
+    posted,
+    told,
+    happened,
+    apply,
+    put,
+    taken,
+  };
 }

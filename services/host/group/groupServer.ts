@@ -54,7 +54,6 @@ export interface GroupHost extends Pick<GroupStoreHost, 'slowLog'> {
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly heapBytes: () => number;
-  readonly largestBacklogBytes: () => number;
   readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
   readonly neighbours: GroupStoreHost['neighbours'];
@@ -232,10 +231,6 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return this.#store.heapBytes?.() ?? 0;
   }
 
-  get backlogBytes(): number {
-    return this.#store.backlogBytes?.() ?? 0;
-  }
-
   runningScript(): RunningScript | undefined {
     return this.#store.runningScript?.();
   }
@@ -351,7 +346,6 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       usedBytes: heldBytes,
       heapBytesMax: platform.heapBytesMax,
       heapBytes: host.heapBytes,
-      largestBacklogBytes: host.largestBacklogBytes,
       whenFull: host.service.whenFull,
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,

@@ -50,8 +50,6 @@ export interface MemoryLimitOptions {
   /** A second limit, for the part of `usedBytes` that `heapBytes` returns. Default: none. */
   readonly heapBytesMax?: number | undefined;
   readonly heapBytes?: () => number;
-  /** Returns the most memory that waiting messages take in any group of this process. */
-  readonly largestBacklogBytes?: () => number;
   /** See `GroupService.whenFull`. */
   readonly whenFull?: string | undefined;
   /** Returns the groups that share this process's memory. */
@@ -141,10 +139,6 @@ export class MemoryLimit implements DataMemory, GroupHooks {
 
   get usedBytes(): number {
     return this.#options.usedBytes();
-  }
-
-  get largestBacklogBytes(): number {
-    return this.#options.largestBacklogBytes?.() ?? 0;
   }
 
   get isFull(): boolean {

@@ -182,6 +182,10 @@ function logLineOf(event: RaftEvent): string | undefined {
       const summary = `memory is short: event ids expire after ${Math.round(event.ms / 1_000)} s`;
       return `${summary}, and a later repetition applies again; raise --maxmemory`;
     }
+    case 'workWaitsForMemory': {
+      const remedy = 'if this lasts, forget finished or growing instances, or add memory';
+      return `accepted work waits for memory, such as ${oneLine(event.work, 500)}; ${remedy}`;
+    }
     case 'workerDiffers':
       return oneLine(`worker ${event.worker} ${event.reason}`, 2_000);
     case 'timersLate':

@@ -33,6 +33,8 @@ export interface InstanceStatistics {
   readonly attemptDurations: HistogramData;
   /** On a leader: the longest time for which an activity has been waiting for a worker. */
   readonly activityWaitMs?: number;
+  /** How often this server, as the leader, has made accepted work wait for memory. */
+  readonly memoryWaits?: number;
   /** The most failed attempts of one pending activity. */
   readonly failuresMax: number;
   readonly bytes: number;

@@ -234,6 +234,11 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     (s) => s.instances && (s.instances.activityWaitMs ?? 0) / 1_000,
   ],
   ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],
+  [
+    'memory_waits_total',
+    'How often this leader has made accepted work of instances wait for memory.',
+    (s) => s.instances && (s.instances.memoryWaits ?? 0),
+  ],
   ['timers', 'Pending timers of instances.', (s) => s.instances?.timers],
   [
     'timer_lag_seconds',

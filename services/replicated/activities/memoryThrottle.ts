@@ -1,12 +1,15 @@
 /** Holds back the start of activities while the memory has no room for their results. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import type { Activity } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { findPendingActivity } from './activityClaims.js';
 
 /** See `../speculation/memoryGuard.ts`. */
 export interface FinisherGuard {
-  finishers(store: InstanceStore): readonly string[] | undefined;
-  admitFinisher(address: string, store: InstanceStore): boolean;
+  readonly isBeyondReserve: boolean;
+  preferred(lane: object): Iterable<string>;
+  admitAttempt(lane: object, address: string, activity: Activity): boolean;
 }
 
 interface ThrottleHost<Task> {
@@ -28,26 +31,31 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
   }
 
   get isActive(): boolean {
-    return this.#host.guard?.finishers(this.#host.getStore()) !== undefined;
+    return this.#host.guard?.isBeyondReserve === true;
   }
 
   /** Iterates over the waiting tasks that may start. The caller removes each one that it takes. */
   startable(waiting: ReadonlySet<Task>): Iterable<Task> {
-    return waiting.size > 0 && this.isActive ? this.#ofFinishers(waiting) : waiting;
+    return waiting.size > 0 && this.isActive ? this.#admitted(waiting) : waiting;
   }
 
-  *#ofFinishers(waiting: ReadonlySet<Task>): Generator<Task> {
+  *#admitted(waiting: ReadonlySet<Task>): Generator<Task> {
     const [guard, store] = [this.#host.guard!, this.#host.getStore()];
     this.#retryLater();
-    for (const address of guard.finishers(store)!) {
-      for (const { number } of store.get(address)?.activities ?? []) {
-        const task = this.#host.tasks.get(number);
-        if (task && waiting.has(task) && guard.admitFinisher(address, store)) yield task;
+    const preferred = new Set(guard.preferred(waiting));
+    for (const address of preferred) {
+      for (const activity of store.get(address)?.activities ?? []) {
+        const task = this.#host.tasks.get(activity.number);
+        if (task && waiting.has(task) && guard.admitAttempt(waiting, address, activity)) yield task;
       }
     }
     for (const task of waiting) {
-      const address = store.activities.get(task.number);
-      if (address !== undefined && !guard.admitFinisher(address, store)) return;
+      const pending = findPendingActivity(store, task.number);
+      if (pending !== undefined) {
+        const { address } = pending.instance;
+        if (preferred.has(address)) continue;
+        if (!guard.admitAttempt(waiting, address, pending.activity)) return;
+      }
       yield task;
     }
   }

@@ -29,6 +29,8 @@ export class Diagnostics {
   readonly #attemptDurations = new Histogram();
   #timersWarnedMs = 0;
   #outboxCheckedMs = 0;
+  #memoryWaits = 0;
+  #memoryWarnedMs = Number.NEGATIVE_INFINITY;
 
   /** Remembers where an error of an instance was thrown. */
   keepStack(address: string, message: string, thrown: unknown): void {
@@ -93,6 +95,13 @@ export class Diagnostics {
     if (ms >= backlogWarningMs) this.onWarning({ type: 'messagesWaiting', count, ms });
   }
 
+  reportMemoryWait(work: string, nowMs: number): void {
+    this.#memoryWaits++;
+    if (nowMs - this.#memoryWarnedMs < backlogWarningMs) return;
+    this.#memoryWarnedMs = nowMs;
+    this.onWarning({ type: 'workWaitsForMemory', work });
+  }
+
   attemptStatistics(): Pick<InstanceStatistics, 'attempts' | 'attemptDurations'> {
     return { attempts: { ...this.#attempts }, attemptDurations: this.#attemptDurations.data() };
   }
@@ -107,6 +116,7 @@ export class Diagnostics {
       ...this.attemptStatistics(),
       failuresMax: failuresMaxOf(store),
       bytes: store.bytes,
+      memoryWaits: this.#memoryWaits,
       timers: store.timerCount,
       timerLagMs: timerLagMs(store, nowMs),
       outbox: { count, length: store.outbox.length, ageMs: Math.max(0, nowMs - oldestMs) },

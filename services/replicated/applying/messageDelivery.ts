@@ -22,6 +22,7 @@ import {
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { type Draft, madeBy } from '../stepResult.js';
+import { inboxEvent } from '../stepRunner.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -150,6 +151,7 @@ export class MessageDelivery {
     const { store, logTimeMs } = this.parts.context;
     store.work += lengthOf(message);
     if (store.get(message.to)?.pause !== undefined) {
+      if (!this.hasMemoryToHold(message)) return false;
       const isHeld = holdMessage(store, this.withIdentity(message), logTimeMs);
       if (isHeld) this.#deliveredCount++;
       return isHeld;
@@ -173,6 +175,23 @@ export class MessageDelivery {
   /** Delivers a message from the inbox of a resumed instance, whose chart may have changed. */
   deliverHeld(message: HeldMessage): boolean {
     return this.deliver(this.admit(message, undefined)!, message.atMs);
+  }
+
+  /** A message from this group takes the same memory in an inbox as in the outbox. */
+  protected hasMemoryToHold({ from, to: address }: Message): boolean {
+    const { context, steps } = this.parts;
+    const { store, logTimeMs } = context;
+    if (store.isServed(from)) return true;
+    const [seed, { lastNumber }] = [seedOf(logTimeMs, address) >>> 0, store];
+    try {
+      return steps.run(
+        { address, event: inboxEvent, seed, base: undefined, lastNumber },
+        () => true,
+      );
+    } catch (thrown) {
+      if (thrown instanceof CannotApply) throw thrown;
+      return false;
+    }
   }
 
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */

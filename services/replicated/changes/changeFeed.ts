@@ -63,7 +63,8 @@ export class ChangeFeed {
 
   /** Returns the instance's changes after a version, without waiting. */
   read(address: string, after: number | undefined): InstanceChanges {
-    const { version } = this.#source.store;
+    const { version, isPlaceholder } = this.#source.store;
+    if (isPlaceholder) return { version: after ?? 0, changes: [] };
     if (after === undefined) return this.#currentState(address);
     // The watcher's version may be ahead of ours, if it came from a server that has applied more
     // entries.
@@ -84,7 +85,8 @@ export class ChangeFeed {
     // If instances have migrated to this group since version `after`, respond at once. The watcher
     // needs a version number from this group, in case its instance migrates again.
     const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
-    if ('compacted' in current || current.changes.length > 0 || hasNewShards) {
+    const isDue = hasNewShards && !this.#source.store.isPlaceholder;
+    if ('compacted' in current || current.changes.length > 0 || isDue) {
       done(current);
       return () => {};
     }

@@ -16,6 +16,7 @@ import { limits } from '../sandbox/limits.js';
 import type { InstanceChange } from '../state/instanceCommand.js';
 import { partitionPoint } from '../state/instanceIndex.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import { readText, type StoredText, storedFormOf } from '../state/textSegments.js';
 
 export interface Change {
   readonly address: string;
@@ -30,7 +31,8 @@ export interface Change {
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
-interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous' | 'text'> {
+interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous'> {
+  readonly text: StoredText | string | undefined;
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly eventsJson: string | undefined;
   readonly length: number;
@@ -88,7 +90,14 @@ export class ChangeRing {
     const eventsJson = hasEvents ? serializeEvents(emitted, rejected) : undefined;
     const length = address.length + (text?.length ?? 0) + (eventsJson?.length ?? 0);
     if (length > limits.changeLengthMax) return this.reset(version);
-    this.#changes.push({ address, version, previous, text, eventsJson, length });
+    this.#changes.push({
+      address,
+      version,
+      previous,
+      text: text && storedFormOf(text),
+      eventsJson,
+      length,
+    });
     this.#totalLength += length;
     const { changesMax } = limits;
     const changesLengthMax = Math.min(limits.changesLengthMax, this.lengthMax);
@@ -156,7 +165,9 @@ const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefi
 function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {
   return {
     version,
-    ...(text === undefined ? {} : { snapshot: parseState(text) }),
+    ...(text === undefined
+      ? {}
+      : { snapshot: parseState(typeof text === 'string' ? text : readText(text)) }),
     ...(eventsJson === undefined ? {} : (JSON.parse(eventsJson) as Partial<InstanceChange>)),
   };
 }

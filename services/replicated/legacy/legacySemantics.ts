@@ -162,6 +162,10 @@ class LegacyDelivery extends MessageDelivery {
     return this.parts.context.store.isBounded ? super.chainLengthMax : Number.POSITIVE_INFINITY;
   }
 
+  protected override hasMemoryToHold(): boolean {
+    return true;
+  }
+
   protected override withIdentity(message: Message): Message {
     return message;
   }

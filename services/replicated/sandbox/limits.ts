@@ -43,7 +43,7 @@ export const limits = {
   timerHoldMs: 500,
   /** From feature level 7 on, it waits for an eighth of its delay so far, up to this many ms. */
   timerHoldMsMax: 30_000,
-  /** How many instances of a group go on beyond the reserve of memory; see `memoryGuard.ts`. */
+  /** The finishers, and the running attempts, of each account of `memoryLoans.ts`. */
   finishersMax: 32,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { assign, createMachine, setup } from 'xstate';
+import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
@@ -21,6 +22,12 @@ async function start(machines: Replicated<any>, server: MachineServer, count: nu
   const calls = keys.map((key) => machines.actor(server, 'order', key).start(patient));
   const results = await Promise.allSettled(calls);
   return keys.filter((_, n) => results[n]!.status === 'fulfilled');
+}
+
+function memoryWaitsOf(server: MachineServer): readonly string[] {
+  const waits: string[] = [];
+  logEvents(server, { write: (line) => line.includes('waits for memory') && waits.push(line) });
+  return waits;
 }
 
 async function serverWithTwoGroups(machines: Replicated<any>): Promise<MachineServer> {
@@ -137,25 +144,122 @@ it('a group cannot fill the inboxes of paused instances in another group', async
     ['a', 'b', 'c', 'd', 'e', 'f'].find((key) => shardOfAddress(`order/${key}`) >> 7 === half)!;
   const note = { type: 'note', text: 'x'.repeat(dataBytesMax / 20) };
   const actions = sendToInstance('order', keyIn(0), note);
-  const machines = replicate({ order: createMachine({ on: { tell: { actions } } }) });
+  const count = assign({ count: ({ context }: any) => (context.count ?? 0) + 1 });
+  const order = createMachine({ on: { tell: { actions }, note: { actions: count } } });
+  const machines = replicate({ order });
   const server = await serverWithTwoGroups(machines);
+  const waits = memoryWaitsOf(server);
   const admin = actorAdmin(server);
   const receiver = { machine: 'order', key: keyIn(0) };
+  const inbox = async () => (await admin.describe(receiver))!.messages;
   const send = () => machines.actor(server, 'order', keyIn(1)).execute({ type: 'tell' }, patient);
+  let sentCount = 0;
   const flood = async () => {
-    for (let count = 1; count <= 15; count++) {
+    for (; sentCount < 30; sentCount++) {
       await send();
-      // The sender's outbox must stay short.
+      // The sender's outbox stays short for as long as the receiver takes messages.
       await eventually(async () =>
-        expect((await admin.describe(receiver))!.messages).toHaveLength(count),
+        expect(waits.length > 0 || (await inbox()).length > sentCount).toBe(true),
       );
     }
   };
   await machines.actor(server, 'order', keyIn(0)).start(patient);
   await admin.pause(receiver);
   await expect(flood()).rejects.toMatchObject(full);
+  expect(waits[0]).toContain('a message for the paused instance');
+  expect(await inbox()).toHaveLength(10);
   await admin.resume(receiver);
+  const read = () => machines.actor(server, 'order', keyIn(0)).read(patient);
+  await eventually(async () => expect((await read()).context['count']).toBe(sentCount));
   await eventually(send);
+});
+
+const appending = (length: number): any =>
+  assign({ text: ({ context }: any) => (context.text ?? '') + 'x'.repeat(length) });
+const ballast = createMachine({ context: { text: 'x'.repeat(1.25 * dataBytesMax) } });
+const toShipment = sendToInstance('shipment', ({ context }: any) => context.key, {
+  type: 'ship',
+  text: 'x'.repeat(1_000),
+});
+const toOrder = sendToInstance('order', ({ context }: any) => context.key, { type: 'shipped' });
+const working = (target: string, actions: unknown = appending(1_000)) => ({
+  invoke: { src: 'work', onDone: { target, actions } },
+});
+
+it.each(
+  Object.entries({
+    'wait for a client halfway': {
+      first: working('second'),
+      second: { on: { go: 'third' } },
+      third: working('last'),
+    },
+    'count approvals': {
+      first: {
+        on: { go: { actions: appending(10) } },
+        always: { guard: ({ context }: any) => context.text?.length === 30, target: 'last' },
+      },
+    },
+    loop: {
+      first: working('second'),
+      second: {
+        after: { 1: 'first' },
+        always: { guard: ({ context }: any) => context.text.length === 3_000, target: 'last' },
+      },
+    },
+    'wait for another instance': {
+      first: working('second', toShipment),
+      second: { on: { shipped: 'last' } },
+    },
+  }),
+)('beyond the reserve, orders that %s end beside instances that never do', async (_, states) => {
+  const actors = {
+    work: activity(async () => {}),
+    hang: activity(() => new Promise(() => {})),
+    listen: fromCallback(() => {}),
+  };
+  const machineOf = (more: object) =>
+    createMachine(
+      {
+        context: ({ input }: any) => input,
+        initial: 'open',
+        states: { open: { on: { go: 'first', ship: 'first' } }, ...more, last: { type: 'final' } },
+      } as never,
+      { actors } as never,
+    );
+  const machines: Replicated<any> = replicate(
+    {
+      ballast,
+      order: machineOf(states),
+      shipment: machineOf({ first: { after: { 1: { target: 'last', actions: toOrder } } } }),
+      stuck: machineOf({ first: { invoke: [{ src: 'hang' }, { src: 'listen' }] } }),
+    },
+    { finalKeptMs: 1, effects: 'leader' },
+  );
+  const { server } = await localServer(machines, { dataBytesMax });
+  const keys = await start(machines, server, 40);
+  await Promise.all(keys.map((key) => machines.actor(server, 'stuck', key).start(patient)));
+  await machines.actor(server, 'ballast', 'b').start(patient);
+  const go = (name: string) =>
+    Promise.allSettled(
+      keys.map((key) => machines.actor(server, name, key).execute({ type: 'go' }, patient)),
+    );
+  await go('stuck');
+  await eventually(async () => {
+    await go('order');
+    expect((await machines.count(server, { machine: 'order' })).total).toBe(0);
+  });
+});
+
+it('instances that only grow are named, and forgetting them ends the shortage', async () => {
+  const tick = { target: 'open', reenter: true, actions: appending(5_000) };
+  const order = createMachine({ initial: 'open', states: { open: { after: { 20: tick } } } });
+  const machines = replicate({ order });
+  const { server } = await localServer(machines, { dataBytesMax });
+  const waits = memoryWaitsOf(server);
+  await start(machines, server, 20);
+  await eventually(() => expect(waits[0]).toMatch(/the step of order\/o\d+ to "open"/u));
+  await actorAdmin(server).forget({ where: { machine: 'order' } });
+  await machines.actor(server, 'order', 'new').start(patient);
 });
 
 it('a migration that will not fit is refused by a check, an upgrade and a deploy', async () => {

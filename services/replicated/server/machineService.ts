@@ -123,7 +123,6 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     peek: (query) => codec.encode(stateMachine.query!(query)),
     heldBytes: () => instances.usage.heldBytes,
     heapBytes: () => instances.usage.heapBytes,
-    backlogBytes: () => instances.usage.backlogBytes,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
 }

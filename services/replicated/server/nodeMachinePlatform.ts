@@ -9,8 +9,8 @@ import { reserveFraction } from '../state/memoryBudget.js';
 const heapOverheadBytes = 128 * 1024 * 1024;
 
 /**
- * A server that installs a snapshot holds its data twice. Both limits leave room for that, also
- * when the reserve for accepted work is in use.
+ * Both limits leave room for the reserve of accepted work, for the log, and for the replaced states
+ * that a snapshot keeps while it is written.
  */
 export function machinePlatform(options: KvServerOptions): HostPlatform {
   const platform = nodePlatform(options, 'admin clients');

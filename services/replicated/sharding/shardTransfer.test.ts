@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { IncomingMoves } from '../../sharding/shards/moves/incomingMoves.js';
 import { ShardMover } from '../../sharding/shards/moves/shardMover.js';
 import type { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
@@ -68,4 +69,50 @@ it.each([
   clock.settle();
   mover.stop();
   expect(orders).toMatchObject([expected]);
+});
+
+it('a destination reads the ids as they arrive, with the same result as after a restore', () => {
+  const create = replicate({ m: createMachine({}) });
+  const source = create() as unknown as Instances;
+  for (let n = 0; n < 5_000; n++)
+    source[attachSearch]().store.receipts.add({
+      address: 'm/k',
+      id: `${n}`,
+      at: n,
+      index: 1,
+      outcomes: [],
+    });
+  const chunks: Uint8Array[] = [];
+  for (let from: Uint8Array | undefined; chunks.length === 0 || from !== undefined; ) {
+    const { piece, next } = source.give({ first: 0, last: 255 }, from, 1_000);
+    chunks.push(piece);
+    from = next;
+  }
+  const [prepared, restored] = [false, true].map((isRestored) => {
+    const target = create() as unknown as Instances;
+    const { receipts } = target[attachSearch]().store;
+    const move = { from: 'a', move: 1, floor: 0, attempt: 1, first: 0, last: 255 };
+    let moves = new IncomingMoves([]);
+    for (const [place, chunk] of chunks.slice(0, -1).entries()) {
+      for (const bytes of [chunk, chunk.slice()])
+        moves.stage({ ...move, order: 'stage', place, bytes }, target);
+      if (isRestored && place === 0) moves = new IncomingMoves(moves.pack());
+    }
+    expect(receipts.count).toBe(0);
+    let takenBytes = 0;
+    moves.decide(
+      { ...move, order: 'decide', pieces: chunks.length, bytes: chunks.at(-1)! },
+      (rests) => {
+        for (const rest of rests) {
+          takenBytes += rest.length;
+          target.take(rest, 5);
+        }
+        return true;
+      },
+    );
+    expect([receipts.count, receipts.get('m/k', '4000')?.at]).toEqual([5_000, 4_000]);
+    return { takenBytes, snapshot: Buffer.concat([...target.snapshot()]).toString() };
+  });
+  expect(prepared!.snapshot).toBe(restored!.snapshot);
+  expect(prepared!.takenBytes).toBeLessThan(restored!.takenBytes / 100);
 });

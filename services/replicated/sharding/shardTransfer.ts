@@ -11,12 +11,17 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../actors/capabilities.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
-import type { MovePrerequisite, ShardPiece } from '../../sharding/shardable/shardable.js';
+import type {
+  IncrementalTake,
+  MovePrerequisite,
+  ShardPiece,
+} from '../../sharding/shardable/shardable.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withoutClaim } from '../activities/activityClaims.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import { type Stored, toStored } from '../state/commandCodec.js';
+import { Receipts } from '../state/ids/receipts.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
 import { bytesPerCharacter, roughBytesOf } from '../state/instanceBytes.js';
 import { earlierReleaseReason } from '../state/instanceCommand.js';
@@ -206,6 +211,23 @@ export function importShards(
       store.upgradedFrom ||= store.release;
   }
   return { shards: header.shards, sourceVersions };
+}
+
+/** Builds the tables of the packed receipts, whose lines end a chunk, before the move's decision. */
+export function beginImport(getStore: () => InstanceStore): IncrementalTake {
+  const receipts = new Receipts();
+  return {
+    push(chunk) {
+      const lines = decodeLines(chunk);
+      let end = chunk.length;
+      for (const line of lines.slice(lines.findLastIndex((it) => !it.startsWith('{"ids":')) + 1)) {
+        receipts.restore(JSON.parse(line) as object);
+        end -= line.length + 1;
+      }
+      return chunk.subarray(0, end);
+    },
+    finish: () => getStore().receipts.adopt(receipts),
+  };
 }
 
 /** Decodes each line by itself, because a short state would keep a longer text on the heap. */

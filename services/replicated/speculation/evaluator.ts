@@ -27,6 +27,7 @@ import type { Activation } from '../state/storedCharts.js';
 import type { Draft } from '../stepResult.js';
 import {
   Backpressure,
+  inboxEvent,
   type Step,
   type StepRunner,
   timeoutOf,
@@ -213,7 +214,10 @@ export class Evaluator implements StepRunner {
   }
 
   /** Adds the leader's decisions to a result: the limit on memory, and claims of new activities. */
-  #admit(result: unknown, { event, base, lastNumber }: Step, upcoming: UpcomingEntry): unknown {
+  #admit(result: unknown, step: Step, upcoming: UpcomingEntry): unknown {
+    const { address, event, base, lastNumber } = step;
+    if (event === inboxEvent)
+      this.#host.memoryGuard.assertInboxFits(address, this.#host.view.context.store);
     if (base === undefined) return result;
     const [host, draft] = [this.#host, result as Draft];
     if (event === upgradeEvent) {

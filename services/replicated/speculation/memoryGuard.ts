@@ -5,25 +5,28 @@
  * Accepted work must end to free memory, but may need more of it first. So there are three stages:
  *
  * 1. Above the limit, clients cannot create instances, or add data to one that stays in its state.
- * 2. Accepted work goes on in a reserve of a quarter. An event of a client that moves an instance
- *    to another state may use half of it.
- * 3. Beyond the reserve, only a few instances (finishers) may grow or start activities. Each gives
- *    up its place once it has returned what it took. All others wait. Some instances never return
- *    it, so a waiting one may displace a finisher at rest, within an allowance for what those keep.
+ *    A machine that can end still takes small events, since it may need them to end.
+ * 2. Accepted work goes on in a reserve of a quarter.
+ * 3. Beyond the reserve, steps that add data and attempts of activities must borrow from a further
+ *    quarter (`memoryLoans.ts`), or wait.
  *
  * The outcome of an activity is never refused, because the activity would have to run again.
  */
 
+import type { AnyStateNode } from 'xstate';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import { isMessageEvent } from '../applying/outgoingMessages.js';
-import { limits } from '../sandbox/limits.js';
-import { liveActivitiesOf } from '../state/instance.js';
-import { bytesOf, type SizedInstance } from '../state/instanceBytes.js';
+import type { MachineCode } from '../machineCode.js';
+import { pack } from '../packing/pack.js';
+import { type Activity, parseAddress } from '../state/instance.js';
+import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { reserveFraction } from '../state/memoryBudget.js';
+import { headOf } from '../state/stateText.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
+import { type LoanRequest, MemoryLoans, sizeOf } from './memoryLoans.js';
 
 export interface GroupMemory {
   /** The memory of this process's data, without histories. */
@@ -32,8 +35,6 @@ export interface GroupMemory {
   readonly groupCountMax: number;
   /** The least memory that a server of the group has left. It is negative above the limit. */
   readonly leastFreeBytes: number;
-  /** The most memory that waiting messages take in any group of this process. */
-  readonly largestBacklogBytes?: number;
   /** Undefined if this process has no limit. */
   readonly own?: ProcessMemory | undefined;
 }
@@ -43,32 +44,35 @@ const smallBacklogBytes = 64 * 1024;
 
 /** An instance may always end with this much growth, which covers the timer that removes it. */
 const endingBytesMax = 512;
-/** The share of a group's limit that displaced finishers may keep. */
-const displacedFraction = 1 / 16;
-
-interface Finisher {
-  /** The size of the instance when it got its place. */
-  readonly bytes: number;
-  /** The store's version before the latest step that was admitted. The step may be uncommitted. */
-  version: number;
-}
+/** An event that adds no more than this is a signal, such as an approval, and no new data. */
+const signalBytesMax = 512;
+/** The memory of a waiting message besides its event. */
+const messageBytes = 200;
+/** The share of the limit that is lent even if outcomes of activities have used up all room. */
+const lentFractionMin = 1 / 16;
 
 interface StepSource {
   readonly store: InstanceStore;
   readonly isFromClient: boolean;
+  readonly code: Pick<MachineCode, 'release'>;
+}
+
+export interface GuardHost {
+  readonly getMemory: () => GroupMemory | undefined;
+  readonly getStore: () => InstanceStore;
+  /** Called whenever accepted work must wait. `work` describes it. */
+  readonly onWait: (work: string) => void;
 }
 
 export class MemoryGuard {
-  readonly #getMemory: () => GroupMemory | undefined;
-  /** By address, oldest first. */
-  readonly #finishers = new Map<string, Finisher>();
-  /** What displaced finishers have kept, and the used memory when the first one left. */
-  #displaced: { bytes: number; readonly usedBytes: number } | undefined;
+  readonly #host: GuardHost;
+  /** Set while the group is beyond its reserve. */
+  #loans: MemoryLoans | undefined;
   /** The migrated instances so far, their growth, and the expected growth of the others. */
   #migration = { release: 0, count: 0, bytes: 0, pendingBytes: 0 };
 
-  constructor(getMemory: () => GroupMemory | undefined) {
-    this.#getMemory = getMemory;
+  constructor(host: GuardHost) {
+    this.#host = host;
   }
 
   /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
@@ -78,10 +82,14 @@ export class MemoryGuard {
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
     if (reserveUsed <= 0 || this.#admits(draft, base, source, reserveUsed)) return;
-    const remedy = 'end or forget instances, or give the servers more memory';
-    throw new Backpressure(
-      `a server is above maxmemory, so ${draft.address} cannot grow (${remedy}); try again later`,
-    );
+    throw shortageOf(draft.address);
+  }
+
+  /** Throws if a message for a paused instance must stay in the outbox of another group. */
+  assertInboxFits(address: string, store: InstanceStore): void {
+    if (this.#reserveUsed(store) <= 0 || !this.#hasBacklog(store)) return;
+    this.#host.onWait(`a message for the paused instance ${address}`);
+    throw shortageOf(address);
   }
 
   /** A migration cannot wait, so clients must leave it the memory that its rest will need. */
@@ -97,111 +105,121 @@ export class MemoryGuard {
     migration.pendingBytes = Math.max(0, (count * migration.bytes) / migration.count);
   }
 
-  /** Returns the addresses of the finishers, or undefined if all accepted work may go on. */
-  finishers(store: InstanceStore): readonly string[] | undefined {
-    return this.#reserveUsed(store) > 1 ? [...this.#finishers.keys()] : undefined;
+  /** Whether attempts of activities need `admitAttempt`. */
+  get isBeyondReserve(): boolean {
+    return this.#reserveUsed(this.#host.getStore()) > 1;
   }
 
-  /** Whether an instance may go on beyond the reserve. It takes a free place if it has none. */
-  admitFinisher(address: string, store: InstanceStore, share = 1): boolean {
-    const finishers = this.#finishers;
-    const countMax = share * limits.finishersMax;
-    const takenBytes = this.#releaseFinishers(store, finishers.has(address) ? Infinity : countMax);
-    const hasRoom = takenBytes <= share * reserveFraction * this.#groupLimitBytes;
-    const own = finishers.get(address);
-    if (own === undefined) {
-      if (!hasRoom || finishers.size >= countMax) return false;
-      finishers.set(address, { bytes: sizeOf(store.get(address)), version: store.version });
-      return true;
-    }
-    own.version = Math.max(own.version, store.version);
-    // The oldest one always goes on, so that finishers cannot wait for each other.
-    return hasRoom || finishers.keys().next().value === address;
+  /** Returns the instances whose attempts in `lane` go first. */
+  preferred(lane: object): Iterable<string> {
+    return this.#loans?.preferred(lane) ?? [];
+  }
+
+  /** Whether an attempt may start beyond the reserve. */
+  admitAttempt(lane: object, address: string, activity: Activity): boolean {
+    const request = this.#requestFor(lane, address, this.#host.getStore());
+    if (this.#loans!.admitAttempt(request, activity)) return true;
+    this.#host.onWait(`the activity ${activity.source} of ${address}`);
+    return false;
+  }
+
+  /** Forgets all loans. Call it when this server stops leading. */
+  reset(): void {
+    this.#loans = this.#host.getStore().onChange = undefined;
   }
 
   #admits(draft: Draft, base: DraftBase, source: StepSource, reserveUsed: number): boolean {
     const { store, isFromClient } = source;
     if (!isFromClient && reserveUsed <= 1) return true;
+    const { address } = draft;
+    const sentBytes = this.#hasBacklog(store) ? sentBytesOf(draft) : 0;
     // The base of a step lacks the timer or the activity that causes it.
-    const stored = store.get(draft.address);
-    if (stored !== undefined && base.activities.length < stored.activities.length) return true;
-    const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
-    if ((isFromClient || isTimer) && this.#addsToBacklog(draft, store)) return false;
-    if (base.text === '') return !isFromClient && this.admitFinisher(draft.address, store);
-    const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
-    if (sizeOf(draft) - sizeOf(stored ?? base) <= growthMax) return true;
-    if (!isFromClient) return this.admitFinisher(draft.address, store);
-    if (labelOfInstance(draft) === labelOfInstance(base)) return false;
-    return reserveUsed <= 1 / 2 || this.admitFinisher(draft.address, store, 1 / 2);
-  }
-
-  #addsToBacklog({ emitted }: Draft, { backlogBytes }: InstanceStore): boolean {
-    const bytesMax = Math.max(smallBacklogBytes, this.#groupLimitBytes / 16);
-    // The messages may pile up in the receiver's group, whose paused instances refuse none.
-    const { largestBacklogBytes = 0 } = this.#getMemory()!;
-    return Math.max(backlogBytes, largestBacklogBytes) > bytesMax && emitted.some(isMessageEvent);
-  }
-
-  /**
-   * Frees the places of finishers that are done, and tries to keep fewer than `countMax`. Returns
-   * the bytes that the others have taken.
-   */
-  #releaseFinishers(store: InstanceStore, countMax: number): number {
-    let takenBytes = 0;
-    for (const [address, { bytes, version }] of this.#finishers) {
-      const instance = store.get(address);
-      const growth = Math.max(0, sizeOf(instance) - bytes);
-      const isBusy = liveActivitiesOf(instance).some(({ failures }) => failures === undefined);
-      const isAtRest = !isBusy && store.version > version;
-      const isCrowded = this.#finishers.size >= countMax;
-      if (isAtRest && (growth === 0 || (isCrowded && this.#chargeDisplaced(growth))))
-        this.#finishers.delete(address);
-      else takenBytes += growth;
+    const stored = store.get(address);
+    if (stored !== undefined && base.activities.length < stored.activities.length) {
+      this.#loans?.onSent(address, sentBytes);
+      return true;
     }
-    return takenBytes;
+    const isNew = base.text === '';
+    const growth = sizeOf(draft) - sizeOf(stored ?? base);
+    const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
+    const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
+    // The step of a message takes one message out of the backlog.
+    const addsToBacklog = sentBytes > 0 && (isFromClient || isTimer);
+    if (!isNew && !addsToBacklog && growth <= growthMax) return true;
+    const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
+    const { machine } = parseAddress(address);
+    if (isFromClient) {
+      const isSignal = !addsToBacklog && growth <= signalBytesMax && canEnd(machine, source);
+      if (isNew || (from === to && !isSignal)) return false;
+      if (reserveUsed <= 1) return true;
+      // The rest of a migration has the first claim on the memory.
+      if (this.#reserveUsed(store) < reserveUsed) return false;
+    }
+    // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
+    const request = this.#requestFor([machine, from, to].join(), address, store);
+    if (this.#loans!.admitStep(request, draft, addsToBacklog ? sentBytes : 0)) return true;
+    this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
+    return false;
   }
 
-  /** Returns false if the allowance is used up. It is renewed once the memory has fallen again. */
-  #chargeDisplaced(bytes: number): boolean {
-    const { usedBytes } = this.#getMemory()!;
-    if (this.#displaced === undefined || usedBytes < this.#displaced.usedBytes)
-      this.#displaced = { bytes: 0, usedBytes };
-    if (this.#displaced.bytes + bytes > displacedFraction * this.#groupLimitBytes) return false;
-    this.#displaced.bytes += bytes;
-    return true;
+  #hasBacklog({ backlogBytes }: InstanceStore): boolean {
+    return backlogBytes > Math.max(smallBacklogBytes, this.#groupLimitBytes / 16);
   }
 
-  /** Forgets the finishers, except those whose steps `store` does not show yet. */
-  #endShortage(store: InstanceStore): void {
-    for (const [address, { version }] of this.#finishers)
-      if (store.version > version) this.#finishers.delete(address);
-    if (this.#finishers.size === 0) this.#displaced = undefined;
+  /** Also opens the loans. */
+  #requestFor(work: unknown, address: string, store: InstanceStore): LoanRequest {
+    const limitBytes = this.#groupLimitBytes;
+    const roomBytes = (2 - this.#reserveUsed(store)) * reserveFraction * limitBytes;
+    const loans = (this.#loans ??= new MemoryLoans());
+    const committed = this.#host.getStore();
+    committed.onChange ??= (changed) => loans.settle(changed, committed);
+    const freeBytes = Math.max(roomBytes, lentFractionMin * limitBytes - loans.netBytes);
+    return { work, address, store, freeBytes };
   }
 
   /** Returns the used share of the reserve: 0 up to the limit, and above 1 beyond the reserve. */
   #reserveUsed(store: InstanceStore, pendingBytes = 0): number {
-    const memory = this.#getMemory();
+    const memory = this.#host.getMemory();
     const freeBytes = memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
     const excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
-    if (excessBytes <= 0) {
-      this.#endShortage(store);
-      return 0;
-    }
-    return excessBytes / (reserveFraction * Math.max(1, memory!.usedBytes + freeBytes));
+    const share =
+      excessBytes <= 0
+        ? 0
+        : excessBytes / (reserveFraction * Math.max(1, memory!.usedBytes + freeBytes));
+    // The reserve covers all debts, if the store shows the steps that have made them.
+    if (share <= 1 && this.#loans !== undefined && store.version > this.#loans.version)
+      this.reset();
+    return share;
   }
 
   get #groupLimitBytes(): number {
-    const { usedBytes, leastFreeBytes, groupCountMax } = this.#getMemory()!;
+    const { usedBytes, leastFreeBytes, groupCountMax } = this.#host.getMemory()!;
     return Math.max(0, usedBytes + leastFreeBytes) / groupCountMax;
   }
 }
 
-const sizes = new WeakMap<SizedInstance, number>();
+function shortageOf(address: string): Backpressure {
+  const remedy = 'end or forget instances, or give the servers more memory';
+  return new Backpressure(
+    `a server is above maxmemory, so ${address} cannot grow (${remedy}); try again later`,
+  );
+}
 
-/** A longer name of a state is no growth. */
-function sizeOf(instance: SizedInstance | undefined): number {
-  if (instance === undefined) return 0;
-  if (!sizes.has(instance))
-    sizes.set(instance, bytesOf(instance) - labelOfInstance(instance).length);
-  return sizes.get(instance)!;
+function canEnd(machine: string, { code }: StepSource): boolean {
+  const root = code.release().machines.get(machine)?.chart.machine.root;
+  return root !== undefined && canComplete(root);
+}
+
+function canComplete({ type, states }: AnyStateNode): boolean {
+  const children = Object.values(states);
+  return type === 'parallel'
+    ? children.every(canComplete)
+    : children.some((it) => it.type === 'final');
+}
+
+function sentBytesOf({ emitted }: Draft): number {
+  let bytes = 0;
+  for (const { event } of emitted.filter(isMessageEvent))
+    bytes += messageBytes + bytesPerCharacter * JSON.stringify(pack(event, 'event') ?? null).length;
+  return bytes;
 }

@@ -11,7 +11,7 @@ import {
   subtractDigests,
   type Timer,
 } from '../state/instance.js';
-import { roughBytesOf } from '../state/instanceBytes.js';
+import { inboxBytesOf, roughBytesOf } from '../state/instanceBytes.js';
 import {
   InstanceStore,
   type InstanceTableView,
@@ -103,6 +103,7 @@ export class SpeculativeStore extends InstanceStore {
     this.#timers.change(this.#changed.get(address), after);
     this.activities.change(before, after);
     this.uncommittedBytes += roughBytesOf(after) - roughBytesOf(before);
+    this.inboxBytes += inboxBytesOf(after?.pause) - inboxBytesOf(before?.pause);
     this.#addedInstanceCount += Number(after !== undefined) - Number(before !== undefined);
     this.#addedTimerCount += liveTimersOf(after).length - liveTimersOf(before).length;
     if (before !== undefined) this.#digest = subtractDigests(this.#digest, before.digest);

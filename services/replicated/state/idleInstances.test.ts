@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { ChangeRing } from '../changes/changeRing.js';
+import { IdleInstance, recentLengthMax } from './idleInstances.js';
 import { InstanceStore } from './instanceStore.js';
 
 const textOf = (note: string): string =>
@@ -25,4 +27,18 @@ it('keeps the states of a snapshot that is being read', () => {
   for (const { text } of store.freeze().table.instances())
     if (texts.push(text) === 1) write(write(store, 'b'), 'c');
   expect(texts).toEqual(Array(100).fill(textOf('a')));
+});
+
+it('a large store keeps a string only after a second change, and watchers get both states', () => {
+  const [store, ring] = [write(new InstanceStore(), 'a'), new ChangeRing()];
+  store.idle.lengthMax = recentLengthMax;
+  const areIdle = ['€', '$'].map((note) => {
+    const next = { ...store.get('m/1')!, address: 'm/new', text: textOf(note), lastNumber: 0 };
+    ring.add({ ...store.change(next), emitted: [] });
+    return store.get('m/new') instanceof IdleInstance;
+  });
+  expect(areIdle).toEqual([true, false]);
+  write(write(store, 'b'), 'c');
+  const texts = ring.changesAfter('m/new', 0)!.changes.map((it) => JSON.stringify(it.snapshot));
+  expect(texts).toEqual(['€', '$'].map(textOf));
 });

@@ -3,9 +3,11 @@
  *
  * A changed instance keeps its string until it leaves a queue of recent changes, so a busy one is
  * rarely encoded. Then the table gets an equal instance whose `text` decodes the bytes on demand.
+ * A string that waits in the queue reaches V8's old generation, and leaves a gap there. So once the
+ * queue has overflowed, only an instance that has changed shortly before enters it.
  * No replicated state depends on which instances are idle.
  */
-import type { Instance } from './instance.js';
+import { type Instance, largeStateLengthMin } from './instance.js';
 import { readText, type StoredText, TextSegments } from './textSegments.js';
 
 /** A shorter text stays a string, which takes no more memory than the reference to a segment. */
@@ -95,12 +97,20 @@ export class IdleInstances {
     const lengthBefore = recentLengthOf(before);
     const lengthAfter = recentLengthOf(after);
     this.#recentLength += lengthAfter - lengthBefore;
-    if (lengthBefore === 0 && lengthAfter > 0) this.#queue.push(after!.address);
+    if (lengthBefore === 0 && lengthAfter > 0) {
+      if (this.#skipsQueue(before, after!)) this.#makeIdle(after);
+      else this.#queue.push(after!.address);
+    }
     while (this.#recentLength > this.lengthMax || this.#queue.length - this.#head > recentCountMax)
       this.#makeIdle(this.#host.get(this.#queue[this.#head++]!));
     if (this.#head < recentCountMax) return;
     this.#queue = this.#queue.slice(this.#head);
     this.#head = 0;
+  }
+
+  #skipsQueue(before: Instance | undefined, { version, text }: Instance): boolean {
+    if (this.#segments.liveBytes === 0 || text.length >= largeStateLengthMin) return false;
+    return before === undefined || version - before.version > recentCountMax;
   }
 
   #makeIdle(instance: Instance | undefined): void {

@@ -239,19 +239,40 @@ function hasLongPayload({ payloadDigest }: Timer | Activity): boolean {
   return payloadDigest !== undefined;
 }
 
+/**
+ * A class, because V8 allocates the objects of a literal in its old generation once many have lived
+ * long (pretenuring). Each would then keep its text on the heap until a full garbage collection.
+ */
+class PlainInstance implements Instance {
+  declare readonly address: string;
+  declare readonly version: number;
+  declare readonly text: string;
+  declare readonly timers: readonly Timer[];
+  declare readonly activities: readonly Activity[];
+  declare readonly release: number;
+  declare readonly digest: StateDigest;
+  declare readonly layout?: string;
+
+  constructor(fields: Omit<Instance, 'digest'>, digest: StateDigest) {
+    this.address = fields.address;
+    this.version = fields.version;
+    this.text = fields.text;
+    this.timers = fields.timers;
+    this.activities = fields.activities;
+    this.release = fields.release;
+    this.digest = digest;
+    if (fields.layout !== undefined) this.layout = fields.layout;
+  }
+}
+
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
 export function createInstance(
   fields: Omit<Instance, 'digest'>,
   header = serializeHeader(withoutLongPayloads(fields)),
 ): Instance {
-  const { address, version, text, timers, activities, failure, reason, pause, release } = fields;
+  const { text, failure, reason, pause } = fields;
   const hashedText = text.endsWith(largeMark) ? wordHashOf(text) : text;
-  const digest = digestOf(header, hashedText);
-  const { layout } = fields;
-  const instance =
-    layout === undefined
-      ? { address, version, text, timers, activities, release, digest }
-      : { address, version, text, timers, activities, release, digest, layout };
+  const instance: Instance = new PlainInstance(fields, digestOf(header, hashedText));
   if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
 }

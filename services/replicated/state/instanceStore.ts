@@ -315,7 +315,11 @@ export class InstanceStore {
   fieldIndex: FieldIndex | undefined;
   #idle: IdleInstances | undefined;
   #instanceHeapBytes = 0;
-  #inboxBytes: number;
+  protected inboxBytes: number;
+  /** Called after each change of an instance. */
+  onChange: ((address: string) => void) | undefined;
+  /** Set for the empty store that stands in for dropped instances during a restore. */
+  isPlaceholder = false;
   /** In a throwaway view: the memory that its changes will add. */
   uncommittedBytes = 0;
   readonly histories: Histories;
@@ -354,7 +358,7 @@ export class InstanceStore {
     this.histories = base?.histories ?? new Histories();
     this.outbox = new Outbox(base?.outbox);
     this.#unservedShards = base === undefined ? new Set() : base.#unservedShards;
-    this.#inboxBytes = base === undefined ? 0 : base.#inboxBytes;
+    this.inboxBytes = base === undefined ? 0 : base.inboxBytes;
     this.servedHash = base?.servedHash ?? 0;
     const { version, lastNumber, release, rules } = counters;
     this.upgradedFrom = counters.upgradedFrom ?? 0;
@@ -459,7 +463,7 @@ export class InstanceStore {
 
   /** The memory of the messages that wait in the outbox, or for paused instances. */
   get backlogBytes(): number {
-    return bytesPerCharacter * this.outbox.length + this.#inboxBytes;
+    return bytesPerCharacter * this.outbox.length + this.inboxBytes;
   }
 
   get #objectBytes(): number {
@@ -548,10 +552,11 @@ export class InstanceStore {
     this.index.change(before, instance);
     this.fieldIndex?.change(before, instance);
     this.#instanceHeapBytes += heapBytesOf(instance) - heapBytesOf(before);
-    this.#inboxBytes += inboxBytesOf(instance.pause) - inboxBytesOf(before?.pause);
+    this.inboxBytes += inboxBytesOf(instance.pause) - inboxBytesOf(before?.pause);
     this.idle.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
+    this.onChange?.(instance.address);
   }
 
   remove(instance: Instance): void {
@@ -561,13 +566,14 @@ export class InstanceStore {
     this.index.change(instance, undefined);
     this.fieldIndex?.change(instance, undefined);
     this.#instanceHeapBytes -= heapBytesOf(instance);
-    this.#inboxBytes -= inboxBytesOf(instance.pause);
+    this.inboxBytes -= inboxBytesOf(instance.pause);
     // The instance may have become idle since the caller read it.
     const stored = this.#table.get(instance.address);
     this.#table.remove(instance);
     this.idle.change(stored, undefined);
     this.histories.delete(instance.address);
     this.failed.delete(instance.address);
+    this.onChange?.(instance.address);
   }
 
   get counters(): StoreCounters {

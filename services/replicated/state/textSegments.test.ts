@@ -3,7 +3,9 @@ import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { readText, type StoredText, TextSegments } from './textSegments.js';
 
 it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('keeps %j', (text) => {
-  expect(readText(new TextSegments().add(text))).toBe(text);
+  const segments = new TextSegments();
+  // Only the latest text is cached.
+  expect([text, 'other'].map((it) => segments.add(it)).map(readText)).toEqual([text, 'other']);
 });
 
 it('counts bytes exactly, bounds its gaps, and never changes a text, even a released one', () => {

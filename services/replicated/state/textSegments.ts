@@ -35,7 +35,7 @@ const quote = 0x22;
 const loneSurrogate = /\p{Surrogate}/u;
 
 let scratch = new Uint8Array(0);
-/** The latest result of `readText`, because a step reads its state several times. */
+/** The latest text that was added or read, because a step reads its state several times. */
 let latest: { readonly stored: StoredText; readonly text: string } | undefined;
 
 export function readText(stored: StoredText): string {
@@ -44,6 +44,11 @@ export function readText(stored: StoredText): string {
   const decoded = strictDecoder.decode(bytesOf(stored));
   latest = { stored, text: decoded.startsWith('"') ? (JSON.parse(decoded) as string) : decoded };
   return latest.text;
+}
+
+/** Returns the stored form of a text that has just been added, so that its string can die young. */
+export function storedFormOf(text: string): StoredText | string {
+  return latest?.text === text ? latest.stored : text;
 }
 
 /** Returns a text's UTF-8, if it is stored as such. The result is valid until the next release. */
@@ -93,6 +98,7 @@ export class TextSegments {
     this.#liveBytes += bytes.length;
     if (bytes.length > sharedBytesMax) stored.source = new Uint8Array(bytes);
     else this.#append(stored, bytes);
+    latest = { stored, text };
     return stored;
   }
 

@@ -143,6 +143,11 @@ export class Deployment {
     this.#index = index;
   }
 
+  /** Call it before the store is replaced. */
+  releaseStore(): void {
+    this.#check = undefined;
+  }
+
   /** Call it before other charts become active, with the log time of that entry. */
   beforeActivation(logTimeMs: number): void {
     const hasCode = hasCodeFor(this.#host.getStore(), this.#host.releases);
@@ -288,6 +293,7 @@ export class Deployment {
     const { log, checkInstance } = this.#host;
     const store = this.#host.getStore();
     if (this.#isOutdated || this.#levelProblem || store.charts === undefined) return undefined;
+    if (store.isPlaceholder) return undefined;
     const { id } = chartSetOf(this.#code);
     if (this.#check?.id === id && this.#check.fit.store === store) return this.#check.fit;
     const fit: FitCheck = new FitCheck({

@@ -26,10 +26,20 @@ export interface MovePrerequisite<C> {
   isUnmet(error: unknown): boolean;
 }
 
+/** @internal Does a part of a move's import as its chunks arrive. No result may depend on it. */
+export interface IncrementalTake {
+  /** Reads the next chunk, without changing the state. Returns the part that is left for `take`. */
+  push(chunk: Uint8Array): Uint8Array;
+  /** Installs what `push` has read. */
+  finish(): void;
+}
+
 /** The operations that a state machine provides so that its shards can move between groups. */
 export interface ShardHolder {
   /** Imports a chunk that another group exported with `give`. `index` is the current log index. */
   take(chunk: Uint8Array, index: number): void;
+  /** @internal Shortens the entry that installs a move of several chunks. */
+  beginTake?(): IncrementalTake | undefined;
   /** Deletes all data of the shards. */
   drop(shards: Shards): void;
 }

@@ -181,7 +181,7 @@ export class ShardTable {
       case 'stage':
         return isGroupLost(this.#plan, command.from)
           ? { verdict: 'over' }
-          : this.#incomingMoves.stage(command);
+          : this.#incomingMoves.stage(command, this.#holder);
       case 'decide':
         return this.#decideMove(command, index);
       default:

@@ -427,6 +427,7 @@ class Sharded<C, R, Q, A> {
       // The arriving shards need not be marked as changed. If this group owned them before, `drop`
       // marked them when they left.
       take: (chunk, index) => machine.take(chunk, index),
+      beginTake: () => machine.beginTake?.(),
       drop: (shards) => {
         this.#shardChanges?.markRangeChanged(shards);
         machine.drop(shards);

@@ -98,6 +98,13 @@ export class ReceiptQueue {
     this.#length += length;
   }
 
+  /** Appends the segments of `other`, which must not be used again. */
+  adopt(other: ReceiptQueue): void {
+    for (const segment of other.#segments) this.#segments.push(segment);
+    this.#count += other.#count;
+    this.#length += other.#length;
+  }
+
   /** Drops the first record. */
   shift(): void {
     const first = this.#segments[0]!;

@@ -145,6 +145,12 @@ export class Receipts {
       if (copiedBytes < segmentBytesMax) copiedBytes += queue.compact();
   }
 
+  /** Takes over the packed receipts of `other`, without copying them. */
+  adopt(other: Receipts): void {
+    for (const [shard, arrived] of other.#queues)
+      this.#change(shard, (queue) => queue.adopt(arrived));
+  }
+
   dropShards(isDropped: (shard: number) => boolean): void {
     this.texts.removeWhere((address) => isDropped(shardOfAddress(address)));
     for (const [shard, { count, bytes }] of this.#queues) {

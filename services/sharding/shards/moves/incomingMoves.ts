@@ -4,6 +4,7 @@
  * has ended. Late and duplicate commands are therefore harmless.
  */
 import { invariant } from '../../../../machines/invariant.js';
+import type { IncrementalTake, ShardHolder } from '../../shardable/shardable.js';
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
@@ -19,6 +20,14 @@ interface SourceState {
 interface StagedAttempt {
   readonly attempt: number;
   readonly pieces: Map<number, Uint8Array>;
+  /** Local to this server, and absent after a restore. */
+  readonly prepared?: PreparedTake | undefined;
+}
+
+/** An import that has read all staged chunks, and the parts of them that it has left. */
+interface PreparedTake {
+  readonly take: IncrementalTake;
+  readonly rests: Uint8Array[];
 }
 
 /** The state of the incoming moves from one source group, as stored in snapshots. */
@@ -63,7 +72,7 @@ export class IncomingMoves {
   }
 
   /** Stores a chunk, unless the move is decided or a later attempt has superseded this one. */
-  stage(command: ShardOrderOf<'stage'>): ShardVerdict {
+  stage(command: ShardOrderOf<'stage'>, holder?: ShardHolder): ShardVerdict {
     const { move, attempt, place, bytes } = command;
     const source = this.#sourceOf(command);
     if (source === undefined) return { verdict: 'over' };
@@ -73,7 +82,13 @@ export class IncomingMoves {
     if (staged !== undefined && attempt < staged.attempt) return { verdict: 'over' };
     const isSameAttempt = staged?.attempt === attempt;
     const pieces = isSameAttempt ? staged.pieces : new Map<number, Uint8Array>();
-    source.staged.set(move, { attempt, pieces: pieces.set(place, bytes) });
+    const known = pieces.get(place);
+    if (known?.length === bytes.length && known.every((byte, at) => byte === bytes[at]))
+      return { verdict: 'staged' };
+    const take = isSameAttempt ? undefined : holder?.beginTake?.();
+    const before = isSameAttempt ? staged.prepared : take && { take, rests: [] };
+    const prepared = known === undefined ? withChunk(before, bytes) : undefined;
+    source.staged.set(move, { attempt, pieces: pieces.set(place, bytes), prepared });
     return { verdict: 'staged' };
   }
 
@@ -91,7 +106,10 @@ export class IncomingMoves {
     const stagedChunks =
       staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
     if (stagedChunks.size !== pieces - 1) return { verdict: 'incomplete' };
-    const verdict = tryInstall([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
+    const prepared = pieces > 1 ? withChunk(staged?.prepared, bytes) : undefined;
+    const chunks = prepared?.rests ?? [...stagedChunks.values(), bytes];
+    const verdict = tryInstall(chunks) ? 'taken' : 'refused';
+    if (verdict === 'taken') prepared?.take.finish();
     invariant(!source.decided.has(move), 'MoveDecisionIsFinal');
     source.decided.set(move, verdict);
     source.staged.delete(move);
@@ -118,6 +136,19 @@ export class IncomingMoves {
     if (!isSameIncarnation) this.#sources.set(from, source);
     if (floor > source.floor) advanceLowWatermark(source, floor);
     return move < source.floor ? undefined : source;
+  }
+}
+
+function withChunk(
+  prepared: PreparedTake | undefined,
+  chunk: Uint8Array,
+): PreparedTake | undefined {
+  try {
+    prepared?.rests.push(prepared.take.push(chunk));
+    return prepared;
+  } catch {
+    // `take` then gets the whole chunks, and fails in the same way on every server.
+    return undefined;
   }
 }
 

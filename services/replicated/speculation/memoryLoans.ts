@@ -1,0 +1,216 @@
+/**
+ * Lends the last memory of a full group to accepted work, without deadlock. The technique is that
+ * of network switches: a buffer pool for each hop, with dynamic thresholds.
+ *
+ * Each kind of work, a transition or an activity, has an account. The growth of an instance is a
+ * debt of that account until the instance shrinks or is removed. An account may owe as much as is
+ * still free, so work that never ends leaves memory to all other kinds.
+ *
+ * Instances in a loop could share out an account before any of them ends. So only a few of them
+ * (finishers) get its second half, and the first of those goes on even if nothing is left.
+ */
+import { limits } from '../sandbox/limits.js';
+import { type Activity, liveActivitiesOf } from '../state/instance.js';
+import { bytesOf, type SizedInstance } from '../state/instanceBytes.js';
+import { labelOfInstance } from '../state/instanceIndex.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+
+/** Further kinds of work share one account. */
+const accountsMax = 64;
+/** The growth of further instances is owed until the shortage ends. */
+const loansMax = 50_000;
+/** It exceeds the largest state, and stops a first finisher that only sends messages. */
+const loanBytesMax = 4 * 1024 * 1024;
+
+interface Account {
+  owedBytes: number;
+  /** Oldest first. One that has ended stays until it is removed. */
+  readonly finishers: Set<Loan>;
+  activeFinisherCount: number;
+  /** The running attempts, by the number of their activity. */
+  readonly attempts: Map<number, Pick<Activity, 'failures'> & { readonly address: string }>;
+}
+
+interface Loan {
+  readonly address: string;
+  readonly debts: Map<Account, number>;
+  owedBytes: number;
+  /** The latest known size of the instance. */
+  instanceBytes: number;
+  /** The store's version before the latest step that was admitted. The step may be uncommitted. */
+  version: number;
+  /** The account that pays for further growth. */
+  account: Account;
+  role: 'borrower' | 'finisher' | 'endedFinisher';
+}
+
+export interface LoanRequest {
+  /** Names the account. */
+  readonly work: unknown;
+  readonly address: string;
+  readonly store: InstanceStore;
+  /** The memory that the group may still take. */
+  readonly freeBytes: number;
+}
+
+export class MemoryLoans {
+  /** The growth of all borrowers, less all that they have freed. */
+  netBytes = 0;
+  /** The highest `version` of a loan. */
+  version = 0;
+  readonly #accounts = new Map<unknown, Account>();
+  readonly #loans = new Map<string, Loan>();
+
+  /** Returns whether a step may be stored. `sentBytes` is what its messages add to a backlog. */
+  admitStep(request: LoanRequest, draft: SizedInstance, sentBytes: number): boolean {
+    const loan = this.#loanFor(request);
+    const bytes = sizeOf(draft);
+    if (!this.#grant(loan, request, bytes - loan.instanceBytes + sentBytes)) return false;
+    this.#resize(loan, bytes);
+    this.#charge(loan, sentBytes);
+    loan.version = request.store.version;
+    this.version = Math.max(this.version, loan.version);
+    if (loan.role === 'borrower' && this.#loans.size > loansMax) this.#loans.delete(loan.address);
+    return true;
+  }
+
+  /** Returns whether an attempt may start. Its outcome has an unknown size, so few run at once. */
+  admitAttempt(request: LoanRequest, { number, failures = 0 }: Activity): boolean {
+    const { address, store, work } = request;
+    const { attempts } = this.#accountOf(work);
+    if (attempts.size >= limits.finishersMax) {
+      for (const [other, attempt] of attempts) {
+        const now = liveActivitiesOf(store.get(attempt.address)).find((it) => it.number === other);
+        if (now === undefined || (now.failures ?? 0) !== attempt.failures) attempts.delete(other);
+      }
+    }
+    if (attempts.size >= limits.finishersMax && !attempts.has(number)) return false;
+    if (!this.#grant(this.#loanFor(request), request, 0)) return false;
+    attempts.set(number, { address, failures });
+    return true;
+  }
+
+  /** Returns the instances that may start an attempt although the next one in line may not. */
+  *preferred(work: unknown): Generator<string> {
+    // An admitted attempt waits again if its claim is lost.
+    yield* [...this.#accountOf(work).attempts.values()].map(({ address }) => address);
+    for (const { finishers } of this.#accounts.values())
+      for (const { address, role } of finishers) if (role === 'finisher') yield address;
+  }
+
+  /** Counts the messages of an activity's outcome, which cannot be refused. */
+  onSent(address: string, bytes: number): void {
+    const loan = this.#loans.get(address);
+    if (loan !== undefined) this.#charge(loan, bytes);
+  }
+
+  /** Brings an instance's loan up to date with the store. */
+  settle(address: string, store: InstanceStore): void {
+    const loan = this.#loans.get(address);
+    if (loan === undefined || store.version <= loan.version) return;
+    const instance = store.get(address);
+    this.#resize(loan, sizeOf(instance));
+    const isOver =
+      instance === undefined || (loan.owedBytes === 0 && liveActivitiesOf(instance).length === 0);
+    if (!isOver) {
+      if (loan.role !== 'borrower')
+        setRole(loan, isRunning(instance) ? 'finisher' : 'endedFinisher');
+      return;
+    }
+    this.#charge(loan, -loan.owedBytes);
+    setRole(loan, 'borrower');
+    this.#loans.delete(address);
+  }
+
+  #grant(loan: Loan, { work, store, freeBytes }: LoanRequest, bytes: number): boolean {
+    if (loan.owedBytes >= loanBytesMax) return false;
+    const hasRoom = ({ owedBytes }: Account): boolean => owedBytes + bytes < freeBytes;
+    if (loan.role !== 'borrower') {
+      const [first] = loan.account.finishers;
+      const isSmall = loan.owedBytes + bytes < freeBytes / limits.finishersMax;
+      if (first === loan || isSmall || hasRoom(loan.account)) return true;
+    }
+    const account = this.#accountOf(work);
+    const needsPlace = account.owedBytes + bytes >= freeBytes / 2;
+    if (needsPlace) {
+      const [first] = account.finishers;
+      // The step that gave the first one its place may never have been committed.
+      if (first !== undefined) this.settle(first.address, store);
+      const hasPlace = hasRoom(account) && account.activeFinisherCount < limits.finishersMax;
+      if (!hasPlace && account.finishers.size > 0) return false;
+    }
+    setRole(loan, 'borrower');
+    loan.account = account;
+    if (needsPlace) setRole(loan, 'finisher');
+    this.#loans.set(loan.address, loan);
+    return true;
+  }
+
+  #resize(loan: Loan, bytes: number): void {
+    this.#charge(loan, bytes - loan.instanceBytes);
+    loan.instanceBytes = bytes;
+  }
+
+  /** Adds a debt. A negative amount repays the loan's debts. */
+  #charge(loan: Loan, bytes: number): void {
+    this.netBytes += bytes;
+    let restBytes = bytes;
+    for (const account of bytes > 0 ? [loan.account] : loan.debts.keys()) {
+      const debt = loan.debts.get(account) ?? 0;
+      const change = Math.max(restBytes, -debt);
+      loan.debts.set(account, debt + change);
+      loan.owedBytes += change;
+      account.owedBytes += change;
+      restBytes -= change;
+    }
+  }
+
+  #loanFor({ address, store, work }: LoanRequest): Loan {
+    return (
+      this.#loans.get(address) ?? {
+        address,
+        debts: new Map(),
+        owedBytes: 0,
+        instanceBytes: sizeOf(store.get(address)),
+        version: 0,
+        account: this.#accountOf(work),
+        role: 'borrower',
+      }
+    );
+  }
+
+  #accountOf(work: unknown): Account {
+    const accounts = this.#accounts;
+    const key = accounts.has(work) || accounts.size < accountsMax ? work : undefined;
+    if (!accounts.has(key))
+      accounts.set(key, {
+        owedBytes: 0,
+        finishers: new Set(),
+        activeFinisherCount: 0,
+        attempts: new Map(),
+      });
+    return accounts.get(key)!;
+  }
+}
+
+function setRole(loan: Loan, role: Loan['role']): void {
+  const { account } = loan;
+  account.activeFinisherCount += Number(role === 'finisher') - Number(loan.role === 'finisher');
+  if (role === 'borrower') account.finishers.delete(loan);
+  else account.finishers.add(loan);
+  loan.role = role;
+}
+
+function isRunning(instance: SizedInstance): boolean {
+  return !instance.failure && labelOfInstance(instance).startsWith('{"status":"active"');
+}
+
+const sizes = new WeakMap<SizedInstance, number>();
+
+/** A longer name of a state is no growth. */
+export function sizeOf(instance: SizedInstance | undefined): number {
+  if (instance === undefined) return 0;
+  if (!sizes.has(instance))
+    sizes.set(instance, bytesOf(instance) - labelOfInstance(instance).length);
+  return sizes.get(instance)!;
+}
