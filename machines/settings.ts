@@ -42,7 +42,8 @@ export interface Settings {
   /**
    * A snapshot is taken once this many bytes have been applied since the last snapshot. If the last
    * snapshot is larger than this value, that snapshot's size is the threshold instead. Each entry
-   * counts as its payload plus 128 bytes. Replicated machines use a quarter of the snapshot's size.
+   * counts as its payload plus 128 bytes. Replicated machines use a quarter of the snapshot's size,
+   * and lower this setting and the next to what their `maxmemory` leaves for the log.
    */
   readonly snapshotAfterBytes: number;
   /** A snapshot is taken once this many entries have been applied since the last snapshot. */

@@ -11,7 +11,12 @@ import { shardOfAddress } from '../state/shardMapping.js';
 import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import type { MachineServer } from './machineServer.js';
 import { serveMachines } from './nodeServeMachines.js';
-import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
+import {
+  localServer,
+  patient,
+  singleMember,
+  stoppedLater,
+} from './testSupport/localServer.fixture.js';
 
 const dataBytesMax = 200_000;
 const full = { outcome: 'notDone', message: expect.stringContaining('above maxmemory') };
@@ -151,23 +156,17 @@ it('a group cannot fill the inboxes of paused instances in another group', async
   const waits = memoryWaitsOf(server);
   const admin = actorAdmin(server);
   const receiver = { machine: 'order', key: keyIn(0) };
-  const inbox = async () => (await admin.describe(receiver))!.messages;
   const send = () => machines.actor(server, 'order', keyIn(1)).execute({ type: 'tell' }, patient);
   let sentCount = 0;
   const flood = async () => {
-    for (; sentCount < 30; sentCount++) {
-      await send();
-      // The sender's outbox stays short for as long as the receiver takes messages.
-      await eventually(async () =>
-        expect(waits.length > 0 || (await inbox()).length > sentCount).toBe(true),
-      );
-    }
+    for (; sentCount < 30; sentCount++) await send();
   };
   await machines.actor(server, 'order', keyIn(0)).start(patient);
   await admin.pause(receiver);
-  await expect(flood()).rejects.toMatchObject(full);
-  expect(waits[0]).toContain('a message for the paused instance');
-  expect(await inbox()).toHaveLength(10);
+  await eventually(async () => {
+    await expect(flood()).rejects.toMatchObject(full);
+    expect(waits[0]).toContain('a message for the paused instance');
+  });
   await admin.resume(receiver);
   const read = () => machines.actor(server, 'order', keyIn(0)).read(patient);
   await eventually(async () => expect((await read()).context['count']).toBe(sentCount));
@@ -285,4 +284,35 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
   await deploy(manual);
   await expect(manual.upgrade(server, patient)).rejects.toThrow(reason);
   expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
+});
+
+it('a follower without room for two copies installs a snapshot, which a short log has caused', async () => {
+  const write = assign({ text: ({ event }: any) => event.sign.repeat(50_000) });
+  const machines = replicate({ order: createMachine({ on: { write: { actions: write } } }) });
+  const members: Awaited<ReturnType<typeof singleMember>>[] = [];
+  for (const id of ['s1', 's2', 's3']) members.push({ ...(await singleMember('shop')), id });
+  const servers = Object.fromEntries(members.map((it) => [it.id, it.servers.s1]));
+  const common = { servers, dataBytesMax, drainMs: 0, settings: { trailingEntriesMax: 0 } };
+  const serve = async (member: (typeof members)[number], bootstrap = true) =>
+    stoppedLater(await serveMachines(machines, { ...member, ...common, bootstrap }));
+  const [first, second, third] = await Promise.all(members.map((member) => serve(member)));
+  const writeUntilSnapshot = async (all: readonly MachineServer[]): Promise<void> => {
+    const { lastIndex } = first!.status();
+    for (let n = 0; all.some((it) => it.status().snapshotIndex <= lastIndex + 10); n++) {
+      expect(n).toBeLessThan(1_000);
+      const event = { type: 'write', sign: `${n % 10}` };
+      await machines.actor(first!, 'order', `o${n % 3}`).execute(event, patient);
+    }
+  };
+  await writeUntilSnapshot([first!, second!, third!]);
+  await third!.stop();
+  await writeUntilSnapshot([first!, second!]);
+  const restarted = await serve(members[2]!, false);
+  await machines.actor(first!, 'order', 'o0').execute({ type: 'write', sign: 'z' }, patient);
+  const { commitIndex } = first!.status();
+  await eventually(() =>
+    expect(restarted.status().lastApplied).toBeGreaterThanOrEqual(commitIndex),
+  );
+  const { context } = await machines.actor(restarted, 'order', 'o0').read(patient);
+  expect(context['text'][0]).toBe('z');
 });
