@@ -320,11 +320,16 @@ export function limitScenario(dice: Dice): ClientScenario {
         programs: { 'Queries Match the Model': gatherCrowd },
       },
       {
-        limits: { outboxLengthMax: 1_000, reservedLengthPerShard: 1, finishersMax: 0 },
+        limits: {
+          outboxLengthMax: 1_000,
+          reservedLengthPerShard: 1,
+          finishersMax: 0,
+          signalBytesMax: 0,
+        },
         programs: { 'Limits Refuse Without Effect': (world) => fillOutbox(world, memory) },
       },
       {
-        limits: { finishersMax: 0 },
+        limits: { finishersMax: 0, signalBytesMax: 0 },
         programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) },
       },
     ]),

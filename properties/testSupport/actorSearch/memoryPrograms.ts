@@ -67,6 +67,7 @@ export function memoryScenario(dice: Dice): ClientScenario {
     {
       context: ({ input }: any) => input,
       initial: 'charging',
+      on: { approve: { actions: assign({ isApproved: true }) } },
       states: {
         charging: invoke('charge', 'shipping'),
         shipping: invoke('ship', 'sent'),
@@ -106,6 +107,8 @@ export function memoryScenario(dice: Dice): ClientScenario {
       new Set(['applied', postponed]),
       'Full Memory Stops Growth',
     );
+    const approval = await outcomeOf(logicOf(accepted[0]!).execute({ type: 'approve' }));
+    checkEqual('an approval', approval, 'applied');
     openBank();
     for (let polls = 0; (await machines.count(world.connection)).total > 0; polls++) {
       check(polls < 400, 'the accepted orders do not end');

@@ -310,9 +310,9 @@ const interfaceMutants: readonly Mutant[] = [
   ),
   mutant(
     'no-finishers',
-    'No instance may go on once its account is half used.',
+    'No instance may go on beyond the reserve.',
     ['A Full Cluster Recovers'],
-    ['speculation/memoryLoans.ts', '!hasPlace && account.finishers.size > 0', 'true'],
+    ['speculation/memoryLoans.ts', 'limits.finishersMax < 1', 'true'],
   ),
   mutant(
     'full-starts-activities',

@@ -43,8 +43,10 @@ export const limits = {
   timerHoldMs: 500,
   /** From feature level 7 on, it waits for an eighth of its delay so far, up to this many ms. */
   timerHoldMsMax: 30_000,
-  /** The finishers, and the running attempts, of each account of `memoryLoans.ts`. */
+  /** The finishers and running attempts of each account of `memoryLoans.ts`. 0 stops all loans. */
   finishersMax: 32,
+  /** An event that adds no more bytes is a signal, such as an approval, and no new data. */
+  signalBytesMax: 512,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
    * that needs older changes receives the current state instead. A step is not rejected for

@@ -286,7 +286,7 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
   expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
 });
 
-it('a follower without room for two copies installs a snapshot, which a short log has caused', async () => {
+it('a low limit shortens the log, and a full follower installs a snapshot', async () => {
   const write = assign({ text: ({ event }: any) => event.sign.repeat(50_000) });
   const machines = replicate({ order: createMachine({ on: { write: { actions: write } } }) });
   const members: Awaited<ReturnType<typeof singleMember>>[] = [];

@@ -213,7 +213,7 @@ export function importShards(
   return { shards: header.shards, sourceVersions };
 }
 
-/** Builds the tables of the packed receipts, whose lines end a chunk, before the move's decision. */
+/** Builds the tables of the packed receipts, whose lines end a chunk, before the decision. */
 export function beginImport(getStore: () => InstanceStore): IncrementalTake {
   const receipts = new Receipts();
   return {

@@ -18,6 +18,7 @@ import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import { isMessageEvent } from '../applying/outgoingMessages.js';
 import type { MachineCode } from '../machineCode.js';
 import { pack } from '../packing/pack.js';
+import { limits } from '../sandbox/limits.js';
 import { type Activity, parseAddress } from '../state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
@@ -44,8 +45,6 @@ const smallBacklogBytes = 64 * 1024;
 
 /** An instance may always end with this much growth, which covers the timer that removes it. */
 const endingBytesMax = 512;
-/** An event that adds no more than this is a signal, such as an approval, and no new data. */
-const signalBytesMax = 512;
 /** The memory of a waiting message besides its event. */
 const messageBytes = 200;
 /** The share of the limit that is lent even if outcomes of activities have used up all room. */
@@ -149,7 +148,7 @@ export class MemoryGuard {
     const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
     const { machine } = parseAddress(address);
     if (isFromClient) {
-      const isSignal = !addsToBacklog && growth <= signalBytesMax && canEnd(machine, source);
+      const isSignal = !addsToBacklog && growth <= limits.signalBytesMax && canEnd(machine, source);
       if (isNew || (from === to && !isSignal)) return false;
       if (reserveUsed <= 1) return true;
       // The rest of a migration has the first claim on the memory.

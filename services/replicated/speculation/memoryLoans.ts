@@ -123,7 +123,7 @@ export class MemoryLoans {
   }
 
   #grant(loan: Loan, { work, store, freeBytes }: LoanRequest, bytes: number): boolean {
-    if (loan.owedBytes >= loanBytesMax) return false;
+    if (loan.owedBytes >= loanBytesMax || limits.finishersMax < 1) return false;
     const hasRoom = ({ owedBytes }: Account): boolean => owedBytes + bytes < freeBytes;
     if (loan.role !== 'borrower') {
       const [first] = loan.account.finishers;
