@@ -102,10 +102,9 @@ const nodePrograms = {
   entry: ['exports/node.js'],
 };
 
-/** A layer imports only those before it. The store, for example, does not load the last. */
-function layerOf(name: string): 'raft' | 'services' | 'replicated' {
-  if (/^(?:machines|actors)\b/u.test(name)) return 'raft';
-  return /^(?:exports|services.replicated)\b/u.test(name) ? 'replicated' : 'services';
+/** Replicated actors get chunks of their own, which the store and the tools do not load. */
+function layerOf(name: string): 'lower' | 'replicated' {
+  return /^(?:exports|services.replicated)\b/u.test(name) ? 'replicated' : 'lower';
 }
 
 /**
@@ -148,8 +147,10 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
     const assigned = new Map<string, string>();
     for (const id of closureOf(['index.js'])) {
       const name = path.isAbsolute(id) && isBasic(id) ? 'basics' : nameOf(id, users);
-      const isLarge = /^library(?:-connect)?$/u.test(name);
-      assigned.set(id, isLarge ? `${name}-${layerOf(path.relative(modules, id))}` : name);
+      assigned.set(
+        id,
+        name === 'library' ? `${name}-${layerOf(path.relative(modules, id))}` : name,
+      );
     }
     const nodeUsers = Object.entries({ ...nodePrograms, lightCommands }).map(
       ([name, roots]) => [name, closureOf(roots)] as const,
@@ -159,8 +160,7 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
     );
     for (const id of closureOf(Object.values(nodePrograms).flat())) {
       if (!path.isAbsolute(id) || others.has(id)) continue;
-      const part = layerOf(path.relative(modules, id)) === 'replicated' ? 'replicated' : 'host';
-      assigned.set(id, `${nameOf(id, nodeUsers)}-node-${part}`);
+      assigned.set(id, `${nameOf(id, nodeUsers)}-node-${layerOf(path.relative(modules, id))}`);
     }
     for (const id of entryIds) assigned.delete(id);
     return assigned;
