@@ -5,6 +5,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { withOrigins } from './errorOrigins.js';
+import { exportedModules } from './packageModules.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
 const textOf = (file: string) => readFileSync(path.resolve(root, file), 'utf8');
@@ -55,6 +56,14 @@ it('the chunks form no cycle, in which a module could run before its imports', s
     finished.add(file);
   };
   for (const file of filesIn('dist/chunks')) visit(file, []);
+});
+
+it('an entry point exports only the names of its source', slow, () => {
+  const output = run(`for (const file of ${JSON.stringify(exportedModules(root))}) {
+    const [bundle, source] = [await import('./dist/' + file), await import('./.build/' + file)];
+    for (const name in bundle) if (!(name in source)) console.log(file, name);
+  }`);
+  expect(output).toBe('');
 });
 
 describe('a program loads neither the server nor the simulator if it only', () => {

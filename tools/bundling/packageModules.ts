@@ -162,6 +162,9 @@ function libraryChunkNamer(modules: string, entries: readonly string[]) {
       if (!path.isAbsolute(id) || others.has(id)) continue;
       assigned.set(id, `${nameOf(id, nodeUsers)}-node-${layerOf(path.relative(modules, id))}`);
     }
+    // Inside the entry point's file, they would add exports to it for `raftchart/testing`.
+    for (const id of closureOf([smallEntries.charts]))
+      if (id.startsWith(path.join(modules, 'testing'))) assigned.set(id, 'chartTests');
     for (const id of entryIds) assigned.delete(id);
     return assigned;
   };
