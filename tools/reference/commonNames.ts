@@ -12,7 +12,7 @@ export const recommendedNames: Readonly<Record<string, string>> = {
     'replicate activity sendToInstance createCluster ' +
     'fromReducer bootstrapServer createServer createClient',
   'raftchart/node':
-    'serveMachines createMonitoringHandler tlsFiles ' + 'directoryStore tcpTransport tcpClientPort',
+    'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport tcpClientPort',
   'raftchart/client': 'connect RaftError',
   'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
   'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
