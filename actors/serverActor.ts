@@ -704,6 +704,7 @@ export class ServerActor {
       this.#leaderHooks.transferTerm = event.term + 1;
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.checkTransferDone(event.from, before, after);
+    this.#snapshots.endUnusedTransfers(after);
     this.#finishStep(after.context, effects);
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };

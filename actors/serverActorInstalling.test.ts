@@ -185,6 +185,16 @@ describe('a follower that receives a snapshot', () => {
     expect(state).toEqual([7, 8]);
   });
 
+  it('discards a partial snapshot once it has committed those entries', () => {
+    const { s1 } = listHarness();
+    const early = { index: 3, term: 3, stampMs: 3 };
+    s1.asFollower().receives(chunk(snapshotOf(early, [7]), 0, 40, { base: early }));
+    s1.receives(appendEntries({ term: 4, prevIndex: 1, prevTerm: 1, terms: [3, 3], commit: 2 }));
+    expect(s1.store.openSnapshots).toBe(1);
+    s1.receives(appendEntries({ term: 4, prevIndex: 3, prevTerm: 3, commit: 3 }));
+    expect(s1.store.openSnapshots).toBe(0);
+  });
+
   it('settles the proposals that the snapshot covers as unknown', () => {
     const { s1 } = listHarness({ proposalTimeoutMs: 60_000 });
     s1.asServing();
@@ -284,6 +294,12 @@ describe('a leader whose follower needs compacted entries', () => {
       expect(s1.status.role).toBe('follower');
       expect([s1.store.openSnapshots, s1.eventsOf('snapshotSent')]).toEqual([0, []]);
     }
+  });
+
+  it('closes the snapshot if the follower turns out to have the entries', () => {
+    const { s1 } = leaderSendingSnapshot();
+    s1.receives(appended({ from: 'S2', term: 2, match: 5 }));
+    expect(s1.store.openSnapshots).toBe(0);
   });
 
   it('closes the snapshot when stopped', () => {

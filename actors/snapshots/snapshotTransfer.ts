@@ -56,6 +56,10 @@ export class SnapshotSender {
     this.#options = options;
   }
 
+  get transfers(): ReadonlyMap<ServerId, unknown> {
+    return this.#transfers;
+  }
+
   /** Reads and sends a chunk, unless a newer request for the same follower supersedes it. */
   send({ to, message }: SendChunk): void {
     const transfer = this.#transferFor(to, message);

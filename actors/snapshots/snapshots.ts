@@ -285,6 +285,17 @@ export class Snapshots {
     this.#options.emit({ type: 'snapshotSent', to: from, index: installing.base.index });
   }
 
+  /** Frees the files of transfers whose follower was removed, or has caught up in another way. */
+  endUnusedTransfers({ context }: ServerSnapshot): void {
+    const { leadership, installation, commitIndex } = context;
+    // The statechart takes no further chunk of a snapshot whose entries are committed.
+    if (installation?.state === 'waiting' && installation.base.index <= commitIndex)
+      this.#receiver.stop();
+    if (this.#sender.transfers.size === 0) return;
+    for (const to of this.#sender.transfers.keys())
+      if (leadership?.progress[to]?.installing === undefined) this.#sender.end(to);
+  }
+
   onLeadershipLost(): void {
     this.#sender.stop();
   }
