@@ -2,6 +2,7 @@
  * Runs tests against a mechanical mutant. They run in a temporary copy of the project, whose build
  * and package contain the mutant, so it also reaches the processes that a test starts.
  */
+
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -16,6 +17,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { globSync } from 'tinyglobby';
 import { packageModules } from '../bundling/packageModules.js';
 import { loadCoverage } from '../search/branchCoverage.js';
 import { compiledUrl, projectUrl } from '../search/measuredCode.js';
@@ -31,6 +33,7 @@ const slowFilesMax = 2;
 
 export class SampleTests {
   readonly #coverages = loadCoverage('tests');
+  readonly #testFiles = globSync('**/*.test.ts', { cwd: project, ignore: '**/node_modules' });
   readonly #chosenFiles: readonly string[] | undefined;
   readonly #copy: string;
   /** Whether each set of test files passes without a mutant. */
@@ -79,8 +82,17 @@ export class SampleTests {
     const neighbours = readdirSync(path.join(project, folder))
       .map((name) => `${folder}/${name}`)
       .sort((a, b) => nearness(b) - nearness(a));
+    // The coverage of slow tests is rarely measured, so their imports stand in for it.
+    const imported = `/${path.posix.basename(mutant.file, '.ts')}.js'`;
+    const importing = this.#testFiles
+      .filter((file) => readFileSync(path.join(project, file), 'utf8').includes(imported))
+      .sort((a, b) => nearness(b) - nearness(a));
     const quick = executing.filter((file) => !isSlow(file));
-    const slow = [...new Set([...executing, ...neighbours])].filter(isSlow).slice(0, slowFilesMax);
+    const slow = [
+      ...new Set([...executing, ...importing.filter(isSlow).slice(0, 1), ...neighbours]),
+    ]
+      .filter(isSlow)
+      .slice(0, slowFilesMax);
     return [quick.slice(0, 2), quick.slice(2, quickFilesMax), ...slow.map((file) => [file])].filter(
       (files) => files.length > 0,
     );

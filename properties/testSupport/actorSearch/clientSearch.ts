@@ -22,11 +22,13 @@
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
  */
+
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
 import { Dice } from '../runs/dice.js';
+import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { accountScenario } from './accountPrograms.js';
 import { activityScenario } from './activityPrograms.js';
 import { chartScenario } from './chartPrograms.js';
@@ -170,6 +172,11 @@ export async function playClients(seed: number): Promise<string | undefined> {
       );
     }
     await cluster.eventually(() => running.size === 0 || failure || audit.violations.size, 60_000);
+    if (running.size === 0)
+      await cluster.settled(
+        assertNothingLingers(cluster.clock, () => [...servers.values()]).catch(fail),
+        60_000,
+      );
   } catch (error) {
     const [law = 'Progress'] = running;
     fail(error instanceof LawBrokenInTest ? error : new Violated(law, String(error)));

@@ -1,12 +1,22 @@
 /** Replaces the fixed limits of replicated actors for one run, so that a few events reach them. */
+import { workerLimits } from '../../../services/replicated/activities/workerProtocol.js';
 import { systemLimits } from '../../../services/replicated/evaluation/actorSystem.js';
+import { decisionLimits } from '../../../services/replicated/results/decisions.js';
 import { limits } from '../../../services/replicated/sandbox/limits.js';
 import { receiptLimits } from '../../../services/replicated/state/ids/receipts.js';
 import { commandLimits } from '../../../services/replicated/state/instanceCommand.js';
 import { messageLimits } from '../../../services/replicated/state/outbox.js';
 import type { Dice } from '../runs/dice.js';
 
-const tables = [limits, systemLimits, messageLimits, commandLimits, receiptLimits] as const;
+const tables = [
+  limits,
+  systemLimits,
+  messageLimits,
+  commandLimits,
+  receiptLimits,
+  workerLimits,
+  decisionLimits,
+] as const;
 
 type KeysOf<T> = T extends unknown ? keyof T : never;
 export type LimitOverrides = Readonly<Partial<Record<KeysOf<(typeof tables)[number]>, number>>>;
@@ -33,6 +43,8 @@ export function drawBudgets(dice: Dice): LimitOverrides {
       ['chainLengthMax', 1],
       ['deliveredPerEntryMax', 1],
       ['batchCountMax', 1],
+      ['assignmentsMax', 1],
+      ['entriesPerScanMax', 1],
     ]),
   );
 }

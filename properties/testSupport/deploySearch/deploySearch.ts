@@ -15,6 +15,7 @@
  * - `machineCluster.ts`: the simulated processes.
  * - `deployLaws.ts`: the invariants; `../mutants/deploys.ts` has the bugs that they must find.
  */
+
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import { definitionOf, type Replicated } from '../../../services/replicated/replicate.js';
@@ -25,6 +26,7 @@ import { chartSetOf } from '../../../services/replicated/upgrades/skeleton.js';
 import { Violated } from '../actorSearch/clientWorld.js';
 import { overrideLimits } from '../actorSearch/limitOverrides.js';
 import { Dice } from '../runs/dice.js';
+import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { deployLaws } from './deployLaws.js';
 import { DeskClients, deskKeys } from './deskClients.js';
 import { deskMachines, type Payload } from './deskMachines.js';
@@ -139,6 +141,7 @@ class DeployRun {
   async #finish(edition: Edition): Promise<void> {
     const outcomes = await this.#clients.finish(edition);
     if (outcomes.includes('ignored')) this.#situations.add('an unknown event was sent again');
+    await assertNothingLingers(this.#cluster.clock, () => this.#cluster.liveObjects);
     this.#situations.add('all work has ended');
   }
 

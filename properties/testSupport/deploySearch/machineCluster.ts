@@ -53,6 +53,7 @@ export class MachineCluster {
   readonly #schedule: GroupsSchedule;
   readonly #groups: SimulatedGroups;
   readonly #leaders = new Map<string, Instances>();
+  readonly #launched: object[][] = [];
   #operator!: KvOperator;
   #clientCount = 0;
   /** Whether a step may have settled a promise. */
@@ -154,6 +155,11 @@ export class MachineCluster {
     return this.#leaders.get(group)![attachSearch]().store;
   }
 
+  /** The current processes and their state machines. */
+  get liveObjects(): readonly object[] {
+    return this.#launched;
+  }
+
   /** Says why a process would fail its readiness probe. */
   whyUnready(process: number): string | undefined {
     const reasons = this.groupsOf(process).map((group) => {
@@ -200,6 +206,8 @@ export class MachineCluster {
   #launch(site: SiteProcess, context: WorkloadContext): void {
     const machines = this.#options.codeOf(site.number);
     const groups = [...this.groupsOf(site.number)];
+    const objects: object[] = [];
+    this.#launched[site.number] = objects;
     const create = (...args: Parameters<typeof machines>) => {
       const [instances, group] = [machines(...args) as unknown as Instances, groups.shift()!];
       const lead = instances.lead.bind(instances);
@@ -208,11 +216,14 @@ export class MachineCluster {
         this.#options.onLeader?.(group, site.number);
         return lead(...leadArgs);
       };
+      objects.push(instances);
       return instances;
     };
     launchKvProcess(site, this.#schedule, context, {}, (options, platform) => {
       // With `isSimulated`, the leaders would ignore `workerOnly`.
-      return new MachineProcess(create as never, options, platform);
+      const process = new MachineProcess(create as never, options, platform);
+      objects.push(process);
+      return process;
     });
   }
 

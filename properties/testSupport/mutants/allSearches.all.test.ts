@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { drawn } from '../../search/campaign.js';
 import { playSessions } from '../raftSearch/sessionSearch.js';
+import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
+import { playDevServer } from '../serverSearch/nodeDevSearch.js';
+import { playHosts } from '../serverSearch/nodeHostSearch.js';
+import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { allSearches, type ScheduleSearch } from './allSearches.js';
 
 it.each([
@@ -27,3 +31,10 @@ it('the programs of the search shards keep their invariants', async () => {
   const { programs } = allSearches.shards!.create() as ScheduleSearch;
   for (let seed = 0; seed < 150; seed++) expect(await programs!(seed), `${seed}`).toBeUndefined();
 });
+
+it.each(Object.entries({ playHosts, playDevServer, playTls, playMemoryCluster }))(
+  'the workload %s keeps its invariants',
+  async (_, play) => {
+    for (let seed = 0; seed < 4; seed++) expect(await play(seed), `${seed}`).toBeUndefined();
+  },
+);

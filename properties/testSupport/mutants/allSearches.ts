@@ -41,7 +41,11 @@ import { playSessions } from '../raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
 import { playLogCrashes } from '../serverSearch/logCrashes.js';
+import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
+import { playDevServer } from '../serverSearch/nodeDevSearch.js';
 import { playFolder } from '../serverSearch/nodeFolderSearch.js';
+import { playHosts } from '../serverSearch/nodeHostSearch.js';
+import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { playOverload } from '../serverSearch/overloadSearch.js';
 import { playServers } from '../serverSearch/serverSearch.js';
 import { layerSearch } from './layerSearch.js';
@@ -182,6 +186,16 @@ const sessionWorkloads = [
 /** One seed in this many plays an overload, which takes much longer than the other workloads. */
 const overloadInterval = 23;
 
+/** One seed in `hostInterval` takes the next of these, which are also long. */
+const hostWorkloads = [playHosts, playDevServer, playTls, playMemoryCluster];
+const hostInterval = 5;
+
+function playSessionWorkload(seed: number): Promise<string | undefined> {
+  if (seed % overloadInterval === 1) return playOverload(seed);
+  const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
+  return workloads.at(seed % workloads.length)!(seed);
+}
+
 /** Adds the invariants about causes, and calm runs in which they accept little. */
 function withCauses(search: ScheduleSearch): ScheduleSearch {
   return {
@@ -193,13 +207,7 @@ function withCauses(search: ScheduleSearch): ScheduleSearch {
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: () => withCauses(raftSearch()) },
-  sessions: {
-    share: 1.5,
-    create: () => (seed) =>
-      seed % overloadInterval === 1
-        ? playOverload(seed)
-        : sessionWorkloads.at(seed % sessionWorkloads.length)!(seed),
-  },
+  sessions: { share: 3, create: () => playSessionWorkload },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => withCauses(kvSearch(1)) },
   kv3: { share: 4, create: () => withCauses(kvSearch(3)) },

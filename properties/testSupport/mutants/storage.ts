@@ -128,6 +128,14 @@ export const storageMutants: readonly Mutant[] = [
     text: replaceIn('actors/startup.ts', 'if (identity.serverId === id)', 'if (true)'),
   },
   {
+    id: 'transfer-stays-open',
+    bug: 'A snapshot stays open after its transfer has become needless.',
+    breaks: ['Nothing Lingers'],
+    searchSpace: 'sessions',
+    unitTest: 'actors/serverActorInstalling.test.ts',
+    text: replaceIn('actors/serverActor.ts', 'this.#snapshots.endUnusedTransfers(after);', ''),
+  },
+  {
     id: 'folder-unlocked',
     bug: 'A second process gets a folder that is in use.',
     breaks: ['Faithful Disk'],

@@ -114,7 +114,7 @@ const ports: CoverageTable<WalStoreOptions & MemoryStoreOptions & MemoryNetworkO
 };
 
 const ofEachSide = (side: string) => ({
-  tls: notDrawn('TLS does not run in virtual time. Tests use it on real sockets.'),
+  tls: notDrawn('Every run of `nodeTlsSearch.ts` has it, and no other run.'),
   plainTextBeyondLoopback: hosts,
   handshakeMs: tcpOption(side, 'handshakeMs'),
   reconnectMinMs: tcpOption(side, 'reconnectMinMs'),

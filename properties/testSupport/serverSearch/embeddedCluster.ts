@@ -1,4 +1,5 @@
 /** Servers of the public API in virtual time, on memory stores. */
+
 import { delay } from 'rxjs';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Link } from '../../../actors/observing/linkOperators.js';
@@ -13,7 +14,6 @@ import {
 } from '../../../actors/server.js';
 import type { LogStore } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
-import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { serverRandom } from '../../../sim/random.js';
 import { Dice } from '../runs/dice.js';
@@ -26,7 +26,8 @@ import {
   overTcp,
   type SearchNetwork,
 } from './networks.js';
-import { VirtualSockets } from './nodeVirtualSockets.js';
+import { VirtualNode } from './nodeVirtualNode.js';
+import { SnapshotFaults } from './snapshotFaults.js';
 
 export type LedgerServer = Server<LedgerCommand, number, number, readonly number[]>;
 
@@ -79,32 +80,28 @@ const paddedJson: Codec = {
 const codecs = { json: jsonCodec, reversed: reversedJson, padded: paddedJson };
 const slowLink: Link = (rpcs$, { scheduler }) => rpcs$.pipe(delay(2, scheduler));
 
-export class EmbeddedCluster {
+export class EmbeddedCluster extends VirtualNode {
   readonly options: ReturnType<typeof drawServerOptions>;
   readonly codec: Codec;
-  readonly clock: Clock;
-  readonly dice: Dice;
   readonly network: SearchNetwork;
-  readonly sockets: VirtualSockets;
+  readonly snapshotFaults: SnapshotFaults;
   /** The latest process of each server. */
   readonly servers = new Map<ServerId, LedgerServer>();
-  /** The first violation, as `Invariant: detail`. */
-  violation: string | undefined;
   /** The number of `lead` hooks and event streams that have not ended. */
   openHookCount = 0;
   readonly #stores = new Map<ServerId, LogStore>();
   readonly #founders: readonly ServerId[];
   readonly #waitingCalls = new Map<() => void, LedgerServer>();
 
-  constructor(seed: number, clock: Clock) {
+  constructor(seed: number) {
+    super(seed + 1);
     this.options = drawServerOptions(seed);
     this.codec = codecs[this.options.codec];
-    this.clock = clock;
-    this.dice = new Dice(seed + 1);
     const link = this.options.link === 'network' ? slowLink : undefined;
-    const { tcp } = this.options;
-    this.sockets = new VirtualSockets(clock, this.dice);
-    this.network = tcp === undefined ? inMemory(clock, link) : overTcp(this.sockets, tcp);
+    const { tcp, hasFaults, settings } = this.options;
+    const takesSnapshots = settings.snapshotAfterEntries < 100;
+    this.snapshotFaults = new SnapshotFaults(this.dice, hasFaults && takesSnapshots ? 4 : 0);
+    this.network = tcp === undefined ? inMemory(this.clock, link) : overTcp(this.sockets, tcp);
     this.#founders = Array.from({ length: this.options.size }, (_, n) => `s${n + 1}`);
   }
 
@@ -116,15 +113,11 @@ export class EmbeddedCluster {
     return this.running.find((server) => server.status().role === 'leader');
   }
 
-  check(holds: boolean, law: string, problem: string, ...values: readonly unknown[]): void {
-    const texts = values.map((item) =>
-      item instanceof Error ? item.message : JSON.stringify(item),
-    );
-    if (!holds) this.violation ??= `${law}: ${[problem, ...texts].join(' ')}`;
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.clock.schedule(ms, resolve));
+  override describe(): readonly string[] {
+    return this.running.map((server) => {
+      const { id, role, term, lastApplied } = server.status();
+      return `${id} is ${role} of term ${term} at ${lastApplied}`;
+    });
   }
 
   /** Makes a call at once, or from one of the server's next callbacks. */
@@ -174,6 +167,7 @@ export class EmbeddedCluster {
       clock,
       codec,
       transport,
+      store: this.snapshotFaults.wrap(id, store, () => internalsOf(server).actor.lastApplied),
       stateMachine: () => ledger(listener, onLead),
       link: options.link === 'server' ? slowLink : undefined,
       inspect: options.hasInspector ? listener : undefined,

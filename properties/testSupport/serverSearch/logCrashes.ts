@@ -1,7 +1,9 @@
 /**
  * The workload of the search `sessions` that crashes a log store between any two disk operations,
- * including those of its recovery, and compares it with a model.
+ * including those of its recovery, and compares it with a model. The store is also closed at any
+ * moment, any operation may fail, and files are damaged.
  */
+
 import * as fc from 'fast-check';
 import type { LogStore, Recovered, Write } from '../../../actors/store/logStore.js';
 import { segmentNumber } from '../../../actors/store/wal/walFormat.js';
@@ -10,15 +12,24 @@ import { entry, identity, nonZeroBytes } from '../../../actors/testSupport/walHi
 import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
+import { differenceOf } from '../actorSearch/nodeDifference.js';
 import { Dice } from '../runs/dice.js';
+import { CountingDisk, damaged } from './logFiles.js';
 
 /** Plays one run. Returns a description of what went wrong, if anything did. */
 export async function playLogCrashes(seed: number): Promise<string | undefined> {
   const dice = new Dice(seed);
+  const hasErrors = dice.oneIn(2);
   try {
     const test = new CrashTest(dice.list(1, 3, () => dice.pick([1, 2, Number.POSITIVE_INFINITY])));
-    for (const command of dice.sample(commands)) test.perform(command);
+    for (const command of dice.sample(commands)) {
+      test.perform(command);
+      if (!hasErrors || !dice.oneIn(6)) continue;
+      if (dice.oneIn(3)) test.restart();
+      else test.failOperation(dice.between(0, 8), dice.pick(['EIO', 'ENOSPC']));
+    }
     test.end();
+    for (let count = 0; count < 6; count++) test.openDamagedCopy(dice);
     test.compactAndClose();
     return undefined;
   } catch (error) {
@@ -84,6 +95,8 @@ interface State {
   readonly entries: readonly Entry[];
 }
 
+const injectedText = 'an injected error';
+
 const emptyState: State = { currentTerm: 0, votedFor: undefined, entries: [] };
 
 /**
@@ -94,7 +107,13 @@ export class CrashTest {
   readonly #segmentRecordsMax: readonly number[];
   readonly counts = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, restarted: 0 };
   #pendingOperations: (() => void)[] = [];
-  readonly #disk = new SectorDisk((_kind, _file, run) => this.#pendingOperations.push(run));
+  readonly #disk = new CountingDisk(
+    (_kind, _file, run) => this.#pendingOperations.push(run),
+    'the disk',
+    () => (this.#operationsUntilError-- === 0 ? this.#error : undefined),
+  );
+  #operationsUntilError = -1;
+  #error: Error | undefined;
   #store: LogStore | undefined;
   /**
    * The model state after each record since the last open. Recovery may return the durable state or
@@ -135,8 +154,48 @@ export class CrashTest {
     else this.#crash(command.sectorSeed);
   }
 
+  /** Makes one disk operation fail, after `count` others. */
+  failOperation(count: number, code: string): void {
+    this.#operationsUntilError = count;
+    this.#error = Object.assign(new Error(injectedText), { code });
+  }
+
+  /** Closes the store while its work is in flight, and opens the same object again. */
+  restart(): void {
+    const store = this.#store;
+    [this.#store, this.#isReceiving] = [undefined, false];
+    store?.close(() => {
+      check(this.#pendingOperations.length === 0, 'a closed store still uses its disk');
+      if (this.#error === undefined) this.#durableStateIndex = this.#states.length - 1;
+      this.#open(store);
+    });
+  }
+
+  /** A store on damaged files must recover the same state, or refuse them and change nothing. */
+  openDamagedCopy(dice: Dice): void {
+    const disk = new SectorDisk((_kind, _file, run) => run());
+    const image = damaged(this.#disk.image(), dice);
+    disk.restoreImage(image);
+    let hasEnded = false;
+    walStore({ disk, segmentBytes: 2048 }).open((error, recovered) => {
+      hasEnded = true;
+      if (error === undefined)
+        return check(
+          stateText(this.#withPrefix(recovered)) === stateText(this.#states[0]!),
+          'damage is accepted',
+        );
+      check(error.name === 'StoreDamaged', `damage is reported as ${error.message}`);
+      check(differenceOf('', disk.image(), image) === undefined, 'damaged files were changed');
+    });
+    check(hasEnded, 'a store on damaged files hangs');
+  }
+
   /** Runs all pending operations, crashes, and reopens the store. */
   end(): void {
+    this.#operationsUntilError = -1;
+    this.#runAll();
+    check(this.#store !== undefined, 'the store does not open again');
+    if (this.#error !== undefined) this.#store!.findRoom();
     this.#runAll();
     check(this.#durableStateIndex === this.#states.length - 1, 'a write never became durable');
     this.#crash(0);
@@ -231,18 +290,31 @@ export class CrashTest {
     const { index, term, stampMs } = covered.at(-1)!;
     const base = { index, term, stampMs };
     this.#snapshots.set(`${index} ${term}`, covered);
-    this.#store?.createSnapshot(base, (error, writer) => {
-      throwIfError(error);
+    const store = this.#store;
+    const hasFailed = (error: Error | undefined): boolean => {
+      if (error === undefined || store !== this.#store) return store !== this.#store;
+      this.#onError(error);
+      return true;
+    };
+    store?.createSnapshot(base, (error, writer) => {
+      if (hasFailed(error)) return;
       writer.write(nonZeroBytes(700), (writeError) => {
-        throwIfError(writeError);
+        if (hasFailed(writeError)) return;
         writer.commit((failure) => {
-          throwIfError(failure);
+          if (hasFailed(failure)) return;
+          // The reader stays open until the store closes.
+          store.openSnapshot(base, () => {});
           this.#snapshotIndex = Math.max(this.#snapshotIndex, index);
           this.counts.inPlace++;
           done(base);
         });
       });
     });
+  }
+
+  #onError(error: Error): void {
+    if (error.message !== injectedText) throw error;
+    this.restart();
   }
 
   #step(pick: number): void {
@@ -256,6 +328,7 @@ export class CrashTest {
 
   #crash(sectorSeed: number | undefined): void {
     this.#pendingOperations = [];
+    this.#disk.openFiles.clear();
     this.#store = undefined;
     this.#isReceiving = false;
     if (sectorSeed === undefined) this.#disk.kill();
@@ -271,9 +344,10 @@ export class CrashTest {
     this.#open();
   }
 
-  #open(): void {
-    const store = this.#createStore();
+  #open(store = this.#createStore()): void {
+    check(this.#disk.openFiles.size === 0, `${[...this.#disk.openFiles.values()].join()} is open`);
     store.open((error, recovered) => {
+      if (error?.message === injectedText) return this.#open();
       throwIfError(error);
       this.#check(recovered);
       this.#store = store;
@@ -283,7 +357,7 @@ export class CrashTest {
           this.#durableStateIndex = this.#stateIndexByWrite[number]!;
           this.counts.durable++;
         },
-        failed: throwIfError,
+        failed: (failure) => this.#onError(failure),
         room: () => {},
       });
     });
@@ -294,9 +368,7 @@ export class CrashTest {
     check((snapshot?.index ?? 0) >= this.#snapshotIndex, 'a snapshot is lost');
     check(base.index <= (snapshot?.index ?? 0), 'the log begins after its snapshot');
     if (base.index > 0) this.counts.dropped++;
-    const covered = snapshot && this.#snapshots.get(`${snapshot.index} ${snapshot.term}`)!;
-    const prefix = covered?.slice(0, base.index) ?? [];
-    const entries = [...prefix, ...recovered.entries];
+    const { covered, entries } = this.#withPrefix(recovered);
     const text = stateText({ ...recovered, entries });
     const position = this.#states.findLastIndex(
       (state) => stateText(withSnapshot(state, covered)) === text,
@@ -307,6 +379,14 @@ export class CrashTest {
     this.#durableStateIndex = 0;
     this.#snapshotIndex = snapshot?.index ?? 0;
     this.#commitIndex = this.#snapshotIndex;
+  }
+
+  /** Adds the entries that only the snapshot holds. */
+  #withPrefix(recovered: Recovered) {
+    const { snapshot, base } = recovered;
+    const covered = snapshot && this.#snapshots.get(`${snapshot.index} ${snapshot.term}`)!;
+    const prefix = covered?.slice(0, base.index) ?? [];
+    return { ...recovered, covered, entries: [...prefix, ...recovered.entries] };
   }
 
   #createStore(): LogStore {

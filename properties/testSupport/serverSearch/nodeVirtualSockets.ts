@@ -10,6 +10,7 @@ import { Duplex } from 'node:stream';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { Dice } from '../runs/dice.js';
 
+const createRealServer = net.createServer;
 const latencyMs = 0.25;
 const socketError = (code: string): Error => Object.assign(new Error(code), { code });
 
@@ -56,7 +57,12 @@ export class VirtualSockets {
     };
   }
 
-  readonly #connect = (options: { host: string; port: number; lookup: LookupFunction }): Duplex => {
+  readonly #connect = (
+    options: { host: string; port: number; lookup: LookupFunction } | string,
+  ): Duplex => {
+    // A folder's lock probes other sockets only if no store of this process holds the folder.
+    if (typeof options === 'string')
+      return Object.assign(new Duplex(), { setTimeout() {} }).destroy(socketError('ECONNREFUSED'));
     const { host, port, lookup } = options;
     const near = new VirtualSocket(this, port, port);
     const far = new VirtualSocket(this, port, ++this.#lastPort);
@@ -72,15 +78,25 @@ export class VirtualSockets {
 
   readonly #createServer = (accept: (socket: Duplex) => void): EventEmitter => {
     let boundPort = 0;
-    const server = Object.assign(new EventEmitter(), {
+    let lock: net.Server | undefined;
+    const server: EventEmitter & { listening: boolean } = Object.assign(new EventEmitter(), {
       listening: false,
-      listen: ({ port }: { port: number }, done: () => void): void => {
+      unref: () => lock?.unref(),
+      listen: (address: { port: number } | string, done: () => void): unknown => {
+        // The locks of a folder are Unix sockets, which stay real.
+        if (typeof address === 'string') {
+          lock = createRealServer(accept).on('error', (error) => server.emit('error', error));
+          return lock.listen(address, done);
+        }
+        const { port } = address;
         if (this.#listeners.has(port)) return void server.emit('error', socketError('EADDRINUSE'));
         this.#listeners.set(port, accept);
         [boundPort, server.listening] = [port, true];
         queueMicrotask(done);
+        return server;
       },
       close: (done: () => void): void => {
+        if (lock !== undefined) return void lock.close(done);
         this.#listeners.delete(boundPort);
         server.listening = false;
         queueMicrotask(done);

@@ -1,10 +1,12 @@
 /** The administration and the faults of `serverSearch.ts`. One action runs at a time. */
+
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { Dice } from '../runs/dice.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';
 import { addressOf } from './networks.js';
+import { ioError } from './snapshotFaults.js';
 
 const actions = [
   ...(['transfer', 'transfer', 'snapshot', 'add', 'remove', 'replace', 'move'] as const),
@@ -107,7 +109,9 @@ export class Operator {
   async #snapshot(server: LedgerServer): Promise<void> {
     const cluster = this.#cluster;
     const { lastApplied } = server.status();
-    const error = await errorOf(server.takeSnapshot());
+    const error = await errorOf(server.takeSnapshot()).catch((cause: Error) =>
+      cause === ioError ? cause : Promise.reject(cause),
+    );
     const mayBeBusy = cluster.options.settings.snapshotAfterEntries < 100;
     const isTrue = error === undefined ? server.status().snapshotIndex >= lastApplied : mayBeBusy;
     cluster.check(isTrue, law, `a snapshot at index ${lastApplied} got`, error);

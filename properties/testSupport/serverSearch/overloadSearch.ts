@@ -3,6 +3,7 @@
  * and calls arrive at a multiple of the capacity or in one burst. Every server and client has its
  * own clock. In a run with faults, only the outcomes are checked. A seed determines a run.
  */
+
 import { assign, createMachine } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
@@ -27,6 +28,7 @@ import { nextEventLoopTick } from '../../../testing/nodeTick.js';
 import { SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
 import { ManualClock } from '../manualClock.js';
 import { Dice } from '../runs/dice.js';
+import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { clusterName, inMemory } from './networks.js';
 
 const ids = ['s1', 's2', 's3'];
@@ -123,6 +125,7 @@ class OverloadRun {
     if (!hasFaults) await this.#overtakeQueue();
     this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
     await this.#checkLedger();
+    await assertNothingLingers(this.#clock, () => this.#servers.map(internalsOf));
     await Promise.all(this.#servers.map((server) => server.stop()));
   }
 

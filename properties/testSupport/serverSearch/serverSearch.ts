@@ -3,61 +3,18 @@
  * does. Requests and administration fall into one tick, and half of them come from listeners. Every
  * outcome is compared with the final ledger. A seed determines a run.
  */
-import { exactClock } from '../../../sim/time/exactClock.js';
-import { VirtualClock } from '../../../sim/time/virtualClock.js';
-import { nextEventLoopTick } from '../../../testing/nodeTick.js';
-import { beginVirtualGlobals } from '../../protocols/virtualGlobals.js';
+import { internalsOf } from '../../../actors/server.js';
+import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { EmbeddedCluster } from './embeddedCluster.js';
 import { drawActions, Operator } from './operatorProgram.js';
 import { Requests } from './requestPrograms.js';
 
-/** Every program must have ended by this time, in virtual ms. */
-const endMs = 60_000;
-const eventsPerMsMax = 100_000;
-
 /** Plays one run. Returns a description of what went wrong, if anything did. */
 export async function playServers(seed: number): Promise<string | undefined> {
-  const clock = new VirtualClock(eventsPerMsMax);
-  const cluster = new EmbeddedCluster(seed, exactClock(clock));
-  const { queueMicrotask } = globalThis as unknown as { queueMicrotask: unknown };
-  const restoreGlobals = beginVirtualGlobals({
-    ...cluster.clock,
-    random: () => cluster.dice.between(0, 999) / 1_000,
-    setTimer: (ms, run) => cluster.clock.schedule(ms, run),
-  });
-  // Promise jobs run between the events, so microtasks keep their real order.
-  Object.assign(globalThis, { queueMicrotask });
-  const restoreSockets = cluster.sockets.install();
-  try {
-    await runToEnd(cluster, clock, seed);
-  } finally {
-    restoreSockets();
-    restoreGlobals();
-  }
-  return cluster.violation;
-}
-
-async function runToEnd(
-  cluster: EmbeddedCluster,
-  clock: VirtualClock,
-  seed: number,
-): Promise<void> {
-  let stoppedMs = Number.POSITIVE_INFINITY;
-  runPrograms(cluster, seed).then(
-    () => (stoppedMs = clock.nowMs),
-    (error: unknown) => cluster.check(false, 'Whole Runs', 'a program threw:', error),
-  );
-  do await nextEventLoopTick();
-  while (cluster.violation === undefined && clock.hasEventBy(endMs) && clock.step());
-  const states = cluster.running.map((server) => {
-    const { id, role, term, lastApplied } = server.status();
-    return `${id} is ${role} of term ${term} at ${lastApplied}`;
-  });
-  cluster.check(stoppedMs <= endMs, 'Progress', `a program hangs, and ${states.join(', ')}`);
-  const lateMs = clock.nowMs - stoppedMs;
-  cluster.check(lateMs === 0, 'Clean Stop', `a timer fired ${lateMs} ms after the stop`);
+  const cluster = new EmbeddedCluster(seed);
+  await cluster.run(() => runPrograms(cluster, seed));
   cluster.check(cluster.openHookCount === 0, 'Clean Stop', 'a hook or a stream has not ended');
-  cluster.check(cluster.sockets.openCount === 0, 'Clean Stop', 'a socket is still open');
+  return cluster.violation;
 }
 
 async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void> {
@@ -77,11 +34,19 @@ async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void
   // The timers of aborted calls end meanwhile.
   await cluster.sleep(400);
   await requests.sendBurst();
+  await assertNothingLingers(cluster.clock, () => [
+    requests.client,
+    ...cluster.running.map(internalsOf),
+  ]);
   await requests.client.stop();
-  await operator.settle();
+  const { unappliedBytes } = internalsOf(await operator.settle()).actor;
+  cluster.checkEqual('Nothing Lingers', 'the unapplied bytes of the leader', unappliedBytes, 0);
   const local = { consistency: 'local' } as const;
   const ledgers = await Promise.all(cluster.running.map((server) => server.query(0, local)));
   cluster.check(new Set(ledgers.map(String)).size === 1, 'Equal State', 'they have', ledgers);
   requests.checkAgainst(ledgers[0]!);
   await Promise.all([...cluster.servers.values()].map((server) => server.stop()));
+  await cluster.sleep(1);
+  for (const [id, { size }] of cluster.snapshotFaults.openFiles)
+    cluster.check(size === 0, 'Clean Stop', `${id} has not closed a snapshot`);
 }

@@ -3,8 +3,10 @@ import type { LogAhead, UpcomingEntry } from '../../../actors/applying/logAhead.
 import { type Decision, parseSystemCommand } from '../activities/systemCommand.js';
 import { storedKindOf } from '../state/commandCodec.js';
 
-/** How many entries one call of `scan` reads. */
-const entriesPerScanMax = 4_096;
+export const decisionLimits = {
+  /** How many entries one call of `scan` reads. */
+  entriesPerScanMax: 4_096,
+} as const;
 /** How often a server that waits for a decision looks at its log and its role, in ms. */
 const pollMs = 50;
 
@@ -77,7 +79,7 @@ export class Decisions<D extends Decision> {
       this.#log.entryAt(last.index)?.term === last.term;
     if (isIntact) from = last.index + 1;
     else this.#clear();
-    for (let index = from; index < from + entriesPerScanMax; index++) {
+    for (let index = from; index < from + decisionLimits.entriesPerScanMax; index++) {
       const entry = this.#log.entryAt(index);
       // All decisions on an entry precede those that begin at later ones.
       const isPast = isOrdered && (this.#found.at(-1)?.command.index ?? 0) > nextIndex;

@@ -346,7 +346,8 @@ class Sharded<C, R, Q, A> {
         for (const chunk of chunks) restorer.push(chunk);
         restorer.finish();
       },
-      beginRestore: () => this.#beginRestore(),
+      // The searches reach this object through its bound method.
+      beginRestore: this.#beginRestore.bind(this),
       lead: (leaderContext) => {
         machine.whenRouting?.(
           leaderRouter({

@@ -2,6 +2,7 @@
  * The programs of the search `shards`: `ShardedClient`, `moveShards` and `planShards` with their
  * promises, against groups on the abstract log. `clientCalls.ts` checks the outcomes.
  */
+
 import { AsyncClient, type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
@@ -27,6 +28,8 @@ import { exactClock } from '../../../../sim/time/exactClock.js';
 import { oneOwner, statusView } from '../../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../../laws/shards/perGroupLaws.js';
 import { joinEvent } from '../../../shards/planCommands.js';
+import { Violated } from '../../actorSearch/clientWorld.js';
+import { assertNothingLingers } from '../../runs/nodeLeftovers.js';
 import { shardDirections } from '../shardSearch/runShardSchedule.js';
 import { ledMs } from '../shortRuns/shortRun.js';
 import {
@@ -64,6 +67,8 @@ class ClientPrograms {
   /** The two clients of the drawn calls, and then the operator's. */
   readonly #clients: readonly Client[];
   readonly #calls: Promise<EndedCall>[] = [];
+  /** The state machine of each server's latest start. */
+  readonly #machines = new Map<string, object>();
   readonly #isCalm: boolean;
   #stoppedGroup: string | undefined;
   /** Whether a step may have settled a promise. */
@@ -81,13 +86,16 @@ class ClientPrograms {
     this.#groups = new SimulatedGroups({
       schedule,
       seed,
-      stateMachine: ({ group, id, execute }) =>
-        sharded(watchedLists, {
+      stateMachine: ({ group, id, execute }) => {
+        const machine = sharded(watchedLists, {
           group,
           isFirst: group === schedule.groups[0],
           neighbours: { execute },
           probe: plan && probe,
-        })(id),
+        })(id);
+        this.#machines.set(`${group} ${id}`, machine);
+        return machine;
+      },
       directions: shardDirections,
       laws: perGroupLaws,
       groupsLaws: [oneOwner(statusView(watchedShardCount))],
@@ -119,7 +127,11 @@ class ClientPrograms {
   async play(): Promise<string | undefined> {
     let hasEnded = false;
     void this.#main()
-      .catch((error: unknown) => `${clientLawNames.errors}: the operator got ${String(error)}`)
+      .catch((error: unknown) =>
+        error instanceof Violated
+          ? error.message
+          : `${clientLawNames.errors}: the operator got ${String(error)}`,
+      )
       .then((failure) => {
         hasEnded = true;
         this.#failure ??= failure;
@@ -148,6 +160,7 @@ class ClientPrograms {
     if (plan !== undefined) await this.#retire(plan.leaving);
     else if (this.#isCalm && timeoutMs === undefined) await this.#transactWithoutGroup();
     const finalLists = await this.#clients[1]!.read(allShards.map((shard) => ({ shard })));
+    await assertNothingLingers(this.#clock, () => [...this.#clients, ...this.#machines.values()]);
     const mayTimeOut = !this.#isCalm || timeoutMs !== undefined;
     return checkCalls({ calls: ended, finalLists, isBatching: batching === true, mayTimeOut });
   }
