@@ -17,10 +17,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { globSync } from 'tinyglobby';
 import { packageModules } from '../bundling/packageModules.js';
 import { loadCoverage } from '../search/branchCoverage.js';
-import { compiledUrl, projectUrl } from '../search/measuredCode.js';
+import { compiledUrl, coreFolders, projectUrl } from '../search/measuredCode.js';
 import { executionsOf, mutatedModule, type SampledMutant } from './mutantSample.js';
 
 export type TestVerdict =
@@ -33,7 +32,11 @@ const slowFilesMax = 2;
 
 export class SampleTests {
   readonly #coverages = loadCoverage('tests');
-  readonly #testFiles = globSync('**/*.test.ts', { cwd: project, ignore: '**/node_modules' });
+  readonly #testFiles = [...coreFolders, 'properties/'].flatMap((folder) =>
+    readdirSync(path.join(project, folder), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.test.ts'))
+      .map((name) => folder + name),
+  );
   readonly #chosenFiles: readonly string[] | undefined;
   readonly #copy: string;
   /** Whether each set of test files passes without a mutant. */

@@ -2,6 +2,7 @@
  * Programs that use `actor`: `execute`, `send`, change feeds, callbacks, failure, `retry`,
  * `forget`, expiry, lists and timeouts.
  */
+
 import {
   type AnyActor,
   type AnyEventObject,
@@ -19,6 +20,7 @@ import type { ActorConnection } from '../../../services/replicated/changes/follo
 import { copyJson } from '../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { now } from '../../../services/replicated/sandbox/stepContext.js';
+import { atLevel } from '../../../services/replicated/testSupport/atLevel.fixture.js';
 import { observe } from '../../../services/replicated/testSupport/virtualWeb.fixture.js';
 import type { Dice } from '../runs/dice.js';
 import {
@@ -290,7 +292,8 @@ async function callFromListeners(world: World): Promise<void> {
 }
 
 export const ledgerScenario = (dice: Dice): ClientScenario => ({
-  stateMachine: machines,
+  // A cluster with servers of an earlier release stays at their feature level.
+  stateMachine: dice.oneIn(2) ? machines : atLevel(dice.pick([4, 5, 5, 6]), machines),
   limits: dice.pick([{}, { changesMax: 3 }, { changesLengthMax: 2_000 }, { eventsMax: 2 }]),
   programs: {
     'Actors Send and See in Order': sendAndWatch,

@@ -128,12 +128,11 @@ export const storageMutants: readonly Mutant[] = [
     text: replaceIn('actors/startup.ts', 'if (identity.serverId === id)', 'if (true)'),
   },
   {
-    id: 'transfer-stays-open',
-    bug: 'A snapshot stays open after its transfer has become needless.',
+    id: 'watch-bytes-leak',
+    bug: 'A watch that has ended still counts against the memory for watches.',
     breaks: ['Nothing Lingers'],
     searchSpace: 'sessions',
-    unitTest: 'actors/serverActorInstalling.test.ts',
-    text: replaceIn('actors/serverActor.ts', 'this.#snapshots.endUnusedTransfers(after);', ''),
+    text: replaceIn('actors/transport/watches.ts', 'this.#queryByteCount -=', 'void'),
   },
   {
     id: 'folder-unlocked',

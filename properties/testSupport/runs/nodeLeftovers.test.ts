@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { globSync } from 'tinyglobby';
 import { expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
@@ -35,10 +34,14 @@ it('the parts of a sharded machine are reachable', () => {
 
 it('every checked field exists', () => {
   const cwd = fileURLToPath(new URL('../../..', import.meta.url));
-  const patterns = ['{actors,services/sharding,services/replicated}/**/*.ts', '!**/*.test.ts'];
-  const classes = globSync(patterns, { cwd, absolute: true }).flatMap(
-    (file) => readFileSync(file, 'utf8').match(/(?<=^(?:export )?class ).*?^\}/gmsu) ?? [],
+  const files = ['actors/', 'services/sharding/', 'services/replicated/'].flatMap((folder) =>
+    readdirSync(cwd + folder, { recursive: true, encoding: 'utf8' }).map((it) => cwd + folder + it),
   );
+  const classes = files
+    .filter((file) => /(?<!\.test)\.ts$/u.test(file))
+    .flatMap(
+      (file) => readFileSync(file, 'utf8').match(/(?<=^(?:export )?class ).*?^\}/gmsu) ?? [],
+    );
   const missing = checkedFields.filter((label) => {
     const [name, field] = label.split('.');
     const declaration = new RegExp(`^${name}\\b.*\\n  (?:readonly )?${field}[:! ]`, 'su');

@@ -1,5 +1,5 @@
 /**
- * The invariant Nothing Lingers: once all calls have ended, the queues, counters and flags of work in
+ * The invariant Nothing Lingers: after the last call, the queues, counters and flags of work in
  * progress are back at rest. A forgotten release or reset changes no outcome of a short run, but it
  * leaks memory, or blocks the work after it.
  */

@@ -1,7 +1,7 @@
 /**
  * Reads the fields of all objects that a root reaches, including private ones, so that an invariant
  * needs no accessor in shipped code. Like a debugger's console, the inspector may evaluate `a.#b`
- * outside the class. Variables of closures stay hidden, but a bound private method leads to its object.
+ * outside the class. Closures stay hidden, but a bound private method leads to its object.
  */
 import { Session } from 'node:inspector';
 

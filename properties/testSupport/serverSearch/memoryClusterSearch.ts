@@ -1,5 +1,5 @@
 /**
- * The workload of the search `sessions` that uses `createCluster`. Commands, queries and watches are
+ * The workload of the search `sessions` that uses `createCluster`. Calls and watches are
  * in flight while servers are added, removed and stopped. A majority stays, so no call may fail.
  */
 import { delay, firstValueFrom, timer } from 'rxjs';

@@ -11,7 +11,8 @@ import { StoredCharts } from '../state/storedCharts.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { chartSetOf } from '../upgrades/skeleton.js';
-import { importShards } from './shardTransfer.js';
+import { shardOf } from './shardsOfRequest.js';
+import { importShards, lastShardThatFits, measureShards } from './shardTransfer.js';
 
 it('keeps fencing tokens rising if a group passes shards on as soon as they arrive', () => {
   const create = replicate({ idle: createMachine({}) });
@@ -115,4 +116,15 @@ it('a destination reads the ids as they arrive, with the same result as after a 
   });
   expect(prepared!.snapshot).toBe(restored!.snapshot);
   expect(prepared!.takenBytes).toBeLessThan(restored!.takenBytes / 100);
+});
+
+it('a move takes the shards that fit its size, and at least one', () => {
+  const log = new InstancesLog(createMachine({}));
+  for (const key of ['a', 'b']) log.send({ type: 'look' }, 0, key);
+  const [a, b] = [shardOf('m', 'a'), shardOf('m', 'b')];
+  const range = { first: Math.min(a, b), last: Math.max(a, b) };
+  const { store } = log.instances[attachSearch]();
+  const { bytes } = measureShards(store, range);
+  const ends = [bytes, bytes - 1, 0].map((bytesMax) => lastShardThatFits(store, range, bytesMax));
+  expect(ends).toEqual([range.last, range.last - 1, range.first]);
 });

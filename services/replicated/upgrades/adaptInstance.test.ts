@@ -491,3 +491,21 @@ it('a migration keeps the order in which parallel states take eventless transiti
   instance.send({ type: 'go' });
   expect(instance.snapshot.context.log).toBe('ba');
 });
+
+describe('an upgrade is refused', () => {
+  it('if a new delay needs the event that entered its state', () => {
+    const delays = { limit: ({ event }: any) => event.order.waitMs };
+    const next = chart({ open: { after: { limit: 'over' } } }, { delays });
+    expect(() => upgrade(running(chart({ open: {} })), next)).toThrow('without an event');
+  });
+
+  it('if the history of a child names a state that is gone', () => {
+    const parentOf = (step: string) => {
+      const states = { [step]: {}, last: { type: 'history' } };
+      const child = chart({ open: { initial: step, states, after: { 10: 'over' } } });
+      return chart({ open: { invoke: { src: 'child' } } }, { actors: { child } });
+    };
+    expect(() => upgrade(running(parentOf('a')), parentOf('a'))).not.toThrow();
+    expect(() => upgrade(running(parentOf('a')), parentOf('b'))).toThrow('its new chart lacks');
+  });
+});

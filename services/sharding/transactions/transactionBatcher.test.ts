@@ -164,3 +164,27 @@ it('transactions that exceed the size of one batch are split, and each commits o
   // Four transactions run alone, and the others in pairs.
   expect(beginCount()).toBe(7);
 });
+
+it.each([
+  [1, 'notDone', 4],
+  [3, 'unknown', 5],
+])(
+  'if a group falls silent after round %i, a batch is %s and is not repeated',
+  (rounds, type, begins) => {
+    // Four transactions run alone, and the others share a batch.
+    const batch = Array.from({ length: 10 }, (_, shard) => append(shard, 'x')).slice(4);
+    clock.advance(rounds * roundMs);
+    unresponsiveGroup = 'b';
+    clock.advance(3 * timeoutMs);
+    expect(batch).toMatchObject(batch.map(() => ({ now: { type } })));
+    expect(beginCount()).toBe(begins);
+  },
+);
+
+it('only the steps of a transaction that has begun go ahead of other commands', () => {
+  const orders = ['run', 'begin', 'hold', 'decide', 'end', 'close'];
+  const [commands, parts] = [[{ shard: 0, text: '' }], []];
+  const isUrgent = (order: string) =>
+    groups['a']!.isUrgent!(codec.order({ order, commands, parts } as never));
+  expect(orders.filter(isUrgent)).toEqual(['hold', 'decide', 'end', 'close']);
+});

@@ -12,6 +12,16 @@ describe('TextReceipts', () => {
     outcomes: [],
   });
 
+  it('of the shards that stay survive a move', () => {
+    const [receipts, kept] = [new TextReceipts(), receiptOf('a', 'm/stays')];
+    receipts.add(kept);
+    const { bytes } = receipts;
+    receipts.add(receiptOf('a'));
+    receipts.removeWhere((address) => address === 'm/k');
+    expect([receipts.get('m/stays', 'a'), receipts.get('m/k', 'a')]).toEqual([kept, undefined]);
+    expect([[...receipts.freeze()], receipts.bytes]).toEqual([[kept], bytes]);
+  });
+
   it('expire after a day, without changing a frozen view', () => {
     const receipts = new TextReceipts();
     receipts.add(receiptOf('a'));
