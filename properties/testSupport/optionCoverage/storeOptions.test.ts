@@ -56,9 +56,13 @@ const founding = notDrawn('The simulator prepares its folders itself. Tests: cli
 
 const flags: Table = {
   ...each('id, cluster, data', naming),
-  ...each('port, redis, listen, announce, address, web', address),
-  ...each('password, password-file, acl-file, redis-without-password', access),
+  ...each('port, redis, admin, listen, announce, address, web', address),
+  ...each(
+    'password, password-file, acl-file, redis-without-password, admin-without-password',
+    access,
+  ),
   ...each('redis-tls-cert, redis-tls-key, redis-tls-client-ca, client-token-file', encryption),
+  ...each('admin-tls-cert, admin-tls-key, admin-tls-client-ca', encryption),
   ...each('tls-ca, tls-cert, tls-key, tls-client-ca, plain-text-beyond-loopback', encryption),
   ...each('log-format, log-level, protocol-trace', observing),
   ...each('http, http-hosts, http-peers, http-token, http-token-file', address),
