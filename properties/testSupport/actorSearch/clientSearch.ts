@@ -28,6 +28,7 @@ import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js'
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
 import { Dice } from '../runs/dice.js';
+import { leadChecked } from '../runs/formerLeaders.js';
 import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { accountScenario } from './accountPrograms.js';
 import { activityScenario } from './activityPrograms.js';
@@ -131,7 +132,7 @@ export async function playClients(seed: number): Promise<string | undefined> {
       lead(context) {
         if (faults.hasBegun && !faults.explain(cluster.clock.monotonicMs()))
           fail(new Violated('Elections Need a Cause', `${id} leads term ${context.term}`));
-        return machine.lead!(context);
+        return leadChecked(context, (it) => machine.lead!(it), fail);
       },
       snapshotNeed: (index) =>
         machine.snapshotNeed!(index) ??

@@ -1,4 +1,5 @@
 /** Simulated processes of `serve --machines` with two groups, for programs that await promises. */
+
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
@@ -29,6 +30,7 @@ import { KvOperator } from '../../kv/kvOperator.js';
 import { joinEventFor } from '../../kv/kvSchedules.js';
 import { launchKvProcess } from '../../kv/simulatedProcess.js';
 import { patient, Violated } from '../actorSearch/clientWorld.js';
+import { leadChecked } from '../runs/formerLeaders.js';
 
 export const groupNames = ['main', 'main/2'] as const;
 
@@ -211,10 +213,10 @@ export class MachineCluster {
     const create = (...args: Parameters<typeof machines>) => {
       const [instances, group] = [machines(...args) as unknown as Instances, groups.shift()!];
       const lead = instances.lead.bind(instances);
-      instances.lead = (...leadArgs) => {
+      instances.lead = (leaderContext) => {
         this.#leaders.set(group, instances);
         this.#options.onLeader?.(group, site.number);
-        return lead(...leadArgs);
+        return leadChecked(leaderContext, lead, (violation) => this.fail(violation));
       };
       objects.push(instances);
       return instances;

@@ -29,6 +29,7 @@ import { oneOwner, statusView } from '../../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../../laws/shards/perGroupLaws.js';
 import { joinEvent } from '../../../shards/planCommands.js';
 import { Violated } from '../../actorSearch/clientWorld.js';
+import { leadChecked } from '../../runs/formerLeaders.js';
 import { assertNothingLingers } from '../../runs/nodeLeftovers.js';
 import { shardDirections } from '../shardSearch/runShardSchedule.js';
 import { ledMs } from '../shortRuns/shortRun.js';
@@ -94,7 +95,8 @@ class ClientPrograms {
           probe: plan && probe,
         })(id);
         this.#machines.set(`${group} ${id}`, machine);
-        return machine;
+        const fail = ({ message }: Violated) => void (this.#failure ??= message);
+        return { ...machine, lead: (it) => leadChecked(it, (own) => machine.lead!(own), fail) };
       },
       directions: shardDirections,
       laws: perGroupLaws,
