@@ -184,11 +184,11 @@ const sessionWorkloads = [
 ];
 
 /** One seed in this many plays an overload, which takes much longer than the other workloads. */
-const overloadInterval = 23;
+const overloadInterval = 13;
 
 /** One seed in `hostInterval` takes the next of these, which are also long. */
 const hostWorkloads = [playHosts, playDevServer, playTls, playMemoryCluster];
-const hostInterval = 5;
+const hostInterval = 9;
 
 function playSessionWorkload(seed: number): Promise<string | undefined> {
   if (seed % overloadInterval === 1) return playOverload(seed);

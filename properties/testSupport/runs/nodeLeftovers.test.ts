@@ -27,7 +27,11 @@ it('a private counter that does not return to zero is reported', async () => {
 });
 
 it('the parts of a sharded machine are reachable', () => {
-  const machine = sharded(watchedLists(), { group: 'g', neighbours: { execute: async () => [] } });
+  const machine = sharded<any, any, any, any>(watchedLists(), {
+    group: 'g',
+    isFirst: true,
+    neighbours: { execute: async () => [] },
+  });
   const labels = reachableFields([machine], new Set()).map(([label]) => label);
   expect(labels).toContain('LockTable.#locks');
 });

@@ -26,7 +26,7 @@ const ofRequests: FieldsByClass = {
   GroupCommit: '#waiting #cancelTimeout',
   LoadShedder: '#waitingCount',
   LocalSnapshots: '#writer #isInProgress',
-  LookAhead: '#entriesToAppend #isCommitUnannounced',
+  LookAhead: '#entriesToAppend',
   Mailbox: '#events #pendingProposals #isBusy #isFlushDeferred',
   PendingProposals: '#proposalsByIndex',
   ReadQueue: '#queuedReads #inFlightReads #confirmedBatches',
@@ -109,8 +109,17 @@ export const checkedFields: readonly string[] = [
 
 /** These classes are large, or lead to objects that are dead or out of date. */
 const opaque: ReadonlySet<string> = new Set([
-  ...['StateMachine', 'StateNode', 'Subject', 'SpeculativeStore', 'MemoryNetwork'],
-  ...['VirtualClock', 'VirtualSocket', 'SimulatedGroups', 'Simulation', 'Network', 'Endpoint'],
+  'StateMachine',
+  'StateNode',
+  'Subject',
+  'SpeculativeStore',
+  'MemoryNetwork',
+  'VirtualClock',
+  'VirtualSocket',
+  'SimulatedGroups',
+  'Simulation',
+  'Network',
+  'Endpoint',
 ]);
 
 function isAtRest(value: unknown): boolean {

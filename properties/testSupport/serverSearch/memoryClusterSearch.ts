@@ -79,9 +79,10 @@ async function changeMembers(node: VirtualNode, cluster: LedgerCluster, id: stri
   const before = [...cluster.servers.values()];
   const [add, remove] = [[id], node.dice.subset(0, 1, before).map((server) => server.id)];
   let expected = before.map((server) => server.id);
-  if (node.dice.oneIn(4))
+  const kind = node.dice.pick(['invalid', 'aborted', 'valid', 'valid', 'valid']);
+  if (kind === 'invalid')
     await node.checkRejects(law, cluster.changeMembers({ add, remove: ['s9'] }), /REFUSED/u);
-  else if (node.dice.oneIn(4)) {
+  else if (kind === 'aborted') {
     const signal = AbortSignal.abort(new Error('too late'));
     await node.checkRejects(law, cluster.changeMembers({ add }, { signal }), /too late/u);
   } else if (before.length < 7) {

@@ -17,7 +17,11 @@ const unfitLaw = 'Unfit Charts Change Nothing';
 
 /** Plays one run. Returns a description of what went wrong, if anything did. */
 export function playDevServer(seed: number): Promise<string | undefined> {
-  const [node, lines, { error }] = [new VirtualNode(seed), [] as string[], console];
+  const [node, lines, error] = [
+    new VirtualNode(seed),
+    [] as string[],
+    Reflect.get(console, 'error'),
+  ];
   console.error = (line) => lines.push(String(line));
   return node.run(() => new DevRun(node, lines).play()).finally(() => (console.error = error));
 }
