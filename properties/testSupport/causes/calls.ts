@@ -96,6 +96,8 @@ function isFailureExplained(causes: Causes, history: readonly Operation[], call:
         load.some(({ client, stop, at }) => stop && client === call.client && at <= call.untilMs)
       );
     case 'overloaded': {
+      // A leader refuses a call that is about to time out. That delay needs its own cause.
+      if (lengthOf(call) > Math.max(healthyMsMax, call.timeoutMs / 2)) return true;
       const { unansweredMax = Infinity, unansweredBytesMax = Infinity } = clients;
       // These include the refused request, but not one that opens the session.
       const open = history.filter(

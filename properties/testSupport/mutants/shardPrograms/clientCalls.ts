@@ -121,6 +121,8 @@ const checkError: Check = (call, { mayTimeOut }) => {
   )
     return `took ${tookMs} ms`;
   if (code === 'RAFT_TIMEOUT' && (mayTimeOut || tookMs + 1 >= timeoutMs)) return undefined;
+  // A leader refuses a call that is about to time out.
+  if (code === 'RAFT_OVERLOADED' && tookMs >= timeoutMs / 2) return undefined;
   if ((code === 'RAFT_ABORTED' || error === abortReason) && tookMs + 1 >= abortAfterMs)
     return undefined;
   const isExpected = expectedErrorOf(call)?.(error) ?? call.results !== undefined;
