@@ -137,3 +137,7 @@ it.each([
 ])('invoking %s needs no option', (_, src) => {
   expect(validateMachine('order', createMachine({ invoke: { src: src as never } }))).toEqual([]);
 });
+
+it.each([undefined, null, 1, { states: {} }])('refuses %j as a machine by its name', (order) => {
+  expect(() => replicate({ order } as never)).toThrow('order is not a machine');
+});

@@ -31,6 +31,8 @@ export function validateMachine(
   machine: AnyStateMachine,
   effects?: 'leader',
 ): readonly Finding[] {
+  if (!isMachine(Object(machine)))
+    throw new TypeError(`${name} is not a machine: pass the result of createMachine`);
   return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
 }
 
