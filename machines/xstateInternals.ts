@@ -52,7 +52,11 @@ export function inertScope(
 
 /** Gives a root actor a parent that never runs, so that `sendParent` has a target. Returns it. */
 export function giveIdleParent(actor: AnyActorRef): AnyActorRef {
-  return (internalsOf(actor)._parent = createEmptyActor());
+  return (internalsOf(actor)._parent = Object.assign(createEmptyActor(), { isIdleParent: true }));
+}
+
+export function isIdleParent(actor: unknown): boolean {
+  return Object(actor).isIdleParent === true;
 }
 
 /** Lets the steps of an inert scope register a `systemId` again. No actor releases it there. */

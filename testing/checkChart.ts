@@ -82,9 +82,9 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   readonly counterexample: Counterexample<M> | undefined;
   readonly warnings: readonly string[];
   /**
-   * What the verdict takes for granted of side effects, which do not run, such as `bus.emit causes
-   * no error`. Absent if there is nothing, or if an invariant forbids the status `error`: the
-   * search is incomplete instead.
+   * What the verdict takes for granted, such as `bus.emit causes no error` or `the machine has a
+   * parent`. Absent if there is nothing. If an invariant forbids the status `error`, a side effect
+   * that needs an assumption makes the search incomplete instead.
    */
   readonly assumptions?: readonly string[];
 }
@@ -213,8 +213,16 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   if (deadEnd !== undefined) tried.push(deadEnd);
   for (const failure of tried) {
     const snapshot = confirmation.snapshotOf(failure);
-    counterexample = snapshot && counterexampleOf(failure, model.lines, snapshot);
-    if (counterexample !== undefined) break;
+    if (snapshot === undefined) continue;
+    const events = failure.path.steps.map((step) => model.withNeededPayload(step));
+    if (events.every((it) => it !== undefined)) {
+      counterexample = counterexampleOf(failure, events, model.lines, snapshot);
+      break;
+    }
+    const { type } = failure.path.steps[events.indexOf(undefined)]!.event;
+    const gap = `an action needs a payload of ${type}; list examples in \`events\``;
+    model.proofGaps.add(gap);
+    warnings.add(gap);
   }
   counterexample ??= confirmedByChildren(machine, options as never, tried);
   if (counterexample === undefined && candidates.length > 0)
@@ -232,7 +240,7 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     states,
     counterexample,
     warnings: warnings.messages,
-    ...(model.assumptions.length > 0 && { assumptions: model.assumptions }),
+    ...(model.assumptions.size > 0 && { assumptions: [...model.assumptions] }),
   };
 }
 
@@ -358,6 +366,7 @@ function statesThatReach(
 
 function counterexampleOf(
   failure: Failure,
+  events: readonly EventObject[],
   transitionNames: readonly string[],
   snapshot: AnyMachineSnapshot,
 ): Counterexample<any> {
@@ -368,7 +377,10 @@ function counterexampleOf(
   return {
     property,
     message: failureText(failure),
-    events: replayOf(path),
+    events: replayOf({
+      initial,
+      steps: steps.map((step, index) => ({ ...step, event: events[index]! })),
+    }),
     snapshot,
     transitions: counter.result(transitionNames, 0, true).transitions,
     active: activeStateNodes(snapshot)

@@ -115,7 +115,11 @@ export class Confirmation {
       const model = new AuditedModel(this.#machine, { ...this.#options, children: true });
       for (const type of this.#model.listedTypes) model.listedTypes.add(type);
       let state = model.initialState();
-      for (const event of replayOf(path)) state = stepOf(model, state, event);
+      for (const event of replayOf(path)) {
+        const step = stepOf(model, state, event);
+        if (model.withNeededPayload(step) !== step.event) return true;
+        state = step;
+      }
       return (state as AuditedState).mayHaveThrown;
     } catch {
       return false; // The path needs a listed result of another child, so the replay decides.
@@ -183,6 +187,10 @@ export class Confirmation {
       failure.problem !== 'does not hold' ||
       steps.some(({ event, clock }) => clock.nowMs > 0 || parseBuiltInEvent(event.type));
     const expected = (steps.at(-1) ?? path.initial).snapshot;
+    const completed = steps.map((it) => ({
+      ...it,
+      event: this.#model.withNeededPayload(it) ?? it.event,
+    }));
     let readCount = 0;
     const platform = new ModelPlatform({
       seed,
@@ -191,11 +199,11 @@ export class Confirmation {
     });
     try {
       return platform.runStep(0, () => {
-        const snapshot = this.#run(steps, path.length, dryRun, platform);
+        const snapshot = dryRun.runSteps(() => this.#run(completed, path.length, dryRun, platform));
         const fails =
           snapshot?.status === expected.status &&
           snapshot.matches(expected.value) &&
-          !dryRun.copy(condition)(snapshot);
+          !dryRun.runSteps(() => dryRun.copy(condition)(snapshot));
         return fails && !dryRun.isUnreliable
           ? { snapshot, dryRun, readCount: readCount + dryRun.drawCount }
           : undefined;
@@ -375,7 +383,7 @@ function recursWithOtherSeeds(
 }
 
 /** Returns the events and waits of a path, in the form that `testEvents` replays. */
-export function replayOf({ initial, steps }: SearchPath): EventObject[] {
+export function replayOf({ initial, steps }: Pick<SearchPath, 'initial' | 'steps'>): EventObject[] {
   return steps.flatMap(({ event, clock, isTimer }, index) => {
     const afterMs = clock.nowMs - (steps[index - 1] ?? initial).clock.nowMs;
     return afterMs > 0 && isTimer !== true ? [waitOf(afterMs), event] : [event];

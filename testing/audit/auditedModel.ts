@@ -21,10 +21,13 @@ import type {
 import {
   activeStateNodes,
   type BoundAction,
+  type BuiltInActionParams,
+  builtInActionTypes,
   hostedActor,
   implementationsOf,
   invokedSources,
   isCallbackLogic,
+  isIdleParent,
   isPromiseLogic,
 } from '../../machines/xstateInternals.js';
 import { namesText } from '../../properties/warnings.js';
@@ -59,6 +62,14 @@ export interface AuditedState extends ModelState {
   /** Whether an action or callback on the path has failed its dry run. */
   readonly mayHaveThrown: boolean;
   readonly effects: EffectHistory | undefined;
+  readonly guess: PayloadGuess | undefined;
+}
+
+/** The unlisted event of a step, with the checks that may have guessed its payload. */
+interface PayloadGuess {
+  readonly event: EventObject;
+  readonly checks: (() => void)[];
+  passing?: EventObject | undefined;
 }
 
 /** A chart's first steps are repeated often, to notice a random guard in a small chart too. */
@@ -90,7 +101,7 @@ export class AuditedModel implements Model {
   /** The gaps that prevent a proof, but no counterexample, such as an object that is passed on. */
   readonly proofGaps = new Set<string>();
   /** What the search takes for granted of the code that did not run. */
-  assumptions: readonly string[] = [];
+  readonly assumptions = new Set<string>();
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
   readonly platform = new ModelPlatform({
@@ -122,6 +133,7 @@ export class AuditedModel implements Model {
   readonly #countsByTransitions = new Map<string, number>();
   #initial: AuditedState | undefined;
   #actions: BoundAction[] = [];
+  #guess: PayloadGuess | undefined;
   #stepCount = 0;
   #hasSkippedEffect = false;
   #mayHaveThrown = false;
@@ -171,7 +183,23 @@ export class AuditedModel implements Model {
     if (typeof this.#options.events === 'function')
       for (const item of valueKey(event, (part) => (isActor(part) ? 0 : undefined)).references)
         if (typeof item === 'object' && !this.#references.has(item)) this.#references.set(item, 0);
-    return this.#audit(event.type, state as AuditedState, () => this.inner.step(state, event));
+    const unlisted = this.listedTypes.has(event.type) ? undefined : event;
+    if (unlisted !== undefined) this.#errors.addUnlisted(unlisted);
+    return this.#audit(
+      event.type,
+      state as AuditedState,
+      () => this.inner.step(state, event),
+      unlisted,
+    );
+  }
+
+  /** Returns the event of a step with the payload that its effects need, if one can be found. */
+  withNeededPayload(step: ModelState & { readonly event: EventObject }): EventObject | undefined {
+    const { guess } = step as ModelState as AuditedState;
+    if (guess?.event !== step.event) return step.event;
+    return (guess.passing ??= this.#errors.findPassing(step.event, () => {
+      for (const check of guess.checks) check();
+    }));
   }
 
   fireNextTimer(state: ModelState): ModelState {
@@ -324,7 +352,13 @@ export class AuditedModel implements Model {
     for (const child of sources) if (isMachine(child)) this.#addMachine(child);
   }
 
-  #audit(cause: string, before: AuditedState | undefined, step: () => ModelState): AuditedState {
+  #audit(
+    cause: string,
+    before: AuditedState | undefined,
+    step: () => ModelState,
+    unlisted?: EventObject,
+  ): AuditedState {
+    this.#guess = unlisted && { event: unlisted, checks: [] };
     this.#hasSkippedEffect = false;
     this.#mayHaveThrown = before?.mayHaveThrown === true;
     this.#actions = [];
@@ -366,6 +400,7 @@ export class AuditedModel implements Model {
       text: key.text,
       mayHaveThrown: this.#mayHaveThrown,
       effects: this.#errors.history,
+      guess: this.#guess,
       identities: this.#options.abstract === undefined ? this.#identitiesOf(key) : '',
       isDoubtful: before?.isDoubtful === true || this.#hasSkippedEffect,
     };
@@ -406,12 +441,11 @@ export class AuditedModel implements Model {
   #checkErrors(outsideNames: readonly string[], forbidsErrors: () => boolean): void {
     const unproven = [...this.#unproven];
     if (outsideNames.length + unproven.length === 0) return;
-    if (!forbidsErrors())
-      this.assumptions = [
-        ...outsideNames.map((name) => `${name} causes no error`),
-        ...unproven.map((name) => `no skipped call or unknown data makes ${name} throw`),
-      ];
-    else if (outsideNames.length > 0)
+    if (!forbidsErrors()) {
+      for (const name of outsideNames) this.assumptions.add(`${name} causes no error`);
+      for (const name of unproven)
+        this.assumptions.add(`no skipped call or unknown data makes ${name} throw`);
+    } else if (outsideNames.length > 0)
       this.proofGaps.add(
         `an invariant forbids errors, but code that does not run uses ` +
           `${namesText(outsideNames)}, and so may throw; ${provideRemedy}`,
@@ -424,8 +458,14 @@ export class AuditedModel implements Model {
   }
 
   #checkReturns(subject: string, check: () => boolean): void {
+    const { history } = this.#errors;
     try {
-      if (!check()) this.#unproven.add(subject);
+      if (check()) return;
+      this.#unproven.add(subject);
+      this.#guess?.checks.push(() => {
+        this.#errors.history = history;
+        check();
+      });
     } catch (error) {
       this.#mayHaveThrown = true;
       const problem =
@@ -438,7 +478,7 @@ export class AuditedModel implements Model {
     }
   }
 
-  #auditCallback(child: PendingChild, { snapshot }: ModelState): void {
+  #auditCallback(child: PendingChild, { snapshot }: ModelState, received?: EventObject): void {
     const subject = `the callback ${nameOf(child)}`;
     const input = (child.actor as AnyActor | undefined)?.options?.input;
     // The search itself sends an error for which the chart has a transition.
@@ -447,7 +487,7 @@ export class AuditedModel implements Model {
     );
     this.#checkReturns(subject, () => {
       try {
-        return this.#errors.checkCallback(Object(child.logic).config, input);
+        return this.#errors.checkCallback(Object(child.logic).config, input, received);
       } catch (error) {
         if (isHandled) return false;
         throw error;
@@ -455,13 +495,18 @@ export class AuditedModel implements Model {
     });
   }
 
+  #auditSend({ to, event }: BuiltInActionParams, state: ModelState): void {
+    if (isIdleParent(to)) this.assumptions.add('the machine has a parent');
+    const child = state.pending.find(({ actor, logic }) => actor === to && isCallbackLogic(logic));
+    if (child !== undefined) this.#auditCallback(child, state, event);
+  }
+
   #auditAction(action: BoundAction, state: ModelState): void {
     const { type, exec, info, params } = action;
+    if (type === builtInActionTypes.sendTo) this.#auditSend(params as BuiltInActionParams, state);
     if (type.startsWith('xstate.')) return;
     const contexts = [Object(info).context, ...this.#watchedIn(state)];
-    const { event } = Object(info);
-    const isInferred = this.#events.has(event) && !this.listedTypes.has(event.type);
-    this.#checkReturns(`the action ${type}`, () => this.#errors.checkAction(action, isInferred));
+    this.#checkReturns(`the action ${type}`, () => this.#errors.checkAction(action));
     if (
       !this.#errorGaps.has(`the action ${type}`) &&
       !this.#skippedActions.has(exec) &&

@@ -3,7 +3,7 @@
  *
  * Data is copied, and a function of the user is compiled again, in a scope of copied variables.
  * Anything else is foreign: the platform, an installed package, an object with private state. A
- * step may call foreign code, as it does in the model. An action's call of it is skipped.
+ * step may call foreign code, as it does in the model. Any other call of it is skipped.
  *
  * Invariant: copied code holds no reference to an original, except to pure built-ins.
  */
@@ -20,8 +20,9 @@ import {
   pureGlobals,
   textOf,
 } from './builtIns.js';
+import { Globals } from './globals.js';
 import { referencesIn } from './hiddenEffects.js';
-import { instrument, trackerName } from './instrument.js';
+import { instrument, trackerName, withoutAsync } from './instrument.js';
 import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
 import { type Unknowns, UnprovenError } from './unknowns.js';
 
@@ -34,8 +35,11 @@ export type Surroundings = 'idle' | 'busy' | Unknowns;
 
 /** Ends a loop that waits for a skipped call. */
 const skipsMax = 10_000;
-const stringOrAsync =
-  /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*")|(?<![.\w$])(?:async|await)\b(?!\s*:)/gu;
+/** Pure built-ins are not copied, so code must not change them, or let them call back later. */
+const escapesByBuiltIn = new RegExp(
+  String.raw`\.fromAsync\b|(?<![.\w$])(?:${[...pureGlobals].join('|')})\.[\w.]+\s*[-+|?]*=[^=]`,
+  'u',
+);
 
 /** Returns a function that takes any property, and allows `new`. */
 const blankFunction = (): any => Object.bind(undefined);
@@ -80,7 +84,9 @@ export class DryRun {
   readonly #variables = new Map<string, Map<unknown, unknown>>();
   /** The objects and packages that have missed a call. */
   readonly #stale = new Set<unknown>();
-  #isInEffect = false;
+  readonly #globals = new Globals();
+  /** False only within `runSteps`, so that code which outlives its run has no effect either. */
+  #isInEffect = true;
   #skipCount = 0;
   #hasInventedValue = false;
 
@@ -93,6 +99,16 @@ export class DryRun {
     this.#unknowns = typeof surroundings === 'object' ? surroundings : undefined;
     this.placeholder = this.#unknowns?.outside ?? this.placeholder;
     this.outside.add(this.#variables);
+  }
+
+  /** Runs copied code as steps, whose foreign calls are real. */
+  runSteps<T>(steps: () => T): T {
+    this.#isInEffect = false;
+    try {
+      return steps();
+    } finally {
+      this.#isInEffect = true;
+    }
   }
 
   /**
@@ -136,14 +152,16 @@ export class DryRun {
   }
 
   /** Returns an event whose missing payload is unknown, instead of undefined. */
-  withAnyPayload(event: object): object {
+  withAnyPayload(event: object, payload?: any): object {
     return new Proxy(event, {
       has: (_, key) => key in event || this.#taint(false),
       getOwnPropertyDescriptor: (_, key) =>
         Reflect.getOwnPropertyDescriptor(event, key) ?? this.#taint(undefined),
       ownKeys: () => this.#taint(Reflect.ownKeys(event)),
       get: (_, key) =>
-        key in event || typeof key !== 'string' ? Reflect.get(event, key) : this.#skip([]),
+        key in event || typeof key !== 'string'
+          ? Reflect.get(event, key)
+          : (payload?.[key] ?? this.#skip([])),
     });
   }
 
@@ -169,6 +187,9 @@ export class DryRun {
       this.#originals.has(value)
     )
       return value;
+    const payload = this.#unknowns?.payloads.get(value);
+    if (this.#isUnknown(payload)) return this.withAnyPayload({ ...value }, payload);
+    if (payload !== undefined) return { ...value, ...payload };
     if (this.#copies.has(value)) return this.#copies.get(value);
     if (value === globalThis || isProxy(value) || isModule(value) || isActor(value))
       return this.#wrap(value);
@@ -192,7 +213,9 @@ export class DryRun {
     if (!classes.every((it) => this.#isCopyable(it) && !textOf(it).includes('.#')))
       return this.#wrap(value);
     const prototype =
-      classes.length === 0 ? Object.prototype : Object(this.copy(classes[0])).prototype;
+      classes.length === 0
+        ? Object.getPrototypeOf(value) && Object.prototype
+        : Object(this.copy(classes[0])).prototype;
     return this.#fill(this.#note(value, Object.create(prototype)), value);
   }
 
@@ -245,7 +268,7 @@ export class DryRun {
 
   #isCopyable(code: object): boolean {
     const text = textOf(code);
-    if (isNative(code) || mayNotEnd(text) || /\bimport\s*\(/u.test(text)) return false;
+    if (isNative(code) || isUnsafe(text) || /\bimport\s*\(/u.test(text)) return false;
     const parent = Object.getPrototypeOf(code);
     if (
       /^class\b/u.test(text) &&
@@ -294,9 +317,7 @@ export class DryRun {
       let result: any;
       ignoringErrors(() => {
         const body =
-          this.#unknowns === undefined
-            ? expression.replace(stringOrAsync, '$1')
-            : instrument(expression);
+          this.#unknowns === undefined ? withoutAsync(expression) : instrument(expression);
         // oxlint-disable-next-line no-implied-eval, no-new-func -- The code is already loaded.
         const create = new Function(
           `with (arguments[0]) return function () { 'use strict'; return ${body}; }`,
@@ -317,7 +338,13 @@ export class DryRun {
   }
 
   #scopeOf(code: object): object {
-    const { scopes } = this.#closures.of(code);
+    const { scopes, location } = this.#closures.of(code);
+    this.#globals.addTestsIn(code);
+    const assertDefined = (name: string): void => {
+      if (this.#unknowns === undefined || name in this.copy(globalThis)) return;
+      if (!this.#globals.mayExist(name, code, location))
+        throw new ReferenceError(`${name} is not defined`);
+    };
     const ownerOf = (name: string) => scopes.find((it) => Object.hasOwn(it, name));
     return new Proxy(
       {},
@@ -334,6 +361,7 @@ export class DryRun {
               return (it: unknown) =>
                 isProxy(it) || this.#holdsProxy(it) ? it : structuredClone(it);
             if (pureGlobals.has(name)) return Reflect.get(globalThis, name);
+            assertDefined(name);
             const value = Reflect.get(this.copy(globalThis), name);
             return value === undefined && !(name in globalThis) ? this.#skip([]) : value;
           }
@@ -345,7 +373,10 @@ export class DryRun {
         },
         set: (_, name: string, value) => {
           const owner = ownerOf(name);
-          if (owner === undefined) return Reflect.set(this.copy(globalThis), name, value);
+          if (owner === undefined) {
+            assertDefined(name);
+            return Reflect.set(this.copy(globalThis), name, value);
+          }
           this.#variables.set(
             name,
             (this.#variables.get(name) ?? new Map()).set(owner[name], value),
@@ -468,7 +499,7 @@ export class DryRun {
     const source = text
       .replaceAll(/\b(?:import|super)(?=\s*[.(])/gu, `${trackerName}.outside`)
       .replaceAll('.#', '.$');
-    const compiled = mayNotEnd(text) ? undefined : this.#compile(code, source);
+    const compiled = isUnsafe(text) ? undefined : this.#compile(code, source);
     if (compiled === undefined)
       throw new UnprovenError(`${code.name || 'a function'} cannot take a dry run`);
     return Reflect.apply(compiled, this.placeholder, args);
@@ -485,7 +516,9 @@ export class DryRun {
   }
 }
 
-function mayNotEnd(text: string): boolean {
+/** Whether a copy of a function may have a real effect, or never end. */
+function isUnsafe(text: string): boolean {
+  if (escapesByBuiltIn.test(text)) return true;
   return /\bwhile\s*\(|\bfor\s*\([^;)]*;\s*;/u.test(text) && /\b(?:catch|await|Date)\b/u.test(text);
 }
 

@@ -5,10 +5,24 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { type AnyStateMachine, createActor, createMachine, fromCallback } from 'xstate';
+import {
+  type AnyStateMachine,
+  createActor,
+  createMachine,
+  enqueueActions,
+  forwardTo,
+  fromCallback,
+  sendParent,
+  sendTo,
+} from 'xstate';
+import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { checkChart } from '../checkChart.js';
 
 type Action = (args: any) => unknown;
+
+declare let consol: any;
+declare const gtag: any;
+declare const localStorage: any;
 
 const require = createRequire(import.meta.url);
 const _ = require('lodash');
@@ -17,7 +31,9 @@ const subject = new Subject();
 const schema = require('zod').string();
 const notify = (...values: unknown[]) => bus.emit('note', values);
 const api = { nameOf: (user: any) => user.name };
-notify(api);
+const settings = { url: 'http://shop.test' };
+const table = Object.freeze(Object.create(null));
+notify(api, settings);
 const logger = new (class {
   #prefix = 'app';
   info(user: any) {
@@ -31,6 +47,11 @@ const chart = (open: object, sent: object = {}) =>
     initial: 'open',
     states: { open: { on: { go: 'sent', skip: 'sent' }, ...open }, sent },
   } as never);
+const listener = {
+  id: 'listener',
+  src: fromCallback(({ receive }) => receive((event: any) => notify(event.user.name))),
+};
+const Runs = ({ status }: any) => status !== 'error';
 const canReach = { Sent: ({ value }: any) => value === 'sent' };
 
 function statusOf(machine: AnyStateMachine): string {
@@ -89,6 +110,11 @@ describe.each([false, true])('with children: %s', (children) => {
     ({ event }) => JSON.parse(event.kind),
     ({ event }) => new URL(event.kind),
     () => structuredClone({ notify }),
+    () => consol.log('sent'),
+    () => (consol = 1),
+    () => (Date.now() as any).toISOString(),
+    ({ context }) => new Date(Date.now() + context.ttlMs).toISOString(),
+    () => table.toString(),
   ])('an action that throws makes the search incomplete: %s', (exit) =>
     expectError(chart({ exit })),
   );
@@ -113,6 +139,10 @@ describe.each([false, true])('with children: %s', (children) => {
     ({ event }) => {
       for (let index = 0; index < event.items.length; index++) notify(index);
     },
+    () => typeof gtag === 'function' && gtag('sent'),
+    () => 'gtag' in globalThis && gtag('sent'),
+    () => notify(new URL('/orders', settings.url), new URL(`${settings.url}/orders`)),
+    ({ event: { a } }) => notify(!a, !a, !a, !a, !a, !a, !a, !a, !a),
     () => Promise.resolve().then(String).catch(String),
     () => logger.info({ name: Buffer.from('a').toString('hex') }),
     () => {
@@ -129,6 +159,11 @@ describe.each([false, true])('with children: %s', (children) => {
   it('a callback is checked like an action', () => {
     const invoking = (body: (args: any) => any) => chart({ invoke: { src: fromCallback(body) } });
     expectError(invoking(({ input }) => input.name));
+    expectError(invoking(({ sendBack }) => sendBack()));
+    expectError(invoking(async () => {}));
+    expectError(
+      chart({ invoke: listener, on: { go: { actions: sendTo('listener', { type: 'note' }) } } }),
+    );
     expectError(invoking(() => () => _.find([]).id));
     expectNoError(
       invoking(({ sendBack }) => {
@@ -158,6 +193,116 @@ describe.each([false, true])('with children: %s', (children) => {
     expect(find({ entry: () => _.find([]).id })).toBeUndefined();
     expect(find(inChild(() => _.find([]).id))).toBeUndefined();
     expect(find(inChild(() => notify()))?.events).toEqual([{ type: 'go' }]);
+  });
+
+  let session: any;
+  it.each<object>([
+    { exit: ({ context, event: { ...rest } }: any) => rest.kind && context.user.name },
+    { exit: () => console.log(Date.now()) },
+    { exit: () => localStorage.clear() },
+    {
+      on: {
+        logIn: { target: 'sent', actions: () => void (session = {}) },
+        go: { target: 'sent', actions: () => void (session.isSeen = true) },
+      },
+    },
+  ])('a run on guessed data proves nothing: %#', (open) => {
+    expect(check(chart(open))).toMatchObject({ ok: true, assumptions: expect.any(Array) });
+    expect(checkChart(chart(open), { invariants: { Runs }, children, onWarning() {} }).ok).toBe(
+      false,
+    );
+  });
+
+  const refute = (open: object) =>
+    checkChart(chart({ on: { go: 'sent' }, ...open }), {
+      invariants: { Open: ({ value }) => value === 'open' },
+      children,
+      onWarning() {},
+    });
+  const user = { name: '1' };
+  const greet: Action = ({ event }) => notify(event.user.name);
+  const forwarding = (invoke: object) => ({
+    invoke,
+    initial: 'first',
+    on: {},
+    states: {
+      first: { on: { go: { target: 'second', actions: forwardTo('listener') } } },
+      second: {},
+    },
+  });
+  it.each<[object, object]>([
+    [{ exit: ({ event }: any) => notify(event.id, event.user?.name) }, {}],
+    [{ exit: greet }, { user }],
+    [
+      { exit: enqueueActions(({ enqueue, event }: any) => enqueue(() => notify(event.user.name))) },
+      { user },
+    ],
+    [
+      {
+        exit: ({ event }: any) =>
+          notify(event.text.trim(), event.tags.map(String), event.items[0].price.toFixed(2)),
+      },
+      { text: '1', tags: [], items: [{ price: 1 }] },
+    ],
+    [forwarding(listener), { user }],
+    [
+      forwarding({ id: 'listener', src: createMachine({ on: { go: { actions: greet } } }) }),
+      { user },
+    ],
+  ])('a counterexample has the payload that its effects need: %#', (open, payload) => {
+    const machine = chart(open);
+    const Stays = (it: any) => !it.matches('sent') && !it.matches({ open: 'second' });
+    const { events } = checkChart(machine, { invariants: { Stays }, children, onWarning() {} })
+      .counterexample!;
+    expect(events).toEqual([{ type: 'go', ...payload }]);
+    const actor = createActor(machine).start();
+    actor.send(events[0]!);
+    expect([Stays(actor.getSnapshot()), Runs(actor.getSnapshot())]).toEqual([false, true]);
+  });
+
+  it('a failure for which no payload is found is a warning', () => {
+    expect(refute({ exit: ({ event }: any) => notify('id' in event.user) })).toMatchObject({
+      ok: false,
+      isComplete: false,
+      counterexample: undefined,
+      warnings: expect.arrayContaining([expect.stringContaining('needs a payload of go')]),
+    });
+  });
+
+  it.each<Action>([
+    () => [`${table.name}'s`, (async () => {})().then(() => notify('late'))],
+    () => (Array as any).fromAsync?.([1], notify),
+    () => {
+      throw new (class extends Error {
+        override get message() {
+          return String(notify());
+        }
+      })();
+    },
+    () => (Error.stackTraceLimit += 1),
+  ])('no effect escapes from a dry run: %s', async (exit) => {
+    const { stackTraceLimit } = Error;
+    let count = 0;
+    bus.removeAllListeners().on('note', () => count++);
+    refute({ entry: ({ context }: any) => context.count++, exit });
+    await new Promise(setImmediate);
+    expect([count, Error.stackTraceLimit]).toEqual([0, stackTraceLimit]);
+  });
+
+  it('the verdict names a parent that only the model supplies', () => {
+    const entry = sendParent({ type: 'note' });
+    const options = { invariants: { Runs }, children, strict: true };
+    expect(checkChart(chart({ entry }), options)).toMatchObject({
+      ok: true,
+      assumptions: ['the machine has a parent'],
+    });
+    expect(check(chart({ invoke: { src: createMachine({ entry }) } })).assumptions).toBeUndefined();
+  });
+
+  it('only the functions of a message are examined', () => {
+    expectNoError(chart({ exit: sendToInstance('stock', 'lamp', { type: 'take', ids: [1] }) }));
+    const exit = sendToInstance('stock', () => settings.url, { type: 'take' });
+    expect(check(chart({ exit })).warnings).toEqual([expect.stringContaining('settings.url')]);
   });
 
   it('the verdict names the calls that it takes to return', () => {

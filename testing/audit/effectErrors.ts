@@ -2,6 +2,7 @@
  * Looks for errors of the actions and callbacks that a model skips, with dry runs of each. A check
  * throws if the code may throw. Otherwise it returns whether all of the code ran on known data.
  */
+import type { EventObject } from 'xstate';
 import type { BoundAction } from '../../machines/xstateInternals.js';
 import { isNative } from '../model/argumentUses.js';
 import { textOf } from './builtIns.js';
@@ -30,15 +31,37 @@ export class EffectErrors {
     this.#dryRun = new DryRun(closures, this.#unknowns);
   }
 
-  checkAction({ exec, info, params }: BoundAction, hasUnknownPayload: boolean): boolean {
+  /** Lets code read any payload of an event. */
+  addUnlisted(event: EventObject): void {
+    const unknowns = this.#unknowns;
+    if (!unknowns.payloads.has(event)) unknowns.payloads.set(event, unknowns.vary());
+  }
+
+  /** Returns an unlisted event on which `check` passes: itself, or else with an example payload. */
+  findPassing(event: EventObject, check: () => void): EventObject | undefined {
+    const { payloads } = this.#unknowns;
+    const unknown = payloads.get(event);
+    const example = this.#unknowns.examplesOfMembers(unknown);
+    if (Object.keys(example).length === 0) return event;
+    let found: EventObject | undefined;
+    for (const candidate of [{ ...event, ...example }, event])
+      ignoringErrors(() => {
+        payloads.set(event, candidate);
+        check();
+        found = candidate;
+      });
+    payloads.set(event, unknown);
+    return found;
+  }
+
+  checkAction({ exec, info, params }: BoundAction): boolean {
     if (exec === undefined || /^async\b/u.test(textOf(exec))) return true;
     const { context, event, self } = Object(info);
     // The arguments of an enclosing `enqueueActions` belong to this path.
-    const known = hasUnknownPayload ? /^context\b/u : /^(?:context|event)\b/u;
-    return this.#check(exec, known, (dryRun) => {
+    return this.#check(exec, /^(?:context|event)\b/u, (dryRun) => {
       const args = {
         context: dryRun.copy(context),
-        event: hasUnknownPayload ? dryRun.withAnyPayload(dryRun.copy(event)) : dryRun.copy(event),
+        event: dryRun.copy(event),
         self: dryRun.withAnyPayload({ id: self?.id, sessionId: self?.sessionId }),
         system: dryRun.placeholder,
       };
@@ -46,8 +69,10 @@ export class EffectErrors {
     });
   }
 
-  /** Checks the body of a callback actor, its listeners and its cleanup. */
-  checkCallback(body: object, input: unknown): boolean {
+  /** Checks the body of a callback actor, its cleanup, and its listeners on an event or on any. */
+  checkCallback(body: object, input: unknown, received?: EventObject): boolean {
+    if (/^async\b/u.test(textOf(body)))
+      throw new TypeError('an async function returns a promise, which XState calls as the cleanup');
     return this.#check(body, /^input\b/u, (dryRun) => {
       const { placeholder } = dryRun;
       const listeners: ((event: unknown) => void)[] = [];
@@ -56,10 +81,12 @@ export class EffectErrors {
         self: placeholder,
         system: placeholder,
         receive: (listener: (event: unknown) => void) => void listeners.push(listener),
-        sendBack() {},
+        sendBack(event: unknown) {
+          if (Object(event) !== event) throw new TypeError('sendBack needs an event object');
+        },
         emit() {},
       });
-      for (const listener of listeners) listener(placeholder);
+      for (const listener of listeners) listener(dryRun.copy(received) ?? placeholder);
       cleanup?.();
     });
   }
@@ -79,7 +106,8 @@ export class EffectErrors {
       return unknowns.explore(() => dryRun.runEffect(() => run(dryRun)));
     };
     try {
-      return explore([]);
+      // The target of a write may be missing on another path to the same state.
+      return explore([]) && !reads.hasWrites;
     } catch (error) {
       if (state.length === 0 || this.#failed.has(code)) throw error;
     }

@@ -11,6 +11,7 @@ const valueType = /^(?:Identifier|TemplateLiteral|\w*(?:Member|Call|New|Binary|U
 const clockOrRandom = /^(?:Math\.random\(\)|Date\.now\(\)|new Date(?:\(\))?)$/u;
 
 const rewritten = new Map<string, string>();
+const synchronous = new Map<string, string>();
 let conditionCount = 0;
 
 /** Throws if `source` is not an expression. */
@@ -22,8 +23,7 @@ export function instrument(source: string): string {
       if (path.node.async !== true) return;
       // The error of an async function does not reach its caller, so its body is left out.
       const { start, end, body } = path.node;
-      const keyword = source.indexOf('async', start);
-      characters.fill('', keyword, keyword + 'async'.length);
+      erase(characters, source, 'async', start);
       characters.fill('', body.extra?.parenStart ?? body.start, end);
       characters[end - 1] = `{ return ${trackerName}.call('', []); }`;
       path.skip();
@@ -38,6 +38,26 @@ export function instrument(source: string): string {
     },
   });
   return rewritten.set(source, characters.join('')).get(source)!;
+}
+
+/** Removes `async` and `await`, so that all of an expression's code runs at once. */
+export function withoutAsync(source: string): string {
+  if (!source.includes('async')) return source;
+  if (synchronous.has(source)) return synchronous.get(source)!;
+  const characters = source.split('');
+  parse(source).traverse({
+    enter({ node }: Syntax) {
+      if (node.async === true) erase(characters, source, 'async', node.start);
+      if (node.await === true || node.type === 'AwaitExpression')
+        erase(characters, source, 'await', node.start);
+    },
+  });
+  return synchronous.set(source, characters.join('')).get(source)!;
+}
+
+function erase(characters: string[], source: string, keyword: string, from: number): void {
+  const start = source.indexOf(keyword, from);
+  characters.fill('', start, start + keyword.length);
 }
 
 /** Removes the traces of the rewriting from the message of an error. */
@@ -64,7 +84,7 @@ function reportsOf(path: Syntax): string[][] {
   const text = path.getSource().replaceAll(/__vi\w+__\./gu, '');
   const label = JSON.stringify(text.replace(/^\(0, ?([^)]+)\)/u, '$1').replaceAll(/\s+/gu, ' '));
   const [, root] = /^([\w$]+)[\w$.?]*$/u.exec(text) ?? [];
-  if (clockOrRandom.test(text)) reports.push(['vary']);
+  if (clockOrRandom.test(text)) reports.push(['readSource', text.startsWith('Math') ? '0.5' : '']);
   else if (valueType.test(path.type)) {
     if (root !== undefined && path.scope.getBinding(root) === undefined)
       reports.push(['readOutside', label.replaceAll('?', '')]);

@@ -4,6 +4,8 @@
  * The result of a skipped call may be anything. Code may drop it, pass it on, print it or test it,
  * but reading a member of an untested result throws. Data from outside, such as an unlisted payload
  * or a browser's global, is taken to have the members that the code reads.
+ *
+ * Invariant: a run that has met an unknown value is not exact, so it can refute but never prove.
  */
 import { oneOf, textOf } from './builtIns.js';
 
@@ -22,6 +24,8 @@ const keepsCallback = oneOf`then catch finally on(?:ce|[A-Z]\w+)? off subscribe 
   request\w+ queueMicrotask`;
 
 const runsMax = 256;
+/** The condition that decides whether the clock and random numbers are unknown in a run. */
+const sourceCondition = -1;
 /** Ends a loop that only a `break` on an unknown condition would leave. */
 const decisionsMax = 10_000;
 
@@ -32,6 +36,10 @@ interface Unknown {
   readonly isResult: boolean;
   /** The expression that gave it. */
   label?: string;
+  /** The value that it has replaced. Pure built-ins such as `URL` get it, if it is a string. */
+  readonly sample?: unknown;
+  members?: ReadonlyMap<PropertyKey, unknown>;
+  isCalled?: boolean;
 }
 
 /** Code depends on an unknown value in a way that may throw. */
@@ -45,7 +53,9 @@ export class Unknowns {
   outsideNames: readonly string[] = [];
   /** Stands for data from outside. */
   readonly outside: any = this.#data();
-  #hasReadOutside = false;
+  /** The payloads that stand in for those of the events that the test does not list. */
+  readonly payloads = new WeakMap<object, any>();
+  #isExact = true;
   /** The outcome of each condition in this run, and the runs that are left. */
   #choices = new Map<number, number>();
   #pending: Map<number, number>[] = [];
@@ -54,18 +64,15 @@ export class Unknowns {
 
   /** Repeats `run` for each outcome of its unknown conditions. Returns whether all were exact. */
   explore(run: () => boolean): boolean {
-    let isExact = true;
-    this.#hasReadOutside = false;
+    this.#isExact = true;
     this.#pending = [new Map()];
     for (const choices of this.#pending) {
-      if (this.#pending.length > runsMax)
-        throw new UnprovenError('it has too many conditions on unknown values');
       this.#choices = choices;
       this.#decisionCount = 0;
       this.#rounds.clear();
-      isExact = run() && isExact;
+      if (!run()) this.#isExact = false;
     }
-    return isExact && !this.#hasReadOutside;
+    return this.#isExact;
   }
 
   has(value: any): boolean {
@@ -74,7 +81,7 @@ export class Unknowns {
 
   /** Returns the result of a skipped call, after it has tried the callbacks among `args`. */
   call(name: string, args: readonly unknown[], item = () => this.#result()): unknown {
-    this.uses++;
+    this.#use();
     if (keepsCallback.test(name)) return this.#create({ mayBeMissing: false, isResult: true });
     for (const it of args)
       if (typeof it === 'function' && !/^class\b|\[native code\]/u.test(textOf(it)))
@@ -82,21 +89,46 @@ export class Unknowns {
     return this.#result();
   }
 
+  /** Returns new unknown data. */
+  vary(sample?: unknown): unknown {
+    this.#use();
+    return this.#data(sample);
+  }
+
+  /** Returns plain values for the members that code has used of an unknown value. */
+  examplesOfMembers(value: any): Record<string, unknown> {
+    return Object.fromEntries(
+      [...this.#values.get(value)!.members!]
+        .filter(([key]) => typeof key === 'string' && key !== 'toJSON')
+        .map(([key, it]) => [key, this.#exampleOf(it)]),
+    );
+  }
+
+  #exampleOf(value: any): unknown {
+    if (this.#values.get(value)!.isCalled === true) return () => {};
+    const parts = Object.entries(this.examplesOfMembers(value));
+    const items = parts.filter(([key]) => /^\d+$/u.test(key));
+    if (items.length > 0) return Object.assign([], Object.fromEntries(items));
+    const fits = (example: any) =>
+      parts.every(([key, it]) => typeof example[key] === (key === 'length' ? 'number' : typeof it));
+    return ['1', 1, [], new Date(0)].find(fits) ?? Object.fromEntries(parts);
+  }
+
   // Rewritten code calls the next six methods with `uses` before an expression, and its value.
 
-  vary(): unknown {
-    this.uses++;
-    return this.#data();
+  /** A real value shows the errors of its type, and an unknown one those of the other branches. */
+  readSource(_: number, value: unknown, fixedValue = value): unknown {
+    return this.#choose(sourceCondition, 1) === 0 ? fixedValue : this.vary();
   }
 
   readOutside(_: number, value: unknown, name: string): unknown {
-    return Object(value) !== value && this.outsideNames.includes(name) ? this.vary() : value;
+    return Object(value) !== value && this.outsideNames.includes(name) ? this.vary(value) : value;
   }
 
   derive(before: number, value: any, label: string, operation: string): unknown {
     const unknown = this.#values.get(value);
     if (unknown === undefined && this.uses === before) return value;
-    this.uses++;
+    this.#use();
     if (validates.test(operation)) throw new UnprovenError(`${label} did not run on real data`);
     if (unknown !== undefined) {
       unknown.label ??= label;
@@ -106,7 +138,8 @@ export class Unknowns {
       return this.#create({ mayBeMissing: true, isResult: true, label });
     if (Array.isArray(value) && !/^(?:map|entries)$/u.test(operation))
       return this.#create({ mayBeMissing: false, isResult: true, label });
-    return Object(value) !== value || value instanceof Date ? this.#data() : value;
+    if (value instanceof Date) return this.#data();
+    return Object(value) === value ? value : this.#data(value);
   }
 
   decide(before: number, value: any, condition: number, outcomes: () => unknown[]): unknown {
@@ -116,12 +149,7 @@ export class Unknowns {
     if (++this.#decisionCount > decisionsMax)
       throw new UnprovenError('it has a loop on an unknown value');
     const others = outcomes();
-    if (!this.#choices.has(condition)) {
-      for (const index of others.keys())
-        this.#pending.push(new Map(this.#choices).set(condition, index));
-      this.#choices.set(condition, others.length);
-    }
-    const choice = this.#choices.get(condition)!;
+    const choice = this.#choose(condition, others.length);
     if (choice < others.length) return others[choice];
     unknown.mayBeMissing = false;
     return value;
@@ -139,8 +167,23 @@ export class Unknowns {
     this.uses = before;
   }
 
-  #data(): unknown {
-    return this.#create({ mayBeMissing: false, isResult: false });
+  #use(): void {
+    this.uses++;
+    this.#isExact = false;
+  }
+
+  /** Returns the outcome of a condition in this run. A new one has `last`, and queues the lower. */
+  #choose(condition: number, last: number): number {
+    if (!this.#choices.has(condition)) {
+      for (let index = 0; index < last && this.#pending.length < runsMax; index++)
+        this.#pending.push(new Map(this.#choices).set(condition, index));
+      this.#choices.set(condition, last);
+    }
+    return this.#choices.get(condition)!;
+  }
+
+  #data(sample?: unknown): unknown {
+    return this.#create({ mayBeMissing: false, isResult: false, sample });
   }
 
   #result(): unknown {
@@ -151,10 +194,10 @@ export class Unknowns {
   #create(unknown: Unknown, name = ''): unknown {
     const { isResult } = unknown;
     const members = new Map<PropertyKey, unknown>();
+    unknown.members = members;
     const part = (key?: string) => this.#create({ mayBeMissing: isResult, isResult }, key);
     const access = (key: PropertyKey): true => {
-      this.uses++;
-      this.#hasReadOutside ||= proxy === this.outside;
+      this.#use();
       const needsObject =
         typeof key === 'string' ? !handleMember.test(key) : key === Symbol.iterator;
       if (unknown.mayBeMissing && needsObject)
@@ -163,11 +206,12 @@ export class Unknowns {
         );
       return true;
     };
-    const proxy: object = new Proxy(Object.bind(undefined), {
+    const proxy: any = new Proxy(Object.bind(undefined), {
       get(_, key) {
         access(key);
-        if (key === Symbol.toPrimitive) return () => 1;
-        if (key === Symbol.iterator) return () => [part(), part()].values();
+        if (key === Symbol.toPrimitive)
+          return () => (typeof unknown.sample === 'string' ? unknown.sample : 1);
+        if (key === Symbol.iterator) return () => [proxy[0], proxy[1]].values();
         if (!members.has(key)) members.set(key, part(String(key)));
         return members.get(key);
       },
@@ -175,6 +219,7 @@ export class Unknowns {
       has: (_, key) => access(key),
       ownKeys: (target) => access('keys') && Reflect.ownKeys(target),
       apply: (_, __, args) => {
+        unknown.isCalled = true;
         if (name === '') access('call');
         const result = this.call(name, args, part);
         return (!isResult || name === 'join') && alwaysReturns.test(name) ? this.#data() : result;

@@ -1,5 +1,6 @@
 /** Finds the user's functions that a model runs: guards, delays, assigners, inputs and outputs. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { fieldsOf } from '../../machines/computedEvent.js';
 import { implementationsOf } from '../../machines/xstateInternals.js';
 import { argumentUsesOf } from './argumentUses.js';
 import { statesIn } from './model.js';
@@ -25,7 +26,8 @@ export function functionsIn(
     if (typeof item === 'string' && Object.hasOwn(named, item)) parts.add(named[item]);
     if (Object(item) !== item || 'getInitialSnapshot' in item || 'sessionId' in item) continue;
     const isFunction = typeof item === 'function';
-    if (isFunction && !isBuiltIn(item)) found.push(item);
+    if (isFunction && fieldsOf(item) !== undefined) parts.add(fieldsOf(item));
+    else if (isFunction && !isBuiltIn(item)) found.push(item);
     else
       for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(item)))
         if (!isFunction || ![...builtInKeys, 'prototype', 'name'].includes(key)) parts.add(value);

@@ -8,6 +8,7 @@ import {
   type MachineContext,
   type ParameterizedObject,
 } from 'xstate';
+import { computedEvent } from '../../../machines/computedEvent.js';
 
 export const messageType = 'xstate.replicated.message';
 
@@ -82,14 +83,13 @@ export function sendToInstance<
   event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
   { returnUnhandled }: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
-  return emit((args: unknown, params: unknown) => {
-    const resolve = (value: unknown) => (typeof value === 'function' ? value(args, params) : value);
-    return {
+  return emit(
+    computedEvent({
       type: messageType,
-      machine: resolve(machine),
-      key: resolve(key),
-      event: resolve(event),
+      machine,
+      key,
+      event,
       ...(returnUnhandled === true && { returnUnhandled }),
-    };
-  }) as never;
+    }),
+  ) as never;
 }
