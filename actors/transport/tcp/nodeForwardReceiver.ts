@@ -93,11 +93,6 @@ export class TcpForwardReceiver implements ConnectionHandler {
     this.#applyBackpressure();
   }
 
-  /** The deprecated name of `whenWritable`, which wrappers of this transport may call. */
-  whenRoom(run: () => void): void {
-    this.whenWritable(run);
-  }
-
   /** Calls `run` once the send buffer has capacity. Drops `run` if the connection ends first. */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
@@ -223,5 +218,10 @@ class TcpForwardedRequest implements Forwarded {
 
   whenWritable(run: () => void): void {
     this.#source?.whenWritable(run);
+  }
+
+  /** The deprecated name of `whenWritable`, which wrappers of this transport may call. */
+  whenRoom(run: () => void): void {
+    this.whenWritable(run);
   }
 }

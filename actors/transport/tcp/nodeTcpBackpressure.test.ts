@@ -2,10 +2,20 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { expect, it, onTestFinished } from 'vitest';
+import { Subject } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
+import { frameBytesMax } from '../../wire/frame.js';
+import { BufferRetainer } from '../bufferRetention.js';
+import {
+  decodeForwardResponse,
+  encodeForwardRequest,
+  encodeWatchCancellation,
+} from '../forwardFormat.js';
+import type { Forwarded } from '../transport.js';
+import { TcpForwardReceiver } from './nodeForwardReceiver.js';
 import { tcpClientPort } from './nodeTcpClientPort.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import { tcpTransport } from './nodeTcpTransport.js';
@@ -39,4 +49,179 @@ it('a client keeps its watches when a further one exceeds its own limit', async 
   expect(ended).toEqual([2]);
   port.close();
   await new Promise<void>((done) => server.close(done));
+});
+
+/** Returns two connected ends. The first writes at once, or after `block` only on `unblock`. */
+function connectedPair(messageBytesMax: number) {
+  let blocked: (() => void)[] | undefined;
+  const sockets: Duplex[] = [0, 1].map((side) => {
+    const write = (bytes: Buffer, _: unknown, done: () => void): void => {
+      if (side === 0 && blocked) return void blocked.push(() => write(bytes, _, done));
+      sockets[1 - side]!.push(Buffer.from(bytes));
+      done();
+    };
+    return Object.assign(new Duplex({ read() {}, write }), { setNoDelay() {}, setKeepAlive() {} });
+  });
+  const [near, far] = sockets.map(
+    (socket) => new TcpConnection(socket as Socket, messageBytesMax),
+  ) as [TcpConnection, TcpConnection];
+  const received: Uint8Array[] = [];
+  far.handler.onMessage = (body) => void received.push(body.slice());
+  near.completeHandshake();
+  far.completeHandshake();
+  const unblock = async () => {
+    const writes = blocked ?? [];
+    blocked = undefined;
+    for (const write of writes) write();
+    for (let tick = 0; tick < 10; tick++) await setImmediate();
+  };
+  return { near, far, received, block: () => void (blocked = []), unblock };
+}
+
+describe.each(['copied', 'shared'])('a frame with a %s payload', (payload) => {
+  const bytesMax = 6 * frameBytesMax;
+
+  function send(connection: TcpConnection, length: number): boolean {
+    const writer = connection.beginFrame(length);
+    writer.u8(1);
+    if (payload === 'shared') return connection.endLongFrame(new Uint8Array(length - 1));
+    writer.bytes(new Uint8Array(length - 1));
+    return connection.endFrame();
+  }
+
+  it('arrives in order, unless it exceeds the limit', async () => {
+    const { near, received, unblock } = connectedPair(bytesMax);
+    const lengths = [2, bytesMax + 1, 3, bytesMax, bytesMax + 1, 4];
+    expect(lengths.filter((length) => send(near, length))).toEqual([2, 3, bytesMax, 4]);
+    await Promise.resolve();
+    expect(near.unsentBytes, 'left for later ticks').toBeGreaterThan(0);
+    await unblock();
+    expect(received.map(({ length }) => length)).toEqual([2, 3, bytesMax, 4]);
+  });
+
+  it('is overtaken by an urgent one while the socket is full', async () => {
+    const { near, received, block, unblock } = connectedPair(bytesMax);
+    block();
+    send(near, bytesMax);
+    await setImmediate();
+    send(near, 2);
+    expect(near.oldestQueuedTag).toBe(bytesMax);
+    near.beginUrgentFrame().u8(1);
+    near.endFrame();
+    await unblock();
+    expect(received.map(({ length }) => length)).toEqual([1, bytesMax, 2]);
+  });
+
+  it('is still sent if the connection closes in the same tick', async () => {
+    const { near, received, unblock } = connectedPair(bytesMax);
+    for (const length of [2, bytesMax]) send(near, length);
+    near.close('closed');
+    await unblock();
+    expect(received.map(({ length }) => length)).toEqual([2, bytesMax]);
+  });
+});
+
+describe('the receiver of requests', () => {
+  const done = (length: number) =>
+    ({ type: 'done', index: 1, bytes: new Uint8Array(length) }) as const;
+
+  function startReceiver() {
+    const pair = connectedPair(1_000);
+    const [requests$, reportError, requests] = [
+      new Subject<Forwarded>(),
+      vi.fn(),
+      [] as Forwarded[],
+    ];
+    const limits = {
+      handshakeMs: 1,
+      queueBytesMax: 100,
+      messageBytesMax: 1_000,
+      requestsMax: 3,
+      watchesMax: 1,
+    };
+    const options = {
+      limits,
+      retainer: new BufferRetainer(),
+      requests$,
+      pieces$: new Subject<string>(),
+    };
+    pair.near.handler = new TcpForwardReceiver(
+      pair.near,
+      { ...options, kind: 'client' },
+      reportError,
+    );
+    requests$.subscribe((request) => requests.push(request));
+    let lastId = 0;
+    const send = async (kind: Forwarded['kind'], length = 1, term = 0) => {
+      const request = {
+        kind,
+        sessionId: 0,
+        sequence: 0,
+        firstUnacknowledged: 0,
+        bytes: new Uint8Array(length),
+      };
+      encodeForwardRequest(pair.far.beginFrame(), ++lastId, term, request);
+      pair.far.endFrame();
+      await setImmediate();
+    };
+    const responses = () =>
+      pair.received.map(decodeForwardResponse).map(({ id, answer }) => `${id} ${answer.type}`);
+    return { ...pair, requests, reportError, send, responses };
+  }
+
+  it.each(['whenWritable', 'whenRoom'] as const)(
+    'holds requests, responses and `%s` back while its peer does not read',
+    async (method) => {
+      const { requests, send, responses, block, unblock } = startReceiver();
+      for (let n = 0; n < 3; n++) await send('query');
+      block();
+      requests[0]!.answer(done(200));
+      requests[1]!.answer(done(2_000));
+      const evaluate = vi.fn(() => requests[2]!.answer(done(1)));
+      requests[2]![method]!(evaluate);
+      await send('query');
+      expect([evaluate.mock.calls, requests.length]).toEqual([[], 3]);
+      await unblock();
+      expect([responses(), requests.length]).toEqual([['1 done', '2 unknown', '3 done'], 4]);
+    },
+  );
+
+  it('stops reading while its pending requests exceed the limit of bytes', async () => {
+    const { requests, send } = startReceiver();
+    for (const length of [100, 1, 1]) await send('query', length);
+    expect(requests).toHaveLength(2);
+    requests[0]!.answer(done(1));
+    await setImmediate();
+    expect(requests).toHaveLength(3);
+  });
+
+  it('frees the place of a cancelled watch, and ignores a second cancellation', async () => {
+    const { far, requests, send, responses } = startReceiver();
+    const onGone = vi.fn();
+    await send('watch', 100);
+    requests[0]!.whenGone(onGone);
+    await send('watch', 0);
+    for (let n = 0; n < 2; n++) {
+      encodeWatchCancellation(far.beginFrame(), 1);
+      far.endFrame();
+    }
+    await send('watch');
+    expect([responses(), onGone.mock.calls, requests.length]).toEqual([
+      ['2 notDone', '1 threw'],
+      [[]],
+      2,
+    ]);
+  });
+
+  it('ends at a request of the wrong kind, and tells only the pending requests', async () => {
+    const { requests, send, reportError } = startReceiver();
+    for (let n = 0; n < 3; n++) await send('query');
+    const told: number[] = [];
+    for (const n of [0, 1]) requests[n]!.whenGone(() => told.push(n));
+    requests[0]!.answer(done(1));
+    await send('query', 1, 7);
+    requests[2]!.whenGone(() => told.push(2));
+    requests[2]!.whenWritable!(() => told.push(-1));
+    expect([told, reportError.mock.calls]).toEqual([[1, 2], [[expect.stringContaining('term 7')]]]);
+  });
 });
