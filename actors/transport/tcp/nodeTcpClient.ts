@@ -271,11 +271,12 @@ export class TcpClient {
     if (this.#isClosed || wasDraining) return;
     this.#stream = undefined;
     this.#addresses.markFailed(address);
-    this.#errorReporter.add(formatAddress(address), `${reason}; trying the next server`);
     const { min, max } = this.#reconnectDelayMs;
     const ceilingMs = backoffMs({ firstMs: 2 * min, maxMs: max }, this.#retryCount++);
     const waitMs = min + Math.random() * (ceilingMs - min);
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
+    // The notice comes last, because its listener may send a request or close the client.
+    this.#errorReporter.add(formatAddress(address), `${reason}; trying the next server`);
   }
 
   /** Disconnects if the server has been silent too long. A power failure closes no socket. */

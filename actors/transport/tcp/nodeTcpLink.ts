@@ -139,9 +139,6 @@ export class TcpLink {
     this.#connection = undefined;
     this.#isEstablished = false;
     this.#hasReceivedMessage = false;
-    // Report the peer's rejection unchanged. If this server has already reported the same reason,
-    // the error reporter then recognizes the duplicate.
-    this.#reportError(isRefused ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
     const ceilingMs = backoffMs(
       { firstMs: reconnectMinMs, maxMs: reconnectMaxMs },
@@ -150,6 +147,10 @@ export class TcpLink {
     // Jitter keeps servers that disconnected at the same time from redialing in lockstep.
     const waitMs = reconnectMinMs + Math.random() * (ceilingMs - reconnectMinMs);
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
+    // The notice comes last, because its listener may close the link.
+    // Report the peer's rejection unchanged. If this server has already reported the same reason,
+    // the error reporter then recognizes the duplicate.
+    this.#reportError(isRefused ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
   }
 
   /**
@@ -206,6 +207,7 @@ export class TcpLinks {
   readonly #ownId: ServerId;
   readonly #validateAddress: AddressValidator;
   readonly #links = new Map<ServerId, TcpLink>();
+  #isClosed = false;
 
   constructor(context: TcpContext, ownId: ServerId, validateAddress: AddressValidator) {
     this.#context = context;
@@ -238,6 +240,7 @@ export class TcpLinks {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
   }
@@ -248,7 +251,8 @@ export class TcpLinks {
     const [preferred, ...fallbacks] = addresses.flatMap(
       (text) => this.#parseDialable(id, text) ?? [],
     );
-    if (preferred === undefined) return;
+    // A listener may have closed the transport at the notice of an invalid address.
+    if (preferred === undefined || this.#isClosed) return;
     const link = this.#links.get(id);
     if (link === undefined)
       this.#links.set(id, new TcpLink(this.#context, id, [preferred, ...fallbacks]));
