@@ -1,9 +1,10 @@
 /** Tests that a server actor that stops or fails releases everything and settles all requests. */
 import type { Subject } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
 import { appendEntries, requestVote } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
+import type { LeaderContext } from './applying/leaderContext.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
 /** Stops the server, and counts the calls of its stop callback. */
@@ -225,4 +226,36 @@ describe('a server that detects a violated invariant', () => {
     expect(s1.failures).toEqual([new Error('no such time')]);
     expect(s1.clock.timers).toBe(0);
   });
+});
+
+it('a stop ends each wait for an index or for members, also a later one', () => {
+  const s1 = new ActorHarness().asServing();
+  const done = vi.fn();
+  for (let round = 0; round < 2; round++) {
+    s1.actor.whenApplied(99, done);
+    s1.actor.whenMembersChange(99, done);
+    stop(s1);
+  }
+  expect(done.mock.calls).toEqual(Array(4).fill(['the server stopped']));
+});
+
+it.each([
+  ['pause', 'stopped'],
+  ['pause', 'deposed'],
+  ['group commit', 'stopped'],
+  ['group commit', 'deposed'],
+])('a leader task’s proposal that waits for a %s is not done if the server is %s', (wait, fate) => {
+  let context!: LeaderContext<Uint8Array>;
+  const s1 = new ActorHarness({
+    stateMachine: stateMachineOf({ lead: (given) => void (context = given) }),
+  }).asServing();
+  if (wait === 'pause') s1.actor.pause.begin('backup', 100);
+  else s1.actor.groupCommit.onDecision(99);
+  const [onSettled, { lastIndex }] = [vi.fn(), s1.actor];
+  context.propose(Uint8Array.of(1), onSettled);
+  s1.clock.settle();
+  if (fate === 'stopped') stop(s1);
+  else s1.receives(appendEntries({ term: 9 }));
+  s1.clock.settle();
+  expect([onSettled.mock.calls, s1.actor.lastIndex]).toEqual([[[false]], lastIndex]);
 });

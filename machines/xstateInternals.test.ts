@@ -210,3 +210,13 @@ describe('XState internals: built-in actions, guards and events', () => {
     expect(takesErrors).toEqual([false, true]);
   });
 });
+
+it('tells the guard operators, and the arguments of built-ins, without their names', () => {
+  expect([and([]), or([]), not('a')].map(internals.guardOperator)).toEqual(['and', 'or', 'not']);
+  expect([cancel('t'), not('a'), () => {}].map(internals.builtInArguments)).toEqual([
+    ['t'],
+    [['a']],
+    undefined,
+  ]);
+  expect([{}, createMachine({}), { root: {} }].map(internals.majorVersionOf)).toEqual([4, 5, 6]);
+});

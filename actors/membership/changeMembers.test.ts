@@ -1,4 +1,6 @@
 /** Tests the outcome that the caller of a change gets if no leader confirms its start. */
+
+import { getEventListeners } from 'node:events';
 import { Subject } from 'rxjs';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
@@ -6,7 +8,7 @@ import type { RaftEvent } from '../observing/raftEvents.js';
 import { requestMembersChange } from './changeMembers.js';
 
 /** Asks to remove `b`. Every request gets a response of this type. */
-function request(type: 'notDone' | 'unknown', ids: readonly string[]) {
+function request(type: 'notDone' | 'unknown', ids: readonly string[], signal?: AbortSignal) {
   const [clock, events$] = [new ManualClock(), new Subject<RaftEvent>()];
   const members = ids.map((id) => ({ id, address: id, role: 'voter' as const }));
   const view = { members, index: 1, wanted: [], isCommitted: true };
@@ -20,6 +22,7 @@ function request(type: 'notDone' | 'unknown', ids: readonly string[]) {
       id: 'a',
     },
     { remove: ['b'] },
+    { signal },
   );
   return { clock, events$, result };
 }
@@ -46,4 +49,28 @@ it.each<[RaftEvent, string]>([
   const { events$, result } = request('unknown', ['a', 'b']);
   events$.next(event);
   await expect(result).rejects.toThrow(message);
+});
+
+it.each(['request', 'poll'])('an abort during a %s leaves nothing running', async (stage) => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const { clock, events$, result } = request('unknown', ['a', 'b'], signal);
+  if (stage === 'poll') clock.settle();
+  controller.abort(new Error('too late'));
+  clock.settle();
+  await expect(result).rejects.toMatchObject({ code: 'RAFT_ABORTED', outcome: 'unknown' });
+  expect([clock.timers, events$.observed]).toEqual([0, false]);
+  await expect(request('unknown', ['a'], signal).result).rejects.toThrow('too late');
+});
+
+it('a completed change leaves no timer or listener', async () => {
+  const { signal } = new AbortController();
+  const { clock, events$, result } = request('unknown', ['a'], signal);
+  clock.settle();
+  await result;
+  expect([clock.timers, events$.observed, getEventListeners(signal, 'abort')]).toEqual([
+    0,
+    false,
+    [],
+  ]);
 });

@@ -1,7 +1,7 @@
 /** Tests the `members` and `changeMembers` requests. */
 import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../../properties/testSupport/harnesses/changingCluster.js';
-import { decodeReport } from '../membersFormat.js';
+import { decodeReport, decodeViewUrl } from '../membersFormat.js';
 import { internalsOf } from '../server.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
@@ -118,4 +118,18 @@ describe('a membership change', () => {
     }
     expect(leader().status().lastIndex).toBe(lastIndex);
   });
+});
+
+it('takes the URL of a member’s view only from a small payload with two strings', () => {
+  const view = { id: 'a', url: 'http://a' };
+  const payloads = [
+    view,
+    { ...view, id: 1 },
+    { id: 'a' },
+    null,
+    { ...view, url: 'x'.repeat(100_000) },
+  ];
+  expect(payloads.flatMap((it) => decodeViewUrl(Buffer.from(JSON.stringify(it))) ?? [])).toEqual([
+    view,
+  ]);
 });

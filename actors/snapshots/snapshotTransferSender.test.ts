@@ -194,3 +194,15 @@ describe('sending a snapshot', () => {
     }
   });
 });
+
+it('sends nothing of a file that is truncated while it is open', () => {
+  const { store, sent, failures, requestChunk } = startSending();
+  store.openSnapshot = (_, onOpened) =>
+    onOpened(undefined, {
+      length: 1_000,
+      read: (_offset, _length, done) => done(undefined, new Uint8Array()),
+      close() {},
+    });
+  requestChunk('S2', base7, 0);
+  expect([sent, failures]).toEqual([[], [expect.stringContaining('truncated')]]);
+});

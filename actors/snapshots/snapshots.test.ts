@@ -1,5 +1,5 @@
 /** Tests of when a server takes snapshots, and of how it restores them. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, proposal } from '../../machines/entry.js';
 import { Log, type LogBase, logStart } from '../../machines/log.js';
@@ -309,4 +309,88 @@ describe('the configuration in a snapshot', () => {
     clock.settle();
     expect(posted).toMatchObject([{ snapshot: { configuration: { index: 1 } } }]);
   });
+});
+
+describe('a leader whose newest snapshot is at entry 2', () => {
+  function startLeader() {
+    const stage = startSnapshots({ snapshotAfterEntries: 2 });
+    stage.apply(...commands(2));
+    stage.clock.settle();
+    const send = (index: number, to = 'S2') =>
+      stage.snapshots.send({ to, message: { base: baseAt(index), offset: 0 } } as never);
+    const damage = () =>
+      vi
+        .spyOn(stage.store, 'openSnapshot')
+        .mockImplementation((_, done) => done(new Error('EIO'), undefined as never));
+    return { ...stage, send, damage };
+  }
+
+  it('restarts the transfer of an older one that is gone, and replaces nothing', () => {
+    const { send, clock, posted, taken } = startLeader();
+    send(1);
+    clock.advance(5_000);
+    expect([posted.at(-1), taken()]).toMatchObject([{ type: 'snapshotFailed', to: 'S2' }, [2]]);
+  });
+
+  it('reports and replaces it once each time that it becomes unreadable', () => {
+    const { send, damage, clock, told, store } = startLeader();
+    for (const to of ['S2', 'S4']) send(2, to);
+    clock.settle();
+    damage();
+    for (const followers of [['S2'], ['S2', 'S3']]) {
+      told.length = 0;
+      for (const to of followers) send(2, to);
+      clock.advance(5_000);
+      expect([told.map(({ type }) => type), clock.timers, store.openSnapshots]).toEqual([
+        ['snapshotFailed', 'snapshotTaken'],
+        0,
+        0,
+      ]);
+    }
+  });
+
+  it.each(['a replacement', 'a retry'])(
+    'fails if its state machine throws in %s, and stops without a timer',
+    (cause) => {
+      for (const ms of [200, undefined]) {
+        const { send, damage, clock, stateMachine, snapshots, happened } = startLeader();
+        damage();
+        if (cause === 'a replacement') send(2);
+        else Object.assign(stateMachine, { snapshotNeed: () => 'due' });
+        snapshots.takeIfDue();
+        stateMachine.snapshot = () => {
+          throw new Error('broken');
+        };
+        if (ms) clock.advance(ms);
+        snapshots.stop();
+        expect([happened, clock.timers]).toEqual([ms ? ['failed: broken'] : [], 0]);
+      }
+    },
+  );
+
+  it.each(['endUnusedTransfers', 'onLeadershipLost', 'stop'] as const)(
+    'closes the file of a transfer in `%s`',
+    (method) => {
+      const { send, clock, store, snapshots } = startLeader();
+      send(2);
+      clock.settle();
+      snapshots.endUnusedTransfers({
+        context: { leadership: { progress: { S2: { installing: {} } } } },
+      } as never);
+      expect(store.openSnapshots).toBe(1);
+      snapshots[method]({ context: { leadership: { progress: {} } } } as never);
+      expect(store.openSnapshots).toBe(0);
+    },
+  );
+});
+
+it('takes a snapshot after much work, unless the state machine calls that unsafe', () => {
+  const { clock, apply, stateMachine, taken } = startSnapshots();
+  for (const [steps, need] of [[5e7 - 1], [1, 'unsafe'], [0], [1]]) {
+    const workSteps = vi.fn(() => steps).mockReturnValueOnce(0);
+    Object.assign(stateMachine, { workSteps, snapshotNeed: () => need });
+    apply(command(1));
+    clock.settle();
+  }
+  expect(taken()).toEqual([3]);
 });

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { Disk, DiskFile, Done, GrowingFile, Release } from './disk.js';
+import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 
 /** Bytes that the fake file system accepts per write, and in total. */
@@ -172,4 +172,28 @@ describe('nodeDisk reports each failure of a call that makes data durable', () =
     for (failingCall = calls.length; failingCall > 0; failingCall--)
       await expect(run()).rejects.toMatchObject({ code: 'EIO' });
   });
+});
+
+it('a folder that is gone has no space and no files, and cannot be synced', async () => {
+  const disk = nodeDisk(join(folder, 'gone'));
+  const spaces = [disk, nodeDisk(folder)].map((it) => new Promise((done) => it.space!(done)));
+  expect(await Promise.all(spaces)).toMatchObject([undefined, { freeBytes: expect.any(Number) }]);
+  await expect(promisify<readonly string[]>((done) => disk.list(done))).rejects.toThrow(
+    'list the files',
+  );
+  await expect(promisify<DiskFile>((done) => disk.open('x', done))).rejects.toThrow(
+    'sync the folder',
+  );
+});
+
+it('a read reports an error, and invents no bytes for a file that has shrunk', async () => {
+  const [disk, path] = [nodeDisk(folder), join(folder, 'shrinking')];
+  fs.writeFileSync(path, Uint8Array.of(1, 2, 3));
+  const file = await promisify<ReadableFile>((done) => disk.openToRead('shrinking', done));
+  fs.truncateSync(path, 1);
+  expect(await promisify<Uint8Array>((done) => file.read(0, 3, done))).toEqual(Uint8Array.of(1));
+  await new Promise<void>((done) => file.close(done));
+  await expect(promisify<Uint8Array>((done) => disk.read('.', done))).rejects.toThrow(
+    'cannot read',
+  );
 });

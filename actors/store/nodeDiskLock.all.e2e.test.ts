@@ -8,9 +8,10 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { needs, probe } from '../../properties/testSupport/programs.js';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
@@ -194,4 +195,41 @@ describe('the PID file lock', () => {
     });
     expect(names).toEqual([]);
   });
+});
+
+describe.runIf(isLinux)('the socket of another container', () => {
+  it.each([
+    ['f', 'held', false],
+    ['0', 'wanted', false],
+    ['f', 'wanted', true],
+  ])(
+    'named %s… that says "%s" and then leaves, lets the lock be taken: %s',
+    async (digit, state, isTaken) => {
+      const folder = newFolder();
+      const other = createServer((socket) => socket.end(state, () => other.close()));
+      await new Promise<void>((done) =>
+        other.listen(join(folder, `lock.${digit.repeat(16)}`), done),
+      );
+      const held = await acquire(lockFolder, folder);
+      expect(held).toBeInstanceOf(isTaken ? Function : StoreLocked);
+      await releaseLock(isTaken ? held : await acquire(lockFolder, folder));
+      expect(readdirSync(folder)).toEqual([]);
+    },
+  );
+});
+
+it('a stale PID file that another process takes over first stays with that process', async () => {
+  const folder = newFolder();
+  const path = join(folder, lockFileName);
+  writeFileSync(path, `${exitedPid()}\n`);
+  const kill = vi.spyOn(process, 'kill').mockImplementationOnce(() => {
+    writeFileSync(path, `${process.ppid}\n`);
+    throw Object.assign(new Error('gone'), { code: 'ESRCH' });
+  });
+  onTestFinished(() => kill.mockRestore());
+  expect(await acquire(lockByFile, folder)).toBeInstanceOf(StoreLocked);
+  expect([readdirSync(folder), readFileSync(path, 'utf8')]).toEqual([
+    [lockFileName],
+    `${process.ppid}\n`,
+  ]);
 });

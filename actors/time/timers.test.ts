@@ -296,3 +296,16 @@ describe('stopped timers', () => {
     expect(fired).toEqual([]);
   });
 });
+
+it('suspended timers rest, and then restart their full periods with a heartbeat', () => {
+  const { clock, timers, set, fired, overdue } = startTimers();
+  set('heartbeat', 50);
+  const resume = timers.suspend();
+  set('election', 200);
+  clock.advance(1_000);
+  resume();
+  clock.advance(1_000);
+  timers.suspend()();
+  clock.advance(1_000);
+  expect([fired, overdue]).toEqual([['heartbeat at 1050', 'election at 1200'], [1_000]]);
+});

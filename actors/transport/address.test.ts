@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { isLoopback, isSameAddress, parseAddress } from './address.js';
+import {
+  addressText,
+  isLoopback,
+  isSameAddress,
+  parseAddress,
+  validateAddress,
+} from './address.js';
 
 describe('parseAddress', () => {
   it('reads host and port', () => {
@@ -37,4 +43,23 @@ describe('isLoopback', () => {
   ])('rejects %s', (host) => {
     expect(isLoopback({ host, port: 1 })).toBe(false);
   });
+});
+
+it.each([
+  ['http://a:1', 'it is a URL'],
+  ['::1:7101', 'needs brackets'],
+  ['[1::2::3]:1', 'not an IPv6 address'],
+  ['1.2.3.256:1', 'not an IPv4 address'],
+  ['a,b:1', 'not a host name'],
+  ['a:0', 'from 1 to 65535'],
+  ['a', 'host:port'],
+])('names what is wrong with %s', (text, problem) => {
+  expect(validateAddress(text)).toContain(problem);
+});
+
+it.each(['[::1]:1', '127.0.0.1:65535', 'host:80'])('accepts, prints and recognizes %s', (text) => {
+  expect([validateAddress(text), addressText(parseAddress(text)!)]).toEqual([undefined, text]);
+  expect([text.toUpperCase(), 'host:1', 'host'].map((other) => isSameAddress(text, other))).toEqual(
+    [true, false, false],
+  );
 });

@@ -271,3 +271,17 @@ describe('a client', () => {
     );
   });
 });
+
+it.each([
+  ['the dialer', [4], [], 'ab', /a.* has skipped entry 4/u],
+  ['the listener', [4], [4, 5], 'ab', /b.* has skipped entry 5/u],
+  ['both', [4], [4], 'ab', /^accepted$/u],
+  ['the dialer, before the listener joined', [4], [], 'a', /^accepted$/u],
+  ['the listener, before the dialer joined', [], [4], 'b', /^accepted$/u],
+])('a handshake compares an entry that was skipped by %s', (_, ofA, ofB, ids, expected) => {
+  const sideOf = (id: string, indexes: number[]) =>
+    handshakeSide(id, {
+      skipped: indexes.map((index) => ({ index, term: 1, members: ids.split('') })),
+    }).handshake;
+  expect(reasonOf(sideOf('b', ofB).replyTo(sideOf('a', ofA).hello('raft', 'b')))).toMatch(expected);
+});

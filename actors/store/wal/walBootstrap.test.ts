@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { Identity, Recovered } from '../logStore.js';
@@ -154,3 +154,17 @@ describe('bootstrap', () => {
     );
   });
 });
+
+it.each(['list', 'remove'] as const)(
+  'a bootstrap fails if it cannot %s the leftovers of another',
+  (method) => {
+    const { disk } = limitedDisk(Infinity);
+    disk.replace(segmentName(1), new Uint8Array(), () => {});
+    const [store, error, done] = [walStore({ disk, segmentBytes }), new Error('EIO'), vi.fn()];
+    store.open(() => {});
+    vi.spyOn(disk, method).mockImplementationOnce((...args: any[]) => args.at(-1)(error, []));
+    store.found(identity, 1, initialEntries, done);
+    expect(done.mock.calls).toEqual([[error]]);
+    expect(openStore(disk)).toHaveProperty('identity', undefined);
+  },
+);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
 import { walStore } from './walStore.js';
 
@@ -81,3 +81,16 @@ describe('opening', () => {
       expect(() => walStore({ disk, segmentBytes: bytes })).toThrow(RangeError);
   });
 });
+
+it.each(['list', 'read', 'remove', 'open'] as const)(
+  'opening fails if the disk cannot %s, and the next attempt finds the log',
+  (method) => {
+    const [harness, error] = [new WalHarness(), new Error('EIO')];
+    harness.append(10);
+    harness.store.createSnapshot({ index: 1, term: 1, stampMs: 0 }, () => {});
+    harness.run();
+    vi.spyOn(harness.disk, method).mockImplementationOnce((...args: any[]) => args.at(-1)(error));
+    expect(harness.reopen()).toBe(error);
+    expect(harness.recoveredIndexes).toEqual([1]);
+  },
+);

@@ -210,3 +210,20 @@ describe('a corrupted byte', () => {
     return offset < sectorEnd(used) ? 'refused' : `${fullyRecovered}, cut at ${number}:${used}`;
   }
 });
+
+it.each([
+  ['the header of the segment is damaged', 1],
+  ['batch checksum mismatch', lastBatch.end - 1],
+])('refuses one changed byte in the newest data: %s', (problem, offset) => {
+  const images = withChangedSegment(lastBatch.segment, (bytes) =>
+    bytes.with(offset, bytes[offset]! ^ 0x55),
+  );
+  expect(recoveryError(images)).toContain(problem);
+});
+
+it('refuses stray bytes at the end of a segment that a later batch follows', () => {
+  const images = withChangedSegment(1, (bytes) =>
+    Uint8Array.from([...bytes, ...new Uint8Array(2 * sectorBytes), 1]),
+  );
+  expect(recoveryError(images)).toContain('corrupt data, followed by later writes');
+});

@@ -1,5 +1,5 @@
 /** Tests a store that closes, or whose disk fails, in the middle of an operation on a snapshot. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { SnapshotFiles } from './walSnapshots.js';
 
@@ -53,4 +53,39 @@ it('a reader closes its file once', () => {
     reader.close();
   });
   expect(count).toBe(1);
+});
+
+it('reports a snapshot that cannot be opened, and still closes', () => {
+  const { disk, snapshots, settle } = start();
+  const [error, done] = [new Error('EIO'), vi.fn()];
+  disk.openToRead = (_, onOpened) => onOpened(error, undefined as never);
+  snapshots.open(baseAt(2), done);
+  snapshots.close(done);
+  settle();
+  expect(done.mock.calls).toEqual([[error, undefined], []]);
+});
+
+it('refuses overlapping writes, and any use after the store has closed', () => {
+  const { disk, snapshots, settle } = start();
+  const [opened, done] = [vi.fn(), vi.fn()];
+  snapshots.create(baseAt(3), opened);
+  settle();
+  snapshots.open(baseAt(2), opened);
+  settle();
+  const [writer, reader] = opened.mock.calls.map(([, handle]) => handle);
+  writer.write(Uint8Array.of(1), done);
+  writer.write(Uint8Array.of(2), done);
+  writer.commit(done);
+  snapshots.close(() => disk.list(opened));
+  settle();
+  writer.write(Uint8Array.of(3), done);
+  reader.read(0, 1, done);
+  expect(done.mock.calls.map(([error]) => error.message.split(' ').at(-1))).toEqual([
+    'overlap',
+    'overlap',
+    'closed',
+    'closed',
+    'closed',
+  ]);
+  expect([opened.mock.lastCall![1].length, snapshots.newest]).toEqual([2, baseAt(2)]);
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { WalHarness } from '../../testSupport/walHarness.fixture.js';
 
 describe('a disk that fails', () => {
@@ -68,4 +68,32 @@ describe('an entry that cannot be encoded', () => {
     harness.run();
     expect(harness.events).toEqual([expect.stringContaining('0.5')]);
   });
+});
+
+it.each(['createSnapshot', 'openSnapshot'] as const)('`%s` fails on a closed store', (method) => {
+  const [harness, done] = [new WalHarness(), vi.fn()];
+  harness.store.close(() => {});
+  harness.run();
+  harness.store[method]({ index: 1, term: 1, stampMs: 0 }, done);
+  expect(done.mock.calls).toEqual([[new Error('bench: the store is not open'), undefined]]);
+});
+
+it('reports the space of its disk, if the disk knows it', () => {
+  const [{ store, disk }, done] = [new WalHarness(), vi.fn()];
+  store.space!(done);
+  Object.assign(disk, { space: (report: typeof done) => report({ freeBytes: 1 }) });
+  store.space!(done);
+  expect(done.mock.calls).toEqual([[undefined], [{ freeBytes: 1 }]]);
+});
+
+it('fails once when its folder is lost, and stops watching when it closes', () => {
+  const [harness, stopWatching] = [new WalHarness(), vi.fn()];
+  const whenLost = vi.fn((_onLost: (error: Error) => void) => stopWatching);
+  Object.assign(harness.disk, { whenLost });
+  harness.reopen();
+  harness.append(10);
+  for (const message of ['lost', 'lost again']) whenLost.mock.lastCall![0](new Error(message));
+  harness.store.close(() => harness.events.push('closed'));
+  harness.run();
+  expect([harness.events, stopWatching.mock.calls]).toEqual([['lost', 'closed'], [[]]]);
 });

@@ -270,3 +270,24 @@ it('a resume whose inbox does not shrink is rejected', async () => {
     { outcome: 'rejected', reason: expect.stringContaining('stays paused') },
   ]);
 });
+
+it('a dry run plans only an event for a missing instance, and bad options change nothing', async () => {
+  const { admin } = await createOrders();
+  const missing = { machine, key: 'z', dryRun: true };
+  expect([
+    await admin.send({ ...missing, event: { type: 'pay' } }),
+    await admin.forget(missing),
+  ]).toMatchObject(['planned', 'skipped'].map((outcome) => ({ instances: [{ outcome }] })));
+  await expect(admin.forget({ machine, key: 'a', dryRun: '' as never })).rejects.toThrow('dryRun');
+  for (const method of ['dump', 'list'] as const)
+    await expect(admin[method]({ cursor: '7:0' })).rejects.toThrow('cursor');
+  for (const method of ['dump', 'list', 'start', 'forget'] as const)
+    await expect(admin[method]({ dryrun: true, machine, key: 'a' } as never)).rejects.toThrow(
+      'dryrun',
+    );
+  await expect(admin.forget({ where: { machine, statee: 'late' } } as never)).rejects.toThrow(
+    'statee',
+  );
+  await expect(admin.forget({ where: { machine }, limit: 0 })).rejects.toThrow('limit');
+  expect((await admin.list()).instances).toHaveLength(6);
+});

@@ -1,10 +1,14 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import { shardOf } from '../sharding/shardsOfRequest.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
+import { activeTrace } from '../tracing.js';
+import { Diagnostics } from './diagnostics.js';
+import { traceStep } from './stepSpans.js';
 
 function linesOf(events: readonly RaftEvent[]): string[] {
   const lines: string[] = [];
@@ -77,4 +81,53 @@ describe('a leader', () => {
     const { outbox } = log.instances.instanceStatistics(log.clock.wallMs());
     expect(outbox).toMatchObject({ count: 1, ageMs: 25_000 });
   });
+});
+
+it('keeps the stacks of the 1,000 latest errors', () => {
+  const [diagnostics, error] = [new Diagnostics(), new Error('x')];
+  for (const key of [...Array(1_000).keys(), 0, 1_000])
+    diagnostics.keepStack(`m/${key}`, 'x', error);
+  expect([0, 1, 2].map((key) => 'stack' in diagnostics.stackField(`m/${key}`, 'x'))).toEqual([
+    true,
+    false,
+    true,
+  ]);
+});
+
+it('warns of work that waits for memory once in 10 s', () => {
+  const diagnostics = Object.assign(new Diagnostics(), { onWarning: vi.fn() });
+  for (const ms of [0, 9_999, 10_000]) diagnostics.reportMemoryWait(`${ms}`, ms);
+  expect(diagnostics.onWarning.mock.calls).toMatchObject([[{ work: '0' }], [{ work: '10000' }]]);
+});
+
+it.each([
+  ['paid', 'paid', []],
+  [{ a: 'b' }, '{"a":"b"}', []],
+  [new Error('no'), undefined, [[{ code: 2, message: 'no' }]]],
+])('the span of a step to %j has its state or its error', (outcome, state, statuses) => {
+  const spanContext = () => ({ traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 1 });
+  const [clock, span] = [new ManualClock(), { spanContext, setStatus: vi.fn(), end: vi.fn() }];
+  const startSpan = vi.fn().mockReturnValue(span);
+  vi.stubGlobal(Symbol.for('opentelemetry.js.api.1'), {
+    context: {
+      active: () => ({
+        getValue: () => span,
+        setValue: (_: symbol, parent: typeof span) => parent.spanContext(),
+      }),
+    },
+    trace: { getTracer: () => ({ startSpan }) },
+  });
+  onTestFinished(() => void vi.unstubAllGlobals());
+  traceStep(
+    { ...activeTrace()!, address: 'm/k', cause: 'start', event: { type: 'go' }, outcome },
+    clock,
+  );
+  clock.settle();
+  const [name, { attributes }, parent] = startSpan.mock.lastCall!;
+  expect([name, attributes['raftchart.state'], parent]).toMatchObject([
+    'm go',
+    state,
+    spanContext(),
+  ]);
+  expect([span.setStatus.mock.calls, span.end.mock.calls]).toEqual([statuses, [[]]]);
 });

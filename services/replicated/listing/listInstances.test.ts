@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { shardCount } from '../state/shardMapping.js';
+import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { countInstances } from './listInstances.js';
 import type { ScanQuery } from './scanInstances.js';
+import { validateFilter } from './scanInstances.js';
 
 const shards = Array.from({ length: shardCount }, (_, shard) => shard);
 const counts = [{ machine: 'm', value: 'a', status: 'active', count: 2 }];
@@ -46,3 +47,28 @@ it('the timeout of a count covers all its pages', async () => {
   const endlessPages = async () => ({ shards, counts, next: `m/${(nowMs += 400)}` });
   await expect(count(endlessPages)).rejects.toMatchObject({ code: 'RAFT_TIMEOUT' });
 });
+
+it.each([
+  [{ prefix: 1 }, 'prefix'],
+  [{ state: null }, 'state'],
+  [{ state: 1 }, 'state'],
+  [{ context: {} }, 'name a machine'],
+  [{ machine: 'm', context: [] }, 'must be an object'],
+  [{ machine: 'other' }, 'other'],
+])('the filter %j is refused', (filter, problem) => {
+  expect(() => validateFilter(filter as never, new Map([['m', {}]]))).toThrow(problem);
+});
+
+it.each([{}, { prefix: 'k' }, { state: 'a' }])(
+  'a count of %j covers only the requested shards',
+  (filter) => {
+    const log = new InstancesLog(
+      createMachine({ initial: 'a', states: { a: { on: { go: 'b' } }, b: {} } }),
+    );
+    for (const [key, type] of Object.entries({ k1: 'stay', k2: 'stay', k3: 'go' }))
+      log.send({ type }, 0, key);
+    expect(
+      log.instances.query({ scan: 'count', shards: [shardOfAddress('m/k1')], ...filter } as never),
+    ).toMatchObject({ counts: [{ value: 'a', count: 1 }] });
+  },
+);

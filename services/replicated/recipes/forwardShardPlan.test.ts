@@ -1,6 +1,9 @@
 /** Tests that shards migrate to match the plan as groups join and leave. */
-import { expect, it } from 'vitest';
+
+import { setImmediate } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
 import { shards } from '../../sharding/shards/planning/shardController.js';
 import { sharded } from '../../sharding/shards/sharded.js';
@@ -52,4 +55,19 @@ it('moves shards to the groups that the controller assigns', async () => {
   abortController.abort(new Error('enough'));
   expect(await Promise.all(following)).toEqual(['enough', 'enough']);
   for (const cluster of [controllerCluster, west, east]) await cluster.stop();
+});
+
+it('sends a plan again after a pause if its group is down, until it is aborted', async () => {
+  const [clock, controller] = [new ManualClock(), new AbortController()];
+  const execute = vi.fn(() => setImmediate().then(() => Promise.reject(new Error('down'))));
+  const read = async () => ({ context: { latest: { number: 1 } } });
+  const following = followShards({ read } as never, {
+    connection: { execute },
+    clock,
+    signal: controller.signal,
+  });
+  for (const ms of [0, 0, 0, 200, 0, 0]) await setImmediate(clock.advance(ms));
+  controller.abort(new Error('enough'));
+  await expect(following).rejects.toThrow('enough');
+  expect(execute).toHaveBeenCalledTimes(2);
 });

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { ScriptedClock } from '../testSupport/scriptedClock.fixture.js';
 import { Lease, LeaseLost, validateLeaseTimes } from './lease.js';
 
@@ -99,3 +100,33 @@ describe('a lease', () => {
     expect(lease.remainingMs()).toBe(0);
   });
 });
+
+it('a lease has at least 10 ms, of which at most half are its margin', () => {
+  expect(
+    [0, 5].map((marginMs) => validateLeaseTimes({ leaseMs: 10, marginMs }).validForMs),
+  ).toEqual([10, 5]);
+  for (const times of [{ leaseMs: 9 }, { marginMs: -1 }, { marginMs: 5_001 }])
+    expect(() => validateLeaseTimes(times)).toThrow(RangeError);
+});
+
+it.each([
+  [200, 1],
+  [480, 0],
+])(
+  'a lease whose process wakes after %i ms renews %i times, and leaves no timer',
+  async (ms, count) => {
+    const [clock, renew] = [new ManualClock(), vi.fn(async () => true)];
+    const lease = new Lease({
+      leaseMs: 600,
+      validForMs: 480,
+      clock,
+      sentMs: 0,
+      renew,
+      giveBack: async () => {},
+    });
+    clock.stall(ms);
+    clock.wake();
+    await lease.release();
+    expect([renew.mock.calls.length, clock.timers]).toEqual([count, 0]);
+  },
+);

@@ -68,3 +68,24 @@ it('setIf does not report an unknown outcome as a conflict', async () => {
     mapOf({ execute: () => Promise.reject(error) } as never).setIf('x', 1, 0),
   ).rejects.toBe(error);
 });
+
+it('an update that deletes a missing entry changes no version, and a key must be a string', async () => {
+  const logic = alice.logic<typeof map>('map', 'empty');
+  await run(
+    mapOf(logic).update('x', () => undefined),
+    1_000,
+  );
+  expect(
+    await run(
+      mapOf(logic)
+        .setIf(1 as never, 1, 0)
+        .catch(String),
+    ),
+  ).toContain('must be a string');
+  expect((await run(logic.read())).context.version).toBe(0);
+});
+
+it('setIf recognizes the conflict of an earlier release by its text', async () => {
+  const execute = () => Promise.reject(new RaftError('RAFT_APPLY_THREW', 'done', 'conflict: x'));
+  expect(await mapOf({ execute } as never).setIf('x', 1, 0)).toBe(false);
+});

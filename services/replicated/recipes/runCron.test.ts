@@ -1,4 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { cron } from './cron.js';
 import { every, runCron, runnerOf } from './runCron.js';
@@ -27,4 +29,42 @@ it('a runner that waits for a distant tick takes over the tick that another one 
 
 it('an idle job has no runner', () => {
   expect(runnerOf({ context: {} } as never)).toBeUndefined();
+});
+
+it.each([
+  ['is stopped during its claim', 'look claim decline'],
+  ['is ahead of the cluster’s clock', 'look claim claim claim'],
+  ['has work that throws', 'look claim work done'],
+  ['has long work', 'look claim work renew renew'],
+  ['has lost its run', 'look claim work renew lost'],
+])('a runner that %s goes through: %s', async (fate, expected) => {
+  const [clock, controller, steps] = [new ManualClock(), new AbortController(), [] as string[]];
+  const execute = async ({ type, claim }: { type: string; claim?: string }) => {
+    if (steps.push(type) > 9 || (type === 'claim' && fate.startsWith('is stopped')))
+      controller.abort();
+    const token = type === 'renew' && fate.startsWith('has lost') ? 2 : 1;
+    const run = claim === undefined || fate.startsWith('is ahead') ? undefined : { claim, token };
+    return { snapshot: { context: { lastMs: -1, lastToken: 0, run } } };
+  };
+  const work = ({ signal }: { signal: AbortSignal }) => {
+    steps.push('work');
+    if (fate.endsWith('throws')) throw new Error('failed');
+    return new Promise(() => signal.addEventListener('abort', () => steps.push('lost')));
+  };
+  void runCron({ execute } as never, work, {
+    clock,
+    signal: controller.signal,
+    leaseMs: 300,
+    schedule: every(1),
+  }).catch(() => {});
+  for (const ms of [0, 100, 100]) await setImmediate(clock.advance(ms));
+  expect(steps.join(' ')).toBe(expected);
+});
+
+it.each([
+  [0, 0],
+  [1.5, 0],
+  [1, 0.5],
+])('every(%d, %d) is refused', (periodMs, offsetMs) => {
+  expect(() => every(periodMs, offsetMs)).toThrow(RangeError);
 });

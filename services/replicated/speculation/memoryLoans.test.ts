@@ -1,7 +1,11 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { createMachine } from 'xstate';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
 import { limits } from '../sandbox/limits.js';
 import { InstanceStore } from '../state/instanceStore.js';
+import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
+import { MemoryGuard } from './memoryGuard.js';
 import { MemoryLoans } from './memoryLoans.js';
 
 const poolBytes = 10_000;
@@ -67,4 +71,126 @@ it('attempts that do not end hold back only their own activity', () => {
   expect(attempt(last, 'ship')).toBe(true);
   store.remove(store.get(addresses[0]!)!);
   expect(attempt(last, 'poll')).toBe(true);
+});
+
+describe('the guard of a group with a limit of 100,000 bytes', () => {
+  const ending = releaseOf(
+    createMachine({ initial: 'a', states: { a: {}, z: { type: 'final' } } }),
+  );
+  const { emitted: message } = new DraftedInstance(
+    releaseOf(createMachine({ entry: sendToInstance('m', 'x', { type: 'go' }) })),
+  ).draft;
+  const instanceOf = (address: string, value = 'a', bytes = 0, status = 'active') => ({
+    address,
+    text: JSON.stringify({ status, value, context: 'x'.repeat(bytes) }),
+    state: { status },
+    timers: [],
+    activities: [{ id: 'a', source: 'a', number: Number(address.slice(2)) }],
+    emitted: [],
+    release: 1,
+    lastNumber: 9,
+  });
+
+  function startGuard(usedBytes: number, backlogBytes = 0) {
+    const [store, onWait] = [new InstanceStore(), vi.fn()];
+    Object.defineProperty(store, 'backlogBytes', { value: backlogBytes });
+    for (const key of [1, 2]) store.change(instanceOf(`m/${key}`));
+    const memory = { usedBytes, groupCountMax: 1, leastFreeBytes: 100_000 - usedBytes };
+    const guard = new MemoryGuard({ getMemory: () => memory, getStore: () => store, onWait });
+    const passes = (check: () => void) => {
+      try {
+        check();
+        return true;
+      } catch (error) {
+        expect(String(error)).toContain('above maxmemory');
+        return false;
+      }
+    };
+    const admits = (cause: string, draft: { address: string }) => {
+      const stored = store.get(draft.address) ?? { ...instanceOf(draft.address), text: '' };
+      const base = cause === 'outcome' ? { ...stored, activities: [] } : stored;
+      return passes(() =>
+        guard.assertFits(draft as never, base, {
+          store,
+          isFromClient: cause === 'client',
+          code: { release: () => ending } as never,
+        }),
+      );
+    };
+    return { guard, store, memory, onWait, passes, admits };
+  }
+
+  it.each([
+    ['a new instance at the limit', 100_000, 'client', instanceOf('m/3'), true],
+    ['a new instance above it', 100_001, 'client', instanceOf('m/3'), false],
+    ['a signal', 125_000, 'client', instanceOf('m/2', 'a', limits.signalBytesMax), true],
+    [
+      'more data in the same state',
+      125_000,
+      'client',
+      instanceOf('m/2', 'a', limits.signalBytesMax + 1),
+      false,
+    ],
+    ['a transition in the reserve', 125_000, 'client', instanceOf('m/2', 'b', 30_000), true],
+    ['a transition beyond it', 125_001, 'client', instanceOf('m/2', 'b', 30_000), false],
+    ['a message in the reserve', 125_000, 'message', instanceOf('m/2', 'b', 30_000), true],
+    ['a message beyond it', 125_001, 'message', instanceOf('m/2', 'b', 30_000), false],
+    ['a step without growth', 200_000, 'client', instanceOf('m/2', 'b'), true],
+    ['the outcome of an activity', 200_000, 'outcome', instanceOf('m/2', 'b', 30_000), true],
+  ])(
+    'admits or refuses %s, after another instance has grown',
+    (_, usedBytes, cause, draft, isAdmitted) => {
+      const { admits, onWait } = startGuard(usedBytes);
+      expect(admits('message', instanceOf('m/1', 'b', 30_000))).toBe(true);
+      expect(admits(cause, draft)).toBe(isAdmitted);
+      expect(onWait).toHaveBeenCalledTimes(Number(!isAdmitted && usedBytes > 125_000));
+    },
+  );
+
+  it.each([
+    [100_000, 65_537, true],
+    [100_001, 65_536, true],
+    [100_001, 65_537, false],
+  ])(
+    'with %i bytes in use and a backlog of %i, takes further messages: %s',
+    (usedBytes, backlogBytes, isAdmitted) => {
+      const { guard, store, admits, passes, onWait } = startGuard(usedBytes, backlogBytes);
+      const sending = { ...instanceOf('m/1'), emitted: message };
+      expect([
+        admits('client', sending),
+        passes(() => guard.assertInboxFits('m/1', store)),
+        onWait.mock.calls.length === 0,
+      ]).toEqual(Array(3).fill(isAdmitted));
+    },
+  );
+
+  it('keeps from clients what the rest of a migration will need', () => {
+    const { guard, store, admits } = startGuard(99_000);
+    Object.assign(store, { release: 2, upgradedFrom: 1 });
+    const adapted = { ...instanceOf('m/9', 'a', 20_000), release: 2 };
+    for (let n = 0; n < 64; n++) guard.onAdapted(adapted as never, instanceOf('m/9'), store);
+    const draft = instanceOf('m/1', 'b', 1_000);
+    expect([admits('client', draft), admits('message', draft)]).toEqual([false, true]);
+    store.upgradedFrom = 0;
+    expect(admits('client', instanceOf('m/3'))).toBe(true);
+  });
+
+  it.each(['the borrower is removed', 'the shortage has ended', 'a new term begins'])(
+    'starts no attempt after a large outcome, until %s',
+    (cause) => {
+      const { guard, store, memory, onWait } = startGuard(125_001);
+      const lane = {};
+      const admits = (address: string) =>
+        guard.admitAttempt(lane, address, store.get(address)!.activities[0]!);
+      store.change(instanceOf('m/3'));
+      expect([guard.isBeyondReserve, admits('m/1')]).toEqual([true, true]);
+      store.change(instanceOf('m/1', 'b', 30_000));
+      expect([admits('m/2'), admits('m/3'), onWait.mock.calls.length]).toEqual([true, false, 1]);
+      expect(new Set(guard.preferred(lane))).toEqual(new Set(['m/1', 'm/2']));
+      if (cause === 'the borrower is removed') store.remove(store.get('m/1')!);
+      else if (cause === 'a new term begins') guard.reset();
+      else Object.assign(memory, { usedBytes: 125_000, leastFreeBytes: -25_000 });
+      expect([admits('m/3'), guard.isBeyondReserve]).toEqual([true, memory.usedBytes > 125_000]);
+    },
+  );
 });

@@ -1,6 +1,7 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { LegacyUpgrader } from '../legacy/legacyUpgrader.js';
 import { Releases } from '../machineVersions.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { newestRules } from '../semanticsVersions.js';
@@ -9,6 +10,7 @@ import { StoredCharts } from '../state/storedCharts.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { Deployment } from './deployment.js';
 import { FitCheck } from './fitCheck.js';
+import { IncompatibilityList, upgrade } from './requestUpgrade.js';
 import { Rollout } from './rollout.js';
 import { chartSetOf } from './skeleton.js';
 
@@ -120,4 +122,172 @@ it('an automatic upgrade is proposed after the last page is checked', () => {
   clock.advance(1);
   rollout.stop();
   expect(calls).toEqual([0, 5, { kind: 'upgrade', release: 2, since: 7 }]);
+});
+
+describe('a rollout of version 2', () => {
+  function startRollout(release: number, peer: object, unfit = {}) {
+    const [clock, propose, check] = [
+      new ManualClock(),
+      vi.fn(),
+      vi.fn(() => ({ unfit, version: 1 })),
+    ];
+    const machine = createMachine({});
+    const pollVersions = (done: (all: unknown) => void) =>
+      clock.schedule(1, () => done(new Map([['s2', peer]])));
+    const rollout = new Rollout({
+      leaderContext: { clock, propose, pollVersions } as never,
+      releases: new Releases([{ ...releaseOf(machine, 2), autoUpgrade: true }, releaseOf(machine)]),
+      getStore: () => ({ release, isBounded: true, upgradedFrom: 0 }) as never,
+      check,
+    });
+    return { rollout, clock, propose, check };
+  }
+
+  it.each([
+    ['waits for its code on s2', 1, { deployed: 1 }, 0],
+    ['does not have the states', 1, { deployed: 2 }, 3],
+    ['keep `before` for s2', 2, { deployed: 2, oldestNeeded: 1 }, 0],
+    ['can be removed', 2, { deployed: 2, oldestNeeded: 2 }, 0],
+  ])('says "%s", and proposes nothing', (summary, active, peer, checkCount) => {
+    const { rollout, clock, propose, check } = startRollout(active, peer, { 'm in a': 1 });
+    clock.advance(5_000);
+    expect(rollout.status({ active, deployed: 2, oldestNeeded: active })).toMatchObject({
+      summary: expect.stringContaining(summary),
+      canRemoveBefore: summary === 'can be removed',
+    });
+    rollout.stop();
+    expect([propose.mock.calls, check.mock.calls.length, clock.timers]).toEqual([
+      [],
+      checkCount,
+      0,
+    ]);
+  });
+
+  it('proposes nothing if its leader is deposed after the check', () => {
+    const { rollout, clock, propose } = startRollout(1, { deployed: 2 });
+    clock.advance(1);
+    rollout.stop();
+    clock.advance(1);
+    expect(propose).not.toHaveBeenCalled();
+  });
+});
+
+describe('a check of 150 instances', () => {
+  function startCheck(migrationMs = 0) {
+    const clock = new ManualClock();
+    const instances = Array.from({ length: 150 }, (_, n) => ({ address: `m/${n}`, version: 1 }));
+    const pagesFrom = (page: number) => ({
+      instances: [instances[page]],
+      next: page < 149 ? page + 1 : undefined,
+    });
+    const store = {
+      version: 1,
+      heldBytes: 800,
+      instanceCount: 150,
+      receipts: { bytes: 0 },
+      get: () => ({}),
+      table: { pagesFrom },
+    };
+    const tryInstance = vi.fn(() => {
+      clock.stall(migrationMs);
+      return { bytes: 1, heapBytes: 0 };
+    });
+    const [isNeeded, shortageOf] = [vi.fn(() => true), vi.fn()];
+    const check = new FitCheck({
+      clock,
+      store: store as never,
+      tryInstance,
+      shortageOf,
+      isNeeded,
+      onPassEnded() {},
+    });
+    check.update(false);
+    clock.wake();
+    return { check, clock, store, instances, tryInstance, isNeeded, shortageOf };
+  }
+
+  it.each([
+    [0, 100],
+    [4, 3],
+  ])('that take %i ms each tries %i in a tick, and ends when it is not needed', (ms, count) => {
+    const { check, clock, tryInstance, isNeeded } = startCheck(ms);
+    isNeeded.mockReturnValue(false);
+    clock.settle();
+    expect([tryInstance.mock.calls.length, check.hasResult]).toEqual([count, false]);
+  });
+
+  it.each([
+    [900, 1],
+    [901, 150],
+  ])(
+    'whose size changes meanwhile from 800 to %i bytes tries %i again, after a pause',
+    (heldBytes, count) => {
+      const { check, clock, store, instances, tryInstance } = startCheck();
+      Object.assign(store, { heldBytes, version: ++instances[0]!.version });
+      check.update(true);
+      clock.advance(99);
+      expect([tryInstance.mock.calls.length, check.isCurrent]).toEqual([150, false]);
+      clock.advance(1);
+      expect([
+        tryInstance.mock.calls.length - 150,
+        check.growth.bytes,
+        check.isCurrent,
+        clock.timers,
+      ]).toEqual([count, 150, true, 0]);
+    },
+  );
+
+  it.each(['shortage', 'instance'])('passes only once the %s in its way is gone', (obstacle) => {
+    const { check, clock, store, instances, tryInstance, shortageOf } = startCheck();
+    if (obstacle === 'shortage') shortageOf.mockReturnValueOnce('no memory');
+    else tryInstance.mockImplementationOnce(() => JSON.parse('{'));
+    clock.settle();
+    expect(check.hasPassed).toBe(false);
+    store.version = ++instances[100]!.version;
+    check.update(true);
+    clock.advance(0);
+    expect(check.hasPassed).toBe(true);
+  });
+});
+
+it.each([
+  [10, 10, 'upgraded'],
+  [9, 10, 'raise --maxmemory'],
+  [10, 9, 'raise --max-old-space-size'],
+])(
+  'an upgrade that adds 10 bytes to each group, with %i free and %i on the heap: %s',
+  async (bytes, heapBytes, ending) => {
+    const execute = vi.fn(async () => ({}));
+    const query = async ({ page }: { page: number }) => ({
+      unfit: {},
+      growth: { bytes: 5, heapBytes: 5 },
+      room: { bytes, heapBytes },
+      next: page === 0 ? 1 : undefined,
+    });
+    const connections = () => [
+      { query, execute },
+      { query, execute },
+    ];
+    expect(await upgrade({ connections } as never, 2).then(() => 'upgraded', String)).toContain(
+      ending,
+    );
+    expect(execute).toHaveBeenCalledTimes(ending === 'upgraded' ? 2 : 0);
+  },
+);
+
+it.each([20, 21])('a refused upgrade lists at most 20 of %i states', (count) => {
+  const list = new IncompatibilityList();
+  for (let n = 0; n < count; n++) list.add(`m in ${n}`, 1, []);
+  expect(list.describe(2)).toContain(count === 20 ? 'm in 19;' : 'm in 19, and others;');
+});
+
+it('a log without stored charts refuses a version that converts payloads', () => {
+  const machine = createMachine({});
+  const releases = new Releases([
+    { ...releaseOf(machine, 2), payloads: new Map([['m', {}]]) },
+    releaseOf(machine),
+  ]);
+  const store = Object.assign(new InstanceStore(), { release: 1, rules: 5 });
+  const upgrader = new LegacyUpgrader({ releases, getStore: () => store } as never);
+  expect(() => upgrader.check({ upgrade: 2, page: 0 })).toThrow('needs feature level 7');
 });

@@ -47,3 +47,29 @@ it('a worker from another compiler is reported until its inline logic has ids', 
 it('development also reports a worker whose functions differ', () => {
   expect(compare(['a', 'b'], true)).toContain('has other functions');
 });
+
+it.each([
+  [4, 'was started before the latest edit; restart it'],
+  [5, undefined],
+])(
+  'development judges a worker that started at %i ms, after an edit at 5 ms',
+  (startedAtMs, reason) => {
+    const releases = Object.assign(definitionOf(replicate({ m: createMachine({}) })).releases, {
+      isDevelopment: true,
+      editedAtMs: 5,
+    });
+    const heartbeat = {
+      release: 1,
+      activities: {},
+      keys: [],
+      texts: activityTextsOf(releases.newest),
+      startedAtMs,
+    };
+    const store = {
+      release: 1,
+      rules: newestRules,
+      charts: StoredCharts.first(chartSetOf(releases.newest), true),
+    };
+    expect(describeOutdated(heartbeat as never, store as never, releases)).toBe(reason);
+  },
+);

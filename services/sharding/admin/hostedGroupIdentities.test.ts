@@ -113,3 +113,77 @@ it('a new site is expected if another member still has its planned address', () 
   const { control } = runMoved({ groups: { a: ['old:1', 'old:2'] } });
   expect(control.mock.calls[0]![1]).toMatchObject({ site: 'new:1', isExpected: true });
 });
+
+describe('a process whose groups have no ids yet', () => {
+  const plan = { number: 1, groups: { a: ['a:1'], b: ['b:1'] }, ranges: [], planner: 'a' };
+  const unplanned = { plan: { number: 0, groups: {} } };
+  const groupAt = (name: string, address: string, status: object = {}) => ({
+    name,
+    serverId: 's1',
+    isLeader: true,
+    startup: { servers: {} },
+    identify: vi.fn(),
+    status: () => ({ members: [{ id: 's1', address }] }),
+    shardStatus: () => ({ plan, ...status }),
+  });
+
+  function start(groups: object[], plannerStatus?: object) {
+    const [clock, control] = [
+      new ManualClock(),
+      vi.fn((_group, _command, done: () => void) => done()),
+    ];
+    const peers = {
+      control,
+      status: (_: string, done: (status: unknown) => void) => done(plannerStatus),
+    };
+    const identities = new HostedIdentities({
+      groups,
+      clock,
+      plan: () => plan,
+      peers,
+      randomId: () => 'x',
+    } as never);
+    identities.start();
+    return { identities, clock, control };
+  }
+
+  it.each([
+    [{}, 2],
+    [{ recovery: {} }, 0],
+    [{ identity: { id: 'y' } }, 0],
+    [unplanned, 0],
+  ])(
+    'tries to identify a group with %j in %i of two passes, and never after it stops',
+    (status, count) => {
+      const group = groupAt('a', 'a:1', status);
+      const { identities, clock } = start([group]);
+      clock.advance(100);
+      identities.stop();
+      identities.start();
+      expect([group.identify.mock.calls.length, clock.timers]).toEqual([count, 0]);
+    },
+  );
+
+  it.each([
+    [{ identity: {} }, 2],
+    [{}, 0],
+    [{ identity: {}, recovery: {} }, 0],
+  ])('sends an id to a planner with %j in %i of two passes', (plannerStatus, count) => {
+    const { clock, control } = start(
+      [groupAt('b', 'b:1', { identity: { id: 'y', sites: { s1: 'b:1' } } })],
+      plannerStatus,
+    );
+    clock.advance(100);
+    const command = { order: 'amend', amendment: { type: 'identify', ids: { b: 'y' } } };
+    expect(control.mock.calls).toEqual(Array(count).fill(['a', command, expect.any(Function)]));
+  });
+
+  it.each([
+    ['b:1', unplanned, 'ab'],
+    ['c:1', {}, 'ab'],
+    ['c:1', unplanned, 'a'],
+  ])('with b at %s and %j, uses the groups %s', (address, status, names) => {
+    const { identities } = start([groupAt('a', 'a:1'), groupAt('b', address, status)]);
+    expect(identities.genuineGroups.map(({ name }) => name).join('')).toBe(names);
+  });
+});

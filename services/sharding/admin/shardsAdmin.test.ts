@@ -8,6 +8,7 @@ import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
+import { AdminClient, type AdminReply } from './adminClient.js';
 import { decodePlanRequest, type PlanRequest } from './planRequests.js';
 import { ShardsAdmin } from './shardsAdmin.js';
 import type { GroupClient } from './storeAccess.js';
@@ -258,4 +259,171 @@ it('sets no rate limit while a group cannot report the sizes of its slots', () =
   options.codec = { ...kvAdminCodec, readSizes: () => undefined };
   expect(change({ type: 'limit', bytesPerSecond: 1e6 })).toContain('without rate limits');
   expect(planned).toEqual([]);
+});
+
+describe('an administrative command', () => {
+  const owning = (n: number) => ({ ...emptyStatus, owned: plan.ranges.slice(n, n + 1) });
+  const statuses = { main: owning(0), 'main/2': owning(1), 'main/3': emptyStatus };
+
+  /** Runs a command past all timeouts. Returns its error or its result, of which there is one. */
+  function run(
+    { admin, clock }: ReturnType<typeof setUp>,
+    name: 'plan' | 'preview' | 'groups',
+    request?: object,
+  ) {
+    const onEnd = vi.fn();
+    if (name === 'groups') admin.commands.groups(onEnd);
+    else admin.commands[name](JSON.stringify(request), onEnd);
+    clock.advance(20_000);
+    expect(onEnd).toHaveBeenCalledOnce();
+    return onEnd.mock.lastCall![0] ?? onEnd.mock.lastCall![1];
+  }
+
+  function override({ options }: ReturnType<typeof setUp>, methods: Partial<GroupClient>) {
+    const { openAt } = options;
+    options.connectionTo = options.openAt = (name) => ({ ...openAt(name), ...methods });
+  }
+
+  it.each([
+    [[{ keys: 2, bytes: 30 }], { keys: 2, bytes: 30 }],
+    [undefined, { keys: null, bytes: null }],
+  ])('previews a move with the sizes %j, and changes nothing', (sizes, measured) => {
+    const stage = setUp(statuses);
+    stage.options.codec = { ...kvAdminCodec, readSizes: () => sizes };
+    expect(run(stage, 'preview', move).moves).toEqual([
+      {
+        from: 'main',
+        to: 'main/2',
+        slots: 10,
+        ranges: [{ first: 0, last: 9 }],
+        isLost: false,
+        ...measured,
+      },
+    ]);
+    expect(run(stage, 'preview', { ...move, group: 'main' }).moves).toEqual([]);
+    expect(stage.planned).toEqual([]);
+  });
+
+  it('previews the slots of a lost group as lost', () => {
+    const { moves } = run(setUp({ main: owning(0), 'main/3': emptyStatus }), 'preview', {
+      type: 'lose',
+      groups: ['main/2'],
+    });
+    expect(moves[0]).toMatchObject({ from: 'main/2', keys: null, isLost: true });
+  });
+
+  it.each(['plan', 'preview'] as const)(
+    '`%s` refuses a malformed change, and any while the planner is down',
+    (name) => {
+      const stage = setUp({ 'main/2': owning(1), 'main/3': emptyStatus });
+      expect(run(stage, name, { type: 'move' })).toContain('first');
+      expect(run(stage, name, { type: 'limit', bytesPerSecond: 1_000_000 })).toContain(
+        'since it holds the plan',
+      );
+      expect(stage.planned).toEqual([]);
+    },
+  );
+
+  it.each(['unknown', 'notDone'] as const)(
+    'says whether the plan may have changed (%s)',
+    (type) => {
+      const stage = setUp(statuses);
+      override(stage, { execute: (_, respond) => respond({ type, reason: 'no leader' }) });
+      expect(run(stage, 'plan', move).includes('may or may not')).toBe(type === 'unknown');
+      expect(run(setUp(statuses, { verdict: 'recorded' }), 'plan', move)).toBe(
+        'main returned no plan',
+      );
+    },
+  );
+
+  it.each([
+    ['status', 'notDone', 'start its servers'],
+    ['count', 'notDone', 'start its servers'],
+    ['status', 'error', 'another service'],
+    ['count', 'error', 'another service'],
+  ])('lets no group join whose %s ends with %s', (failing, ending, problem) => {
+    const stage = setUp({ ...statuses, 'main/4': { ...emptyStatus, plan: unplanned } });
+    const [client, close] = [stage.options.openAt('main/4'), vi.fn()];
+    const failure =
+      ending === 'error' ? done(errorReply('ERR')) : ({ type: 'notDone', reason: '' } as const);
+    stage.options.openAt = () => ({
+      ...client,
+      close,
+      query: (query, respond) =>
+        slotCodec.isStatusQuery(query) === (failing === 'status')
+          ? respond(failure)
+          : client.query(query, respond),
+    });
+    expect(run(stage, 'plan', { type: 'join', groups: { 'main/4': ['d:1'] } })).toContain(problem);
+    expect([stage.planned, close.mock.calls]).toEqual([[], [[]]]);
+  });
+
+  it('lists the servers of groups with a leader, without one, and without any response', () => {
+    const newer = { ...plan, number: 4, emptied: { main: 1, 'main/9': 1 } };
+    const stage = setUp({ main: { ...emptyStatus, plan: newer, fronts: { s1: 'a:2' } } });
+    const [{ openAt }, close] = [stage.options, vi.fn()];
+    stage.options.connectionTo = stage.options.openAt = (name) => ({
+      ...openAt(name),
+      close,
+      members(respond) {
+        const members = [{ id: 's1', address: plan.groups[name]![0] }];
+        if (name !== 'main/3') respond({ members, fronts: { s1: 'b:2' }, founding: 's1' } as never);
+      },
+    });
+    expect(run(stage, 'groups')).toEqual({
+      groups: [
+        { name: 'main', founding: 's1', servers: [{ id: 's1', address: 'a:1', front: 'a:2' }] },
+        { name: 'main/2', founding: 's1', servers: [{ id: 's1', address: 'b:1', front: 'b:2' }] },
+        { name: 'main/3', founding: null, servers: [{ id: null, address: 'c:1', front: null }] },
+      ],
+      left: ['main/9'],
+    });
+    expect(close).toHaveBeenCalledTimes(2);
+    stage.options.plan = () => unplanned;
+    expect(run(stage, 'groups')).toEqual({ groups: [], left: [] });
+  });
+});
+
+describe('the client of the administrative commands', () => {
+  const report = (fields: object = {}): AdminReply => ({
+    type: 'json',
+    text: JSON.stringify({
+      plan: 0,
+      groups: [{ name: 'main', founding: 's1', slots: 1, ...fields }],
+    }),
+  });
+
+  it.each<[AdminReply, string]>([
+    [{ type: 'error', text: 'ERR unknown command' }, 'upgrade it first'],
+    [{ type: 'error', text: 'ERR no password' }, 'no password'],
+    [{ type: 'json', text: 'OK' }, 'not a raftchart server'],
+  ])('explains the reply %j', (reply, problem) => {
+    const onEnd = vi.fn();
+    new AdminClient(['a:1'], (_address, _command, _ms, respond) => respond(reply)).fetchReport(
+      onEnd,
+    );
+    expect(onEnd.mock.calls).toEqual([[expect.stringContaining(problem)]]);
+  });
+
+  it('moves on to a learned address that is usable, of this cluster, and has joined', () => {
+    const replies: Record<string, AdminReply> = {
+      '127.0.0.1:1': report(),
+      nonsense: report(),
+      'foreign:1': report({ founding: 't1' }),
+      'new:1': report({ slots: 0 }),
+      'b:1': report(),
+      'c:1': report(),
+    };
+    replies['a:1'] = report({ fronts: Object.keys(replies) });
+    const [asked, onEnd] = [[] as string[], vi.fn()];
+    const client = new AdminClient(['a:1'], (address, _command, _ms, respond) => {
+      asked.push(address);
+      respond(replies[address]!);
+    });
+    client.fetchReport(onEnd);
+    replies['a:1'] = { type: 'silent', text: 'down' };
+    client.fetchReport(onEnd);
+    client.request([], onEnd);
+    expect([asked.at(-1), onEnd.mock.calls.length]).toEqual(['b:1', 3]);
+  });
 });

@@ -2,7 +2,7 @@
  * Model-checks shard moves with arbitrarily stale movers: any command that was ever sent may arrive
  * now, again or never.
  */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   afterEntry,
   explore,
@@ -108,4 +108,101 @@ it('remembers where its shards went if a plan assigns no shards', () => {
   const table = new ShardTable({ take() {}, drop() {} }, packed, 'a');
   table.adoptPlanIfNewer({ number: 1, groups: {}, ranges: [] });
   expect([table.plan.number, table.redirectFor(0)]).toEqual([1, { why: 'moved', to: 'b' }]);
+});
+
+describe('the table of the group b', () => {
+  const plan = { number: 1, groups: { a: [], b: [] }, ranges: [], planner: 'a' };
+  const move = { from: 'a', move: 5, floor: 0, attempt: 1, bytes: Uint8Array.of(1) };
+  const decide = { ...move, order: 'decide', first: 1, last: 1, pieces: 1 } as const;
+  const stage = { ...move, order: 'stage', place: 0 } as const;
+  const afterRecoveryOf = (group: string, id: string, number = 2) => ({
+    ...plan,
+    number,
+    emptied: { [group]: 1 },
+    anew: {
+      number,
+      ranges: [],
+      reconciled: {
+        groups: { [group]: { id } },
+        floors: group === 'a' ? {} : { a: 6 },
+        emptied: [],
+        discarded: [],
+      },
+    },
+  });
+
+  function start(fields: object = { plan }) {
+    const holder = { take: vi.fn(), drop: vi.fn() };
+    const table = new ShardTable(
+      holder as never,
+      { ...initialShardTable([{ first: 0, last: 0 }]), identity: {}, ...fields },
+      'b',
+    );
+    const recover = (id: string, at = 0) => table.applyIdentity({ order: 'recovered', id }, at);
+    return { table, holder, recover };
+  }
+
+  it('serves and moves nothing after a recovery, until this very recovery is reconciled', () => {
+    const { table, holder, recover } = start();
+    table.apply(decide, 1);
+    table.apply({ ...decide, move: 6 }, 2);
+    recover('first', 10);
+    recover('second', 20);
+    table.applyIdentity({ order: 'settle', id: 'first' }, 0);
+    table.adoptPlanIfNewer(afterRecoveryOf('b', 'first'));
+    expect(table.status.recovery).toEqual({ id: 'second', asOfMs: 10, plan: 1, taken: { a: [5] } });
+    expect(table.redirectFor(0)).toEqual({ why: 'busy', to: 'b' });
+    expect(
+      [decide, { order: 'begin', first: 0, last: 0, to: 'a' } as const].map(
+        (command) => table.apply(command, 3).verdict,
+      ),
+    ).toEqual(['rejected', 'notBegun']);
+    table.adoptPlanIfNewer(afterRecoveryOf('b', 'second', 3));
+    expect([holder.drop.mock.calls, table.apply(decide, 4).verdict]).toEqual([
+      [[{ first: 0, last: 1 }]],
+      'over',
+    ]);
+  });
+
+  it('settles its transactions again when it learns that other groups exist', () => {
+    const { table, recover } = start({});
+    recover('x');
+    table.applyIdentity({ order: 'settle', id: 'x' }, 0);
+    expect(table.redirectFor(0)).toBeUndefined();
+    table.adoptPlanIfNewer({ ...plan, identities: { b: { id: 'own', life: 0 } } });
+    expect(table.status).toMatchObject({ recovery: { isSettled: false }, identity: { id: 'own' } });
+  });
+
+  it.each([
+    [0, 'over'],
+    [1, 'taken'],
+  ])(
+    'that hears late of a recovery of a, repeats a move of its incarnation %i as %s',
+    (life, verdict) => {
+      const { table, holder } = start();
+      table.apply({ ...decide, life }, 1);
+      table.adoptPlanIfNewer(afterRecoveryOf('a', 'x'));
+      expect([table.apply({ ...decide, life }, 2), holder.take.mock.calls.length]).toEqual([
+        { verdict },
+        1,
+      ]);
+    },
+  );
+
+  it('releases staged chunks when their move is decided or over, or their source is lost', () => {
+    const { table } = start();
+    const kept = () =>
+      table
+        .pack()
+        .sources.flatMap(({ staged, decided }) => [...staged.map((it) => it.move), ...decided]);
+    for (const id of [4, 5, 6]) table.apply({ ...stage, move: id }, 1);
+    table.apply({ ...decide, pieces: 2, floor: 5 }, 2);
+    expect(kept()).toEqual([6, [5, 'taken']]);
+    table.adoptPlanIfNewer({ ...plan, number: 2, lost: { a: [] } });
+    expect([table.apply(stage, 3).verdict, table.apply(decide, 4).verdict, kept()]).toEqual([
+      'over',
+      'over',
+      [],
+    ]);
+  });
 });

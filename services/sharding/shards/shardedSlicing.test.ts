@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { ShardedSlicing } from './shardedSlicing.js';
 
 /** Returns the commands or chunks that the machine prepares for a large entry. */
@@ -33,4 +33,55 @@ it('a move is prepared only if all chunks of its attempt have arrived', () => {
     preparedFor({ move: { ...move, ...it } }),
   );
   expect(prepared).toEqual([['first', 'last'], [], []]);
+});
+
+it.each([
+  [undefined, false, [], undefined],
+  ['write', false, ['write'], undefined],
+  ['write', true, undefined, undefined],
+  ['read', false, [], 'read'],
+  ['read', true, undefined, undefined],
+])(
+  'the command %s (redirected: %s) prepares %j, and reads %s in slices',
+  (command, isRedirected, prepared, read) => {
+    const [echo, tick] = [(value: unknown) => value, vi.fn()];
+    const slicing = new ShardedSlicing({
+      machine: {
+        isLarge: () => true,
+        isLongRead: (it: string) => it === 'read',
+        prepare: echo,
+        read: echo,
+      },
+      codec: { readOrder() {} },
+      isRedirected: (_: unknown, isQuery: boolean) => isRedirected && !isQuery,
+      tick,
+    } as never);
+    expect([
+      slicing.prepare(command, 1, 9),
+      slicing.read(command, { index: 1, at: 9 }),
+      slicing.read('read'),
+    ]).toEqual([prepared, read, 'read']);
+    expect(tick.mock.calls).toEqual(read ? [[9, 1]] : []);
+  },
+);
+
+it('prepares the votes of a large transaction that run commands, and its small commit', () => {
+  const parts = [{ commands: ['script'] }];
+  const slicing = new ShardedSlicing({
+    machine: {
+      isLarge: (step: object) => !('isDone' in step),
+      votesByRunning: (it: string) => it === 'script',
+      prepare: (commands: string[]) => commands.join(),
+    },
+    codec: { readOrder() {}, transactions: { readOrder: (step: object) => step } },
+    hasLocks: () => true,
+    transactions: () => ({ open: [{ transaction: 1, parts }] }),
+  } as never);
+  const steps = [
+    { order: 'run', commands: ['set'] },
+    { order: 'hold', commands: ['set'] },
+    { order: 'begin', parts },
+    { order: 'close', transaction: 1, isDone: true },
+  ];
+  expect(steps.map((step) => slicing.prepare(step, 1, 0))).toEqual(['set', '', 'script', 'script']);
 });

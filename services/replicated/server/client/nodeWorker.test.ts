@@ -1,6 +1,9 @@
 /** Workers on a simulated cluster: losses, poison pills, waits, abort codes and probes. */
-import { expect, it } from 'vitest';
+
+import { setImmediate } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
+import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { type ActivityCall, type ActivityOptions, activity } from '../../activities/activity.js';
@@ -225,4 +228,35 @@ it('a worker has metrics, and is ready only while its group responds', async () 
   kill();
   await wait(2 * leaseMs);
   expect([await statusOf('/live'), await statusOf('/ready')]).toEqual([200, 503]);
+});
+
+it('a worker refuses wrong arguments, and accepts the limits of its options', async () => {
+  const machines = replicate({ m: createMachine({}) });
+  const connection = {
+    clock: new ManualClock(),
+    watch: () => never,
+    connections: () => [],
+  } as never;
+  expect(() => startWorker({} as never, connection)).toThrow('replicate()');
+  expect(() => startWorker(machines, never as never)).toThrow('awaited result');
+  expect(() => startWorker(machines, connection, { concurrency: 0 })).toThrow('concurrency');
+  await startWorker(machines, connection, { concurrency: 1, drainMs: 2 ** 31 - 1 }).stop();
+});
+
+it('a worker stops working for a group that has left, and is not ready without groups', async () => {
+  const [clock, groups] = [new ManualClock(), [{}]];
+  const stop = vi.fn();
+  const worker = startWorker(
+    { createWorker: () => ({ stop }) } as never,
+    { clock, watch: () => never, connections: () => groups } as never,
+  );
+  const readiness = async () =>
+    (await worker.monitoring.fetch(new Request('http://localhost/ready'))).text();
+  await setImmediate();
+  groups.pop();
+  await setImmediate(clock.advance(200));
+  expect(stop).toHaveBeenCalledOnce();
+  expect(await readiness()).toContain('is starting');
+  await worker.stop();
+  expect(await readiness()).toContain('is stopping');
 });

@@ -1,4 +1,5 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { ScriptedClock } from '../../testSupport/scriptedClock.fixture.js';
 import { RemoteGroups } from './remoteGroups.js';
 
@@ -32,3 +33,40 @@ it('follows each newer plan in the background, and ignores an older one', async 
     expect(calls).toEqual(expected);
   }
 });
+
+it('uses a server without shards directly, and closes it once', async () => {
+  const [clock, close] = [new ManualClock(), vi.fn((done?: () => void) => done?.())];
+  const groups = new RemoteGroups({
+    group: 'a',
+    seeds: [],
+    clock,
+    openPort: () => ({ request() {}, close }),
+  });
+  const only = Object.assign(groups.connectionTo('a'), {
+    query: vi.fn().mockRejectedValue({ code: 'RAFT_APPLY_THREW' }),
+  });
+  expect(await groups.connect({})).toBe(only);
+  await Promise.all([groups.stop(), groups.stop()]);
+  expect([close.mock.calls.length, groups.isReplaced()]).toEqual([1, false]);
+});
+
+it.each([0, 1_000])(
+  'leaves no timer if it stops after %i ms, between or in refreshes',
+  async (ms) => {
+    const clock = new ManualClock();
+    const groups = new RemoteGroups({
+      group: 'a',
+      seeds: [],
+      clock,
+      openPort: () => ({ request() {}, close: (done) => done?.() }),
+    });
+    Object.assign(groups.connectionTo('a'), {
+      query: async () => ({ plan: { number: 0, groups: {} } }),
+    });
+    await groups.connect({});
+    clock.advance(ms);
+    await groups.stop();
+    await groups.discover('b');
+    expect([clock.timers, groups.names()]).toEqual([0, ['a']]);
+  },
+);

@@ -1,6 +1,29 @@
 import { expect, it } from 'vitest';
-import { userIdOf } from './userId.js';
+import { scopeOf, userIdOf } from './userId.js';
 
 it.each([true, { name: 'ann' }])('the user %j has no id', (user) => {
   expect(userIdOf(user)).toBeUndefined();
+});
+
+it('users with different ids have different scopes of a bounded length', () => {
+  const long = 'x'.repeat(200);
+  const ids = [
+    0,
+    1n,
+    Buffer.of(0x80),
+    Buffer.of(0x81),
+    ['a', 'b'],
+    ['a,b'],
+    { n: 1 },
+    { n: 2 },
+    new Date(1),
+    new Date(2),
+    new URL('a:b'),
+    `a${long}`,
+    `b${long}`,
+  ];
+  const scopes = ids.map((id) => scopeOf(userIdOf({ id })));
+  expect(new Set(['', ...scopes]).size).toBe(ids.length + 1);
+  expect(scopes.filter(({ length }) => length > 122)).toEqual([]);
+  expect(() => userIdOf({ id: () => {} })).toThrow('unusable id');
 });

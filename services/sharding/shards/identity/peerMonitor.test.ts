@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { planErrors } from '../planErrors.js';
 import { PeerMonitor, recoveryObstacle } from './peerMonitor.js';
@@ -35,4 +35,112 @@ it.each([
   expect(recoveryObstacle(plan, statuses as never)).toBe(
     isBlocked ? planErrors.needsUpgrade(name) : undefined,
   );
+});
+
+/** Runs the leader of `b`. The other groups report `theirs`, and no command gets a result. */
+function startMonitor(ours: object, theirs: object | undefined) {
+  const [clock, log, polled, sent] = [new ManualClock(), vi.fn(), [] as string[], [] as string[]];
+  const status = () => ({ ...healthy, ...ours });
+  const peers = {
+    status(name: string, done: (status: unknown) => void) {
+      polled.push(name);
+      clock.schedule(1, () => done(name === 'b' ? status() : theirs && { ...healthy, ...theirs }));
+    },
+    control(name: string, { order }: { order: string }, done: () => void) {
+      sent.push(`${order} ${name}`);
+      clock.schedule(1, done);
+    },
+  };
+  const monitor = new PeerMonitor({
+    group: 'b',
+    clock,
+    status,
+    peers,
+    log,
+    noun: 'slots',
+    randomId: () => 'id',
+  } as never);
+  return { monitor, clock, log, polled, sent };
+}
+
+describe('a new leader whose shard another group serves', () => {
+  const shard = { first: 0, last: 0 };
+  const planWith = (group: string, number = 2) => ({
+    plan: { ...plan, number, ranges: [{ ...shard, group }] },
+  });
+  const start = (ours: object, theirs: object) =>
+    startMonitor({ owned: [shard], ...ours }, { owned: [shard], ...planWith('a'), ...theirs });
+
+  it('adopts the newer plan, and asks for a recovery until that is recorded', () => {
+    const { clock, sent, log } = start({}, {});
+    clock.advance(1_010);
+    expect(sent).toEqual(['follow b', 'recover b', 'follow b', 'recover b']);
+    expect(log).toHaveBeenCalledWith(expect.stringContaining('restored from an old copy'));
+  });
+
+  it.each([
+    ['it has missed no plan', {}, planWith('a', 1)],
+    ['the plan gives it the shard', {}, planWith('b')],
+    ['it is moving the shard', { open: [{ ...shard, to: 'a' }] }, {}],
+    ['it has no identity', { identity: undefined }, {}],
+    ['the other group is recovering', {}, { recovery: {} }],
+  ])('starts no recovery if %s', (_, ours, theirs) => {
+    const { clock, sent } = start(ours, theirs);
+    clock.advance(1_010);
+    expect(sent).not.toContain('recover b');
+  });
+
+  it.each([0, 1])('sends nothing more if it is deposed after %i ms', (ms) => {
+    const { monitor, clock, sent } = start({}, {});
+    clock.advance(ms);
+    monitor.stop();
+    clock.advance(5_000);
+    expect([sent.length, clock.timers]).toEqual([ms, 0]);
+  });
+});
+
+it('polls the planner every second and another group once, and sends them a newer plan', () => {
+  const { clock, polled, sent } = startMonitor(
+    { plan: { ...plan, number: 2, groups: { a: [], b: [], c: [] } } },
+    {},
+  );
+  clock.advance(2_010);
+  expect([polled.join(''), sent.slice(0, 2)]).toEqual(['acaa', ['follow a', 'follow c']]);
+});
+
+describe('a recovered group', () => {
+  it('that knows no other waits 2.5 s to be found', () => {
+    const { clock, sent } = startMonitor(
+      { recovery: { id: 'x' }, plan: { number: 0, groups: {} } },
+      {},
+    );
+    clock.advance(2_499);
+    expect(sent).toEqual([]);
+    clock.advance(10);
+    expect(sent).toEqual(['settle b']);
+  });
+
+  it.each([
+    ['is ready', {}, {}, true],
+    ['has a newer plan', {}, { plan: { ...plan, number: 2 } }, false],
+    ['has a provisional plan', {}, { recovery: {} }, false],
+    ['is reconciling', { seeking: 1 }, {}, false],
+    ['was recovered while reconciling', { seeking: 1 }, { recovery: { isSettled: true } }, true],
+  ])('asks for a reconciliation or waits, if the planner %s', (_, fields, theirs, asks) => {
+    const { clock, sent } = startMonitor(
+      { recovery: { isSettled: true }, plan: { ...plan, ...fields } },
+      theirs,
+    );
+    clock.advance(150);
+    expect(sent.filter((command) => command === 'amend a')).toHaveLength(asks ? 2 : 0);
+  });
+
+  it('logs once that it waits for a silent group, and survives an end without a report', () => {
+    const ours: { recovery?: object } = { recovery: {} };
+    const { clock, sent, log } = startMonitor(ours, undefined);
+    clock.advance(550);
+    delete ours.recovery;
+    clock.advance(500);
+    expect([sent, log.mock.calls]).toEqual([[], [[expect.stringContaining('a does not answer')]]]);
+  });
 });

@@ -1,5 +1,5 @@
 /** Rebalances a store between two groups on a virtual clock, under the limits on moves. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
@@ -11,6 +11,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { type ShardedStateMachine, sharded } from '../sharded.js';
 import type { ShardStatus } from '../shardStatus.js';
+import { Destinations } from './destinations.js';
 
 const keyCount = 200;
 const valueBytes = 5_000;
@@ -150,5 +151,72 @@ describe('a rebalance', () => {
     expect(remainingMs(lease)).toBeGreaterThanOrEqual(299_000);
     expect(remainingMs(lease)).toBeLessThanOrEqual(299_000 + errorMaxMs);
     expect(remainingMs(latin1Bytes('k1'))).toBe(-1);
+  });
+});
+
+describe('the report of a destination', () => {
+  function startProbing() {
+    const [clock, probe] = [new ManualClock(), vi.fn()];
+    const destinations = new Destinations(clock, probe);
+    const reserve = (bytes: number) => destinations.reserve('b', { first: 0, last: 0 }, bytes);
+    reserve(0);
+    return {
+      clock,
+      probe,
+      destinations,
+      reserve,
+      report: (value?: object) => probe.mock.calls.shift()![1](value),
+    };
+  }
+
+  it('admits a quarter of the free memory, or one move that fits twice', () => {
+    const { destinations, reserve, report } = startProbing();
+    const room = { bytes: 80, server: 's1' };
+    report({ room });
+    expect([5, 5, 1].map(reserve)).toEqual(['reserved', 'reserved', 'unknown']);
+    report({ room });
+    expect([40, 41].map(reserve)).toEqual(['reserved', 'blocked']);
+    expect(destinations.blocked).toHaveLength(1);
+    destinations.unblock('b');
+    expect(destinations.blocked).toEqual([]);
+  });
+
+  it('admits nothing while it is pending or a second old, and is renewed in time', () => {
+    const { clock, probe, reserve, report } = startProbing();
+    const reserveAfter = (ms: number) => {
+      clock.advance(ms);
+      return reserve(1);
+    };
+    report({ room: { bytes: 80, isPending: true } });
+    expect(reserveAfter(500)).toBe('unknown');
+    report({});
+    expect([[500, 499, 1].map(reserveAfter), probe.mock.calls.length]).toEqual([
+      ['reserved', 'reserved', 'unknown'],
+      1,
+    ]);
+  });
+
+  it('that is volatile admits only the move that has asked for it', () => {
+    const { reserve, report } = startProbing();
+    const outcomes = [{ isVolatile: true }, undefined, { isVolatile: true }].map((value) => {
+      report(value);
+      return reserve(1);
+    });
+    expect([...outcomes, reserve(1)]).toEqual(['unknown', 'unknown', 'reserved', 'unknown']);
+  });
+
+  it.each([
+    [undefined, undefined],
+    [{}, 0],
+    [{ wallMs: -20 }, 0],
+    [{ wallMs: -21 }, -21],
+    [{ wallMs: 30 }, 0],
+    [{ wallMs: 31 }, 31],
+  ])('%j after a round trip of 10 ms gives the clock offset %s', (value, offsetMs) => {
+    const [{ clock, destinations, report }, done] = [startProbing(), vi.fn()];
+    destinations.clockOffset('b', done);
+    clock.advance(10);
+    report(value);
+    expect(done.mock.calls).toEqual([[offsetMs]]);
   });
 });

@@ -42,3 +42,35 @@ it('a reconciliation waits for a group without an identity to end its moves to m
   expect(withMoveTo('b')).toBeUndefined();
   expect(withMoveTo('lost')).toMatchObject({ amendment: { type: 'reconciled' } });
 });
+
+it('resends each plan to a silent group, which delays moves for at most a second', () => {
+  const [clock, sendPlan, onBroadcast] = [new ManualClock(), vi.fn(), vi.fn()];
+  const status = { plan: { number: 1, groups: { a: [], b: [] }, planner: 'a' } };
+  const broadcaster = new PlanBroadcaster({
+    leaderContext: { clock },
+    group: 'a',
+    exchange: { sendPlan },
+    status: () => status,
+    onBroadcast,
+  } as never);
+  const progress = () => [
+    broadcaster.isBroadcastComplete,
+    onBroadcast.mock.calls.length,
+    sendPlan.mock.calls.length,
+  ];
+  sendPlan.mock.calls[0]![1](undefined);
+  broadcaster.reconcile();
+  clock.advance(200);
+  expect(progress()).toEqual([true, 1, 2]);
+  status.plan = { ...status.plan, number: 2 };
+  broadcaster.reconcile();
+  sendPlan.mock.calls[1]![1](status);
+  clock.advance(999);
+  expect(progress()).toEqual([false, 1, 3]);
+  clock.advance(1);
+  expect(progress()).toEqual([true, 2, 3]);
+  sendPlan.mock.calls[2]![1](undefined);
+  broadcaster.stop();
+  sendPlan.mock.calls[2]![1](undefined);
+  expect(clock.timers).toBe(0);
+});

@@ -1,6 +1,8 @@
 import { expect, it, vi } from 'vitest';
+import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { jsonShardCodec, type ShardCodec } from '../shardCodec.js';
+import { overloadError } from './callAdmission.js';
 import { MachineRouter } from './machineRouter.js';
 import type { Settled } from './routedCall.js';
 import { RoutingTable } from './routingTable.js';
@@ -93,4 +95,75 @@ it('reports the error of a command that throws in a committed transaction', () =
   const { router, done, outcomes } = setUp(() => ({ value }));
   router.transaction([[1], [2]], done);
   expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_APPLY_THREW', outcome: 'done' } }]);
+});
+
+it('gives up a read whose shards keep changing, at its timeout', () => {
+  const { indexed } = jsonShardCodec.readings!;
+  const { router, done, outcomes } = setUp((_, request) => ({
+    value: indexed!.readQuery(request)
+      ? indexed!.answer({ index: 1, answers: [7] })
+      : jsonShardCodec.readings!.answer([false, false]),
+  }));
+  for (let n = 0; n < 2; n++) router.read([[0], [1]], done);
+  expect(outcomes()).toMatchObject(
+    Array(2).fill({
+      error: { outcome: 'notDone', message: expect.stringContaining('kept changing') },
+    }),
+  );
+  expect(() => router.read(['all'], done)).toThrow(RangeError);
+});
+
+it.each([
+  ['RAFT_TOO_LARGE', 'notDone', { error: expect.any(RangeError) }],
+  ['RAFT_TIMEOUT', 'unknown', { error: { outcome: 'unknown' } }],
+  ['RAFT_TIMEOUT', 'notDone', { value: [1] }],
+] as const)(
+  'repeats a transaction after %s (%s) only if that is safe and useful',
+  (code, outcome, expected) => {
+    const errors = [{ error: new RaftError(code, outcome, '') }];
+    const value = jsonShardCodec.transactions!.answer({
+      verdict: 'decided',
+      isDone: true,
+      answers: [{ result: 1 }],
+    });
+    const { router, done, outcomes } = setUp(() => errors.pop() ?? { value });
+    router.transaction([[1]], done);
+    expect(outcomes()).toMatchObject([expected]);
+  },
+);
+
+it.each(['too large', 'refused', 'refused in part'])(
+  'applies each command once and in order if their batch is %s',
+  (fate) => {
+    const codec = jsonShardCodec.transactions!;
+    const applied: unknown[] = [];
+    const decided = (results: unknown[]) => ({
+      value: codec.answer({
+        verdict: 'decided',
+        isDone: true,
+        answers: results.map((result) => ({ result })),
+      }),
+    });
+    let attempts = 0;
+    const { router, done, outcomes } = setUp((_, request) => {
+      const { commands } = (codec.readOrder(request) ?? {}) as { commands?: unknown[] };
+      if (commands === undefined) return { value: applied.push(request) };
+      if (fate === 'too large') return { error: new RaftError('RAFT_TOO_LARGE', 'notDone', '') };
+      if (attempts++ > 0) return decided(commands.map((command) => applied.push(command)));
+      if (fate === 'refused') return { error: overloadError() };
+      return decided([
+        applied.push(commands[0]),
+        { reason: 'overloaded', error: overloadError().message },
+      ]);
+    });
+    const commands = [[1], [1, 1], [1, 1, 1]];
+    for (const command of commands) router.execute(command, done);
+    expect([outcomes(), applied]).toEqual([[{ value: 1 }, { value: 2 }, { value: 3 }], commands]);
+  },
+);
+
+it('reports a lasting refusal as overload, and not as a timeout', () => {
+  const { router, done, outcomes } = setUp(() => ({ error: overloadError() }));
+  router.execute([1], done, { timeoutMs: 2_000 });
+  expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_OVERLOADED', outcome: 'notDone' } }]);
 });

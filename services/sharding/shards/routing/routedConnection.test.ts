@@ -1,8 +1,11 @@
 /** Tests the deadlines, copies and retries of calls, on groups that respond as a test says. */
-import { expect, it } from 'vitest';
+
+import { getEventListeners } from 'node:events';
+import { expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { jsonShardCodec } from '../shardCodec.js';
+import { OwnerLoader } from './ownerLoader.js';
 import { RoutedConnection } from './routedConnection.js';
 
 type Respond = (request: any, options?: { readonly timeoutMs?: number }) => Promise<unknown>;
@@ -110,5 +113,75 @@ it.each([
     const result = connection[method]({}).catch((error: Error) => error.message);
     await advance(300);
     expect(await result).toBe(end);
+  },
+);
+
+it.each([
+  ['execute', false, { code: 'RAFT_TIMEOUT', outcome: 'unknown' }],
+  ['execute', true, { code: 'RAFT_ABORTED', outcome: 'unknown' }],
+  ['query', false, { code: 'RAFT_TIMEOUT', outcome: 'notDone' }],
+  ['query', true, { name: 'AbortError' }],
+] as const)(
+  '`%s` ends (aborted: %s) even if its group never reports that',
+  async (method, isAborted, error) => {
+    const { connection, advance, clock } = setUp(() => new Promise(() => {}));
+    const controller = new AbortController();
+    const { signal } = controller;
+    const result = connection[method]({}, { signal, timeoutMs: isAborted ? 9_000 : 500 }).catch(
+      (thrown: unknown) => thrown,
+    );
+    await advance(200);
+    if (isAborted) controller.abort();
+    await advance(500);
+    expect([await result, clock.timers, getEventListeners(signal, 'abort')]).toMatchObject([
+      error,
+      0,
+      [],
+    ]);
+  },
+);
+
+it('an operation rejects if it throws, and does not start if no group reports its shards', async () => {
+  const start = vi.fn(() => JSON.parse('{'));
+  await expect(setUp(vi.fn()).connection.run(start)).rejects.toThrow(SyntaxError);
+  await expect(
+    setUp(vi.fn(), false, () => Promise.reject(new Error('down'))).connection.run(start),
+  ).rejects.toThrow('down');
+  expect(start).toHaveBeenCalledOnce();
+});
+
+it('a call waits for the discovery of its group, and names what is missing', async () => {
+  const connect = (names: string[]) => {
+    const group = { query: async (): Promise<unknown> => status };
+    const discover = () => Promise.resolve().then(() => void (group.query = async () => 'found'));
+    return new RoutedConnection(
+      { names: () => names, connectionTo: () => group as never, discover },
+      {
+        machine: { shardsOf: () => [0] },
+        codec: jsonShardCodec,
+        clock: new ManualClock(),
+        batching: true,
+        timeoutMs: 1,
+      },
+    );
+  };
+  expect(await connect(['a']).query({})).toBe('found');
+  await expect(connect(['a']).watch({})).rejects.toThrow('has no watch method');
+  await expect(connect([]).query({})).rejects.toThrow('there is no group');
+});
+
+it.each([100, 500])(
+  'calls keep their order while a slow group delays the owners for %i ms',
+  (ms) => {
+    const [clock, queryStatus, order] = [new ManualClock(), vi.fn(), [] as number[]];
+    const owners = new OwnerLoader({ groups: () => ['a', 'b'], queryStatus, clock });
+    owners.whenLoaded(() => order.push(1));
+    owners.reload();
+    queryStatus.mock.calls[0]![1](status);
+    owners.whenLoaded(() => order.push(2));
+    expect(order).toEqual([]);
+    clock.advance(ms);
+    if (ms < 500) queryStatus.mock.calls[1]![1](undefined);
+    expect([order, clock.timers, queryStatus.mock.calls.length]).toEqual([[1, 2], 0, 2]);
   },
 );

@@ -32,3 +32,26 @@ it('reports the shards whose owner has changed since a version, and no others', 
   expect([0, 1, 2, 3].filter((shard) => routes.hasChangedSince(version, [shard]))).toEqual([3]);
   expect(routes.hasChangedSince(routes.version, [3])).toBe(false);
 });
+
+it('lists the ranges of each group, and follows the plan of a hosted group', () => {
+  const hosted = [owner('west', 's1')];
+  const routes = new RoutingTable({ hosted, shardCount: 9, defaultGroup: () => 'east' });
+  routes.learnOwner(8, 'north');
+  const east = [{ first: 0, last: 6 }];
+  expect(Object.fromEntries(routes.rangesByGroup())).toEqual({
+    east,
+    west: [{ first: 7, last: 7 }],
+    north: [{ first: 8, last: 8 }],
+  });
+  const plan = {
+    number: 1,
+    groups: { south: [] },
+    ranges: [{ first: 0, last: 8, group: 'south' }],
+  };
+  const status = { owned: [], open: [], plan, fronts: {} };
+  hosted[0]!.shardStatus = () => status;
+  expect([routes.plan, ...routes.rangesByGroup()]).toEqual([
+    plan,
+    ['south', [{ first: 0, last: 8 }]],
+  ]);
+});

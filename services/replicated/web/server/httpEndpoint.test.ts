@@ -1,0 +1,240 @@
+/** Tests the limits, status codes and polls of the handler, without a cluster. */
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, it, vi } from 'vitest';
+import { RaftError } from '../../../../actors/raftError.js';
+import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import type { HttpExchange } from '../../../operations/http/httpExchange.js';
+import { InstanceAccess } from './access.js';
+import { defaultLimits, HttpEndpoint, type WebLimits } from './httpEndpoint.js';
+
+const read = { op: 'read', machine: 'm', key: 'k' };
+const send = { ...read, op: 'send', id: 'a', events: [{}] };
+const pollOf = (count: number, waitMs = 100) => ({
+  op: 'poll',
+  waitMs,
+  cursors: Array.from({ length: count }, (_, n) => ({ machine: 'm', key: `k${n}`, after: 0 })),
+});
+
+function start(limits: Partial<WebLimits> = {}) {
+  const [clock, onError, cancelWatch] = [new ManualClock(), vi.fn(), vi.fn()];
+  const connection = {
+    query: vi.fn().mockResolvedValue({ version: 0, changes: [] }),
+    execute: vi.fn().mockResolvedValue({}),
+  };
+  const watches = {
+    covers: vi.fn(),
+    wait: vi.fn().mockReturnValue(cancelWatch),
+    cancelUnused: vi.fn(),
+  };
+  const authorize = vi.fn(() => true);
+  const service = {
+    connection,
+    watches,
+    lastProbeMs: -Infinity,
+    nowMs: () => 0,
+    identify: async ({ header }: HttpExchange['request']) => ({ userId: header('user') }),
+    read: async () => ({}),
+    send: async () => ({}),
+    open: () => ({
+      access: new InstanceAccess({ authorize }, undefined, read, async () => undefined),
+      resolve() {},
+    }),
+  };
+  const endpoint = new HttpEndpoint({
+    service: service as never,
+    clock,
+    limits: { ...defaultLimits, ...limits },
+    origins: ['http://friend'],
+    onError,
+  });
+  /** Returns a record that receives the response. `transfer` ends when the client has read it. */
+  const post = async (
+    body: unknown,
+    headers: Record<string, string> = {},
+    transfer = async () => {},
+  ) => {
+    const reply = {
+      status: 0,
+      headers: {},
+      body: undefined as any,
+      disconnect: vi.fn(),
+      leave() {},
+    };
+    const allHeaders: typeof headers = {
+      host: 'own',
+      'content-type': 'application/json',
+      ...headers,
+    };
+    void endpoint.serve({
+      method: headers['method'] ?? 'POST',
+      request: { header: (name) => allHeaders[name], raw: undefined },
+      readBody: async () => (typeof body === 'string' ? body : JSON.stringify(body)),
+      respond(status, sent, bytes) {
+        Object.assign(reply, {
+          status,
+          headers: sent,
+          body: JSON.parse(new TextDecoder().decode(bytes)),
+        });
+        return transfer();
+      },
+      onDisconnect: (listener) => void (reply.leave = listener),
+      disconnect: reply.disconnect,
+    });
+    await setImmediate();
+    return reply;
+  };
+  const advance = (ms: number) => setImmediate(clock.advance(ms));
+  return { endpoint, clock, connection, watches, cancelWatch, authorize, onError, post, advance };
+}
+
+it.each<[Record<string, string>, number, object]>([
+  [{ origin: 'http://other' }, 403, {}],
+  [{ origin: 'http://friend' }, 200, { 'access-control-allow-origin': 'http://friend' }],
+  [{ origin: 'http://friend', method: 'OPTIONS' }, 200, { 'access-control-allow-methods': 'POST' }],
+  [{ method: 'GET' }, 405, { allow: 'POST, OPTIONS' }],
+  [{ 'content-type': 'text/plain' }, 415, {}],
+  [{ 'content-length': '100' }, 200, {}],
+  [{ 'content-length': '101' }, 413, {}],
+])('responds to %j with status %i', async (given, status, headers) => {
+  expect(await start({ requestBytesMax: 100 }).post(read, given)).toMatchObject({
+    status,
+    headers,
+  });
+});
+
+it.each([
+  ['not JSON', '{'],
+  ['must be an object', []],
+  ['op must be', {}],
+  ['key must be', { ...read, key: '' }],
+  ['id must be', { ...send, id: 'x'.repeat(129) }],
+  ['version must be', { ...send, version: -1 }],
+  ['1 to 64 events', { ...send, events: [] }],
+  ['0 to 64 events', { ...send, start: {}, events: Array(65).fill({}) }],
+  ['at least one cursor', pollOf(0)],
+  ['distinct instances', { ...pollOf(0), cursors: [read, read] }],
+])('refuses a body with the message "%s"', async (problem, body) => {
+  expect(await start().post(body)).toMatchObject({
+    status: 400,
+    body: { error: { outcome: 'notDone', message: expect.stringContaining(problem) } },
+  });
+});
+
+it('accepts a request at its limits', async () => {
+  const { post } = start({ actorsMax: 2 });
+  const bodies = [
+    { ...send, id: 'x'.repeat(128), events: Array(64).fill({}) },
+    pollOf(2, 0),
+    pollOf(3, 0),
+    undefined,
+  ];
+  expect(await Promise.all(bodies.map(async (body) => (await post(body)).status))).toEqual([
+    200, 200, 413, 413,
+  ]);
+});
+
+it.each([
+  ['requestsMax', 503],
+  ['requestsPerUserMax', 200],
+])('refuses requests beyond %s until one ends', async (limit, statusOfOthers) => {
+  const { post, advance } = start({ [limit]: 2 });
+  const ann = { user: 'ann' };
+  for (const pauseMs of [0, 50, 50, 100, 0]) {
+    await advance(pauseMs);
+    expect((await post(pollOf(1), ann)).status).toBe(0);
+    if (pauseMs === 50)
+      expect(await post(read, ann)).toMatchObject({ status: 503, headers: { 'retry-after': '1' } });
+  }
+  expect((await post(read, { user: 'bob' })).status).toBe(statusOfOthers);
+});
+
+it('limits the responses that clients have not read, and disconnects a slow reader', async () => {
+  const { post, advance, onError } = start({ bufferedBytesMax: 1, transferMs: 10 });
+  let fail!: (error: Error) => void;
+  const slow = await post(read, {}, () => new Promise((_, reject) => void (fail = reject)));
+  const refused = await post(send);
+  expect([slow.status, refused.body.error.outcome, (await post({})).status]).toEqual([
+    200,
+    'unknown',
+    400,
+  ]);
+  await advance(10);
+  expect([slow, refused].map(({ disconnect }) => disconnect.mock.calls.length)).toEqual([1, 0]);
+  fail(new Error('reset'));
+  await advance(0);
+  expect([(await post(read)).status, onError.mock.calls]).toEqual([200, [[new Error('reset')]]]);
+});
+
+describe('a poll', () => {
+  const change = { version: 1, changes: [{}] };
+  const outage = new RaftError('RAFT_TIMEOUT', 'notDone', 'no leader');
+
+  it.each(['its client leaves', 'the handler closes'])(
+    'releases its watches and its timer when %s',
+    async (cause) => {
+      const { post, endpoint, advance, clock, cancelWatch, onError, watches } = start();
+      const reply = await post(pollOf(2));
+      const isClosed = cause === 'the handler closes';
+      if (isClosed) endpoint.close();
+      else reply.leave();
+      await advance(0);
+      expect([
+        reply.status,
+        clock.timers,
+        cancelWatch.mock.calls.length,
+        onError.mock.calls,
+      ]).toEqual([503, 0, 2, []]);
+      expect([(await post(read)).status, watches.cancelUnused.mock.calls]).toEqual(
+        isClosed ? [503, [[0]]] : [200, []],
+      );
+    },
+  );
+
+  it('that stays idle checks at most once in a second that the cluster is reachable', async () => {
+    const { post, advance, watches, connection } = start();
+    watches.covers.mockReturnValue(true);
+    connection.query.mockResolvedValueOnce({ version: 0, changes: [] }).mockRejectedValue(outage);
+    for (const result of [{ after: 0 }, { after: 0 }, { error: { code: outage.code } }]) {
+      const reply = await post(pollOf(1, 500));
+      await advance(500);
+      expect(reply.body.results).toMatchObject([result]);
+    }
+    expect(connection.query.mock.lastCall![1]).toHaveProperty('consistency', 'linearizable');
+  });
+
+  it.each([
+    [{ changes: change }, true, { after: 1 }],
+    [{ changes: change }, false, { error: { code: 'RAFT_FORBIDDEN' } }],
+    [{ error: outage }, true, { error: { code: outage.code } }],
+  ])(
+    'ends with the first outcome of a watch, under the present permissions (%#)',
+    async (outcome, isAllowed, result) => {
+      const { post, advance, watches, authorize } = start();
+      const reply = await post(pollOf(2));
+      authorize.mockReturnValue(isAllowed);
+      watches.wait.mock.lastCall![1](outcome);
+      await advance(0);
+      expect(reply.body.results).toMatchObject([{ after: 0 }, result]);
+    },
+  );
+
+  it.each([
+    ['its response is full', async () => change, 1],
+    ['the cluster is down', () => Promise.reject(outage), 32],
+  ])('reads no further instances once %s', async (_, query, resultCount) => {
+    const { post, connection } = start({ responseBytesMax: 1 });
+    connection.query.mockImplementation(query);
+    expect((await post(pollOf(40))).body.results.filter(Boolean)).toHaveLength(resultCount);
+    expect(connection.query).toHaveBeenCalledTimes(32);
+  });
+
+  it('has a pending migration stored before it shows the instance', async () => {
+    const { post, connection } = start();
+    connection.query.mockImplementation(async () =>
+      connection.execute.mock.calls.length > 0
+        ? change
+        : { ...change, version: 0, awaitsMigration: true },
+    );
+    expect((await post(pollOf(1))).body.results).toMatchObject([{ after: 1 }]);
+  });
+});
