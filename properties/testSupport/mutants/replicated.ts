@@ -112,6 +112,12 @@ const peerMutants: readonly Mutant[] = [
 /** The bugs that the search `clients` finds. */
 const interfaceMutants: readonly Mutant[] = [
   mutant(
+    'former-leader-expires-ids',
+    'A deposed leader goes on proposing that ids expire.',
+    ['Former Leaders Stop'],
+    ['leaderTasks.ts', 'this.#idExpiry.stop();', ''],
+  ),
+  mutant(
     'uncommitted-seal-applied',
     'A follower applies an entry whose seal is not committed.',
     ['Only Committed Results Apply'],
