@@ -14,7 +14,10 @@ function start() {
       given.log = log;
       return gate;
     },
-    lead: (leader) => void (given.leader = leader),
+    lead(leader) {
+      given.leader = leader;
+      return () => {};
+    },
   });
   return { s1: new ActorHarness({ stateMachine }), log: given.log, given, gate };
 }

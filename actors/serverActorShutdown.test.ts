@@ -247,7 +247,12 @@ it.each([
 ])('a leader task’s proposal that waits for a %s is not done if the server is %s', (wait, fate) => {
   let context!: LeaderContext<Uint8Array>;
   const s1 = new ActorHarness({
-    stateMachine: stateMachineOf({ lead: (given) => void (context = given) }),
+    stateMachine: stateMachineOf({
+      lead(given) {
+        context = given;
+        return () => {};
+      },
+    }),
   }).asServing();
   if (wait === 'pause') s1.actor.pause.begin('backup', 100);
   else s1.actor.groupCommit.onDecision(99);

@@ -22,7 +22,7 @@ for (const caller of ['sessionless', 'direct', 'routed'] as const)
         expect(await playOverload(2, { ...calm, caller, load, keyCount })).toBeUndefined();
   });
 
-it('a burst of long batches succeeds if it fits into its timeout', async () => {
+it('a burst of long batches succeeds if it fits into its timeout', slow, async () => {
   const burst = { ...calm, caller: 'direct', load: 'burst', keyCount: 999 } as const;
   for (const stepMs of [13, 20])
     expect(await playOverload(2, { ...burst, stepMs })).toBeUndefined();

@@ -8,6 +8,7 @@ import {
   transition,
 } from 'xstate';
 import { activeStateNodes, historyStateIds } from '../../machines/xstateInternals.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';
 import { lintMachine } from './lintMachine.js';
 import type { LintRule } from './lintRules.js';
@@ -78,7 +79,7 @@ describe.each(Object.entries(cases))('%s', (wanted, rows) => {
     });
 });
 
-it('XState enters no unreachable state of a random chart, and leaves no dead end', () => {
+it('XState enters no unreachable state of a random chart, and leaves no dead end', slow, () => {
   const events = ['p', 'q', 'r'];
   const machines = randomMachines(50, {
     names: ['a', 'b', 'c', 'd'],

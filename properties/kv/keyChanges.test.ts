@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { simulateGroups } from '../../sim/groups/simulatedGroups.js';
+import { slow } from '../testSupport/sampling.js';
 import type { KvSchedule } from './kvSchedules.js';
 import { KvWorkload } from './kvWorkload.js';
 import { kvSimulation } from './playKv.js';
@@ -27,7 +28,7 @@ describe('the recorded changes of keys', () => {
     expect(verdictOfWitness(schedule)).toBe('linearizable');
   });
 
-  it('include no expiry in a recovered group that has missed the move of the slot', () => {
+  it('include no expiry in a recovered group that has missed the move of the slot', slow, () => {
     const move = { type: 'move', first: 15_891, last: 15_891, group: 'main' };
     const schedule: KvSchedule = {
       ...benignGroups(['main', 'main/2'], 3, 3_500),

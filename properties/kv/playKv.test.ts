@@ -3,7 +3,7 @@ import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js'
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { requiredOfGroups } from '../laws/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
-import { triesAll } from '../testSupport/sampling.js';
+import { slow, triesAll } from '../testSupport/sampling.js';
 import { type KvSchedule, kvSchedules } from './kvSchedules.js';
 import { filmKv, type KvCase, playKv } from './playKv.js';
 
@@ -35,7 +35,7 @@ function mayReach(situation: string, { schedule }: KvCase): boolean {
 }
 
 describe('the search of the key-value process', () => {
-  it('replays a run from its schedule file, with or without a trace', () => {
+  it('replays a run from its schedule file, with or without a trace', slow, () => {
     const testCase = caseOf(0);
     const run = playKv(testCase);
     const { run: replayed, servers } = filmKv(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fromReducer } from '../../actors/applying/fromReducer.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { Fault } from '../faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../groups/groupsSchedule.js';
 import { Simulation } from '../simulation.js';
@@ -39,7 +40,7 @@ describe('the abstract log', () => {
     [{ kind: 'crash', server: 'leader' }, ['electionWon', 'unknown']],
     [{ kind: 'isolate', server: 'follower' }, ['snapshotInstalled']],
     [{ kind: 'transfer', server: 'leader' }, ['electionWon', 'transferAborted']],
-  ])('answers %j with %j, and its replicas agree', (fault, expected) => {
+  ])('answers %j with %j, and its replicas agree', slow, (fault, expected) => {
     const seen = Array.from({ length: 24 }, (_, seed) => run(seed, fault).seen).flat();
     expect([...new Set(seen)]).toEqual(expect.arrayContaining(expected));
   });

@@ -17,6 +17,7 @@ import {
   logOfTerms,
   requestVote,
 } from '../../properties/testSupport/charts/script.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
 const durable = {
@@ -58,36 +59,40 @@ function termsOf(log: Log): number[] {
 }
 
 describe('an explored server', () => {
-  it('sends the same messages at the same steps as a server behind the durability gate', () => {
-    const heldTypes = new Set<string>();
-    const check = (history: readonly EventBuilder[]) => {
-      const { steps, ...first } = startServer('slow');
-      let { server } = first;
-      const { stepper, gate, sent, perform } = startGate();
-      for (const nextEvent of history) {
-        const event = nextEvent(stepper.snapshot);
-        sent.length = 0;
-        if (event.type === 'persisted') {
-          if (server.pendingWrites.length === 0) continue;
-          const { number } = server.pendingWrites[0]!;
-          const lastIndex = gate.onPersisted(number);
-          perform([...stepper.step({ type: 'persisted', number, lastIndex, atMs: 0 })]);
-          gate.releaseReady();
-        } else perform([...stepper.step(event)]);
-        const reached =
-          event.type === 'persisted'
-            ? steps.completeOldestWrite(server)
-            : steps.step(server, event);
-        ({ server } = reached);
-        expect(reached.sends).toEqual(sent);
-        expect(server.snapshot.context).toEqual(stepper.snapshot.context);
-        for (const { message } of server.heldSends) heldTypes.add(message.type);
-      }
-    };
-    fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
-    const gatedTypes = ['RequestVoteRequest', 'RequestVoteResponse', 'AppendEntriesResponse'];
-    expect([...heldTypes]).toEqual(expect.arrayContaining(gatedTypes));
-  });
+  it(
+    'sends the same messages at the same steps as a server behind the durability gate',
+    slow,
+    () => {
+      const heldTypes = new Set<string>();
+      const check = (history: readonly EventBuilder[]) => {
+        const { steps, ...first } = startServer('slow');
+        let { server } = first;
+        const { stepper, gate, sent, perform } = startGate();
+        for (const nextEvent of history) {
+          const event = nextEvent(stepper.snapshot);
+          sent.length = 0;
+          if (event.type === 'persisted') {
+            if (server.pendingWrites.length === 0) continue;
+            const { number } = server.pendingWrites[0]!;
+            const lastIndex = gate.onPersisted(number);
+            perform([...stepper.step({ type: 'persisted', number, lastIndex, atMs: 0 })]);
+            gate.releaseReady();
+          } else perform([...stepper.step(event)]);
+          const reached =
+            event.type === 'persisted'
+              ? steps.completeOldestWrite(server)
+              : steps.step(server, event);
+          ({ server } = reached);
+          expect(reached.sends).toEqual(sent);
+          expect(server.snapshot.context).toEqual(stepper.snapshot.context);
+          for (const { message } of server.heldSends) heldTypes.add(message.type);
+        }
+      };
+      fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
+      const gatedTypes = ['RequestVoteRequest', 'RequestVoteResponse', 'AppendEntriesResponse'];
+      expect([...heldTypes]).toEqual(expect.arrayContaining(gatedTypes));
+    },
+  );
 
   it('has its state on disk once no write is pending', () => {
     const check = (history: readonly EventBuilder[]) => {

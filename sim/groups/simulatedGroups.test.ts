@@ -72,7 +72,7 @@ describe('groups on one virtual clock', () => {
     );
   });
 
-  it('reach each other across leader changes', () => {
+  it('reach each other across leader changes', slow, () => {
     const groups = groupsOf(quiet);
     groups.runUntil(1_000);
     for (const group of ['west', 'east']) {

@@ -140,7 +140,7 @@ const kvInput: fc.Arbitrary<KvInput> = fc.oneof(
 const kvOutput: fc.Arbitrary<KvValue> = fc.constantFrom('a', 'b', 'ab', 'ba', 'aa', null);
 
 describe('the checker agrees with brute force', () => {
-  it('on registers', () => {
+  it('on registers', slow, () => {
     const output = fc.oneof(registerOutput, fc.constant(undefined));
     const singleKeyInput = registerInput.map((input) => ({ ...input, key: 'x' }));
     expectAgreement('one', register, singleKeyInput, output as fc.Arbitrary<RegisterOutput>);

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createActor, createMachine, enqueueActions, raise } from 'xstate';
 import { randomMachines } from '../../diagram/testSupport/randomCharts.fixture.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { HistoryEntry } from '../../services/operations/admin/actorAdmin.js';
 import { outlineOf } from '../../services/replicated/listing/describeMachines.js';
 import { pathsOf } from './statePaths.js';
@@ -48,7 +49,7 @@ it('a migration and a failed step take no arrow', () => {
   expect(arrowsOf(loop, { value: 'a', error: 'thrown' })).toEqual([]);
 });
 
-it('on random charts, XState took every inferred arrow, and most arrows are inferred', () => {
+it('on random charts, XState took every inferred arrow, and most arrows are inferred', slow, () => {
   const numbers = fc.sample(fc.infiniteStream(fc.noBias(fc.nat())), { seed: 1, numRuns: 1 })[0]!;
   const events = ['x', 'y', 'z.z'];
   const machines = randomMachines(100, {

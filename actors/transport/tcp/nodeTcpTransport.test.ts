@@ -150,7 +150,7 @@ it.each([
   },
 );
 
-it('drops and reports what exceeds its limits, and lets only independent messages overtake', async () => {
+it('drops what exceeds its limits, and lets only independent messages overtake', async () => {
   const { open, deliver } = startNetwork();
   const [b, a] = [
     await open('b'),

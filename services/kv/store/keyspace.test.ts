@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { hashCount } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { Keyspace } from './keyspace.js';
@@ -19,7 +20,7 @@ const leafBytes = (keyspace: Keyspace) =>
     .reduce((sum, leaf) => sum + leaf.heldBytes, 0);
 
 describe('memory accounting of a keyspace', () => {
-  it('equals the sum over its leaves after any splits, copies and removals', () => {
+  it('equals the sum over its leaves after any splits, copies and removals', slow, () => {
     const step = fc.record({
       action: fc.constantFrom(
         ...(['put', 'put', 'put', 'remove', 'advance', 'freeze', 'clear'] as const),

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { commandFromFields, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
@@ -189,7 +190,7 @@ function* chunksOf(bytes: Uint8Array, length: number): Generator<Uint8Array> {
 }
 
 describe('kvStateMachine', () => {
-  it('matches the model, also on servers that restart from snapshots', () => {
+  it('matches the model, also on servers that restart from snapshots', slow, () => {
     fc.assert(
       fc.property(steps, (allSteps) => {
         const model = new Model();

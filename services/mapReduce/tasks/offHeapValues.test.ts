@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
 import { ValueChains } from './offHeapValues.js';
 
 /** Keys and values in insertion order. */
@@ -27,9 +28,7 @@ function assertRoundTrip(chains: ValueChains, pairs: Pairs): void {
 
 describe('chains of values', () => {
   it('return all appended values in order', () => {
-    const text = fc
-      .tuple(fc.string({ unit: 'binary' }), fc.nat(70))
-      .map(([one, n]) => one.repeat(n));
+    const text = fc.tuple(unicodeText, fc.nat(70)).map(([one, n]) => one.repeat(n));
     const pair = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.oneof(fc.jsonValue(), text));
     const chains = new ValueChains();
     fc.assert(

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
 import type { Json, MapReduceApp } from '../job/app.js';
 import { hashPartition, PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';
@@ -84,7 +85,7 @@ describe('buffered pairs', () => {
     'survive for any keys and values, with %i bytes of memory',
     slow,
     (bytesMax) => {
-      const item = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
+      const item = fc.tuple(unicodeText, fc.jsonValue());
       const app = { ...plain, partition: (key: string) => key.length % 2 };
       fc.assert(
         fc.property(fc.array(item, { maxLength: 20 }), (generated) => {

@@ -1,10 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
 import { keyOrder, outputLines, pairLine, parsePairLine, valuesOf } from './pairLine.js';
 
 describe('a pair as a line', () => {
   it('round-trips for any key and values', () => {
-    const key = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('"', '"a"', '\ud800', ''));
+    const key = fc.oneof(unicodeText, fc.constantFrom('"', '"a"', '\ud800', ''));
     fc.assert(
       fc.property(key, fc.array(fc.jsonValue(), { minLength: 1 }), (name, values) => {
         const entry = { key: name, values: JSON.stringify(values).slice(1, -1) };

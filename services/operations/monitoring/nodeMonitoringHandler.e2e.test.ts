@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { replicate } from '../../replicated/replicate.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
@@ -49,7 +50,7 @@ async function listen(listener: RequestListener): Promise<string> {
 }
 
 describe('the monitoring of an app', () => {
-  it('serves its paths through node:http, Fastify and fetch', async () => {
+  it('serves its paths through node:http, Fastify and fetch', slow, async () => {
     const handler = createMonitoringHandler(await startGroup('west'), { prefix: '/raft' });
     const url = await listen((request, response) =>
       handler.node(request, response, () => response.writeHead(418).end()),

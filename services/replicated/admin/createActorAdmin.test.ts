@@ -271,7 +271,7 @@ it('a resume whose inbox does not shrink is rejected', async () => {
   ]);
 });
 
-it('a dry run plans only an event for a missing instance, and bad options change nothing', async () => {
+it('a dry run plans only events for a missing instance, and bad options do nothing', async () => {
   const { admin } = await createOrders();
   const missing = { machine, key: 'z', dryRun: true };
   expect([

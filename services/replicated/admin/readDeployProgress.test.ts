@@ -13,7 +13,7 @@ const members = (...all: (object | undefined)[]) => ({
 });
 const inUse = (version: number) => ({ version, layouts: [], hasInstances: true });
 
-/** Reads the groups a and b, which differ from settled ones by these fields. The plan gives b shard 1. */
+/** Reads the groups a and b, which are settled but for these fields. The plan gives b shard 1. */
 async function progressOf(...groups: Record<string, unknown>[]) {
   const clock = new ManualClock();
   const signals: AbortSignal[] = [];

@@ -1,4 +1,4 @@
-/** Tests that all servers of a level-5 log follow the leader's verdicts, however the work is sliced. */
+/** Tests that all servers of a level-5 log follow the leader's verdicts, in any slices. */
 
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';

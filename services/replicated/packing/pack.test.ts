@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
+import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
 import { depthMax, NotPackable, pack, unpack } from './pack.js';
 import { encodeTree, materialize } from './sharedState.js';
 
@@ -13,7 +14,7 @@ const values = fc.letrec<{ value: unknown }>((tie) => ({
     { maxDepth: 4 },
     fc.constantFrom(undefined, null, true, Number.NaN, -0, Number.POSITIVE_INFINITY, ''),
     fc.double(),
-    fc.string({ unit: 'binary' }),
+    unicodeText,
     fc.bigInt(),
     fc.date({ noInvalidDate: false }),
     fc.uint8Array(),

@@ -69,7 +69,7 @@ it('setIf does not report an unknown outcome as a conflict', async () => {
   ).rejects.toBe(error);
 });
 
-it('an update that deletes a missing entry changes no version, and a key must be a string', async () => {
+it('deleting a missing entry changes no version, and a key must be a string', async () => {
   const logic = alice.logic<typeof map>('map', 'empty');
   await run(
     mapOf(logic).update('x', () => undefined),

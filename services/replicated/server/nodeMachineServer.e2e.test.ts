@@ -2,7 +2,8 @@ import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { bootstrapServer } from '../../../actors/bootstrap.js';
-import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
+import { nodeDisk } from '../../../actors/store/nodeDisk.js';
+import { walStore } from '../../../actors/store/wal/walStore.js';
 import { proposal } from '../../../machines/entry.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { hasMachinesMarker } from '../../host/nodeDataFolder.js';
@@ -53,7 +54,7 @@ it.each([
   ['\u0001key', false],
 ])('a folder with the command %j is claimed for machines: %s', async (command, isClaimed) => {
   const folder = temporaryFolder();
-  const store = directoryStore(folder, { segmentBytes: 65_536 });
+  const store = walStore({ disk: nodeDisk(folder), segmentBytes: 65_536 });
   await bootstrapServer({ id: 'a', cluster: 'c', servers: { a: 'a:1' }, store });
   await promisify(store.open.bind(store))();
   const entries = [{ ...proposal('command', Buffer.from(command)), index: 2, term: 1, stampMs: 0 }];

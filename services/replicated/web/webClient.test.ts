@@ -243,7 +243,7 @@ describe('a tab', () => {
     expect(mayWait.filter(Boolean)).toHaveLength(slots);
   });
 
-  it('without a long poll asks again at once after a change, and otherwise after a second', async () => {
+  it('without a long poll asks again at once after a change, or else in a second', async () => {
     stubBrowser(true);
     const { follow, respond, advance, requests } = start();
     follow('x');
@@ -296,7 +296,7 @@ describe('an actor', () => {
     expect(errors).toEqual([new Error('m/x was removed')]);
   });
 
-  it('is restored from a read, its JSON or a persisted snapshot, but not from another key’s', async () => {
+  it('is restored from a read, its JSON or a persisted snapshot of its own key', async () => {
     const { client, respond } = start();
     const chart = createMachine({ initial: 'new', states: { new: {}, open: {} } });
     const logic = client.actor('m', 'x');

@@ -100,7 +100,8 @@ describe('a check', () => {
     expect(done).toHaveBeenCalledOnce();
     return done.mock.lastCall![0].problems.map(
       ({ type, slots, repair }) =>
-        `${type}${slots.map(({ first, last }) => ` ${first}-${last}`).join('')}: ${repair.replace('raftchart shards ', '')}`,
+        [type, ...slots.map(({ first, last }) => `${first}-${last}`)].join(' ') +
+        repair.replace('raftchart shards', ':'),
     );
   }
 

@@ -124,7 +124,7 @@ describe('the table of the group b', () => {
       ranges: [],
       reconciled: {
         groups: { [group]: { id } },
-        floors: group === 'a' ? {} : { a: 6 },
+        floors: { [group === 'a' ? 'b' : 'a']: 6 },
         emptied: [],
         discarded: [],
       },

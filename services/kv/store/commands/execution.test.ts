@@ -1,6 +1,7 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../../host/protocol/fields.js';
 import { keyHash } from '../../../host/protocol/keySlot.js';
@@ -27,46 +28,50 @@ function scan(store: KvStateMachine, cursor: string, count: number): [string, st
 }
 
 describe('a scan', () => {
-  it('returns each key that exists throughout exactly once, whichever server responds', () => {
-    // Keys with the same tag share a slot, so their hashes sometimes collide.
-    const key = fc.tuple(fc.constantFrom('', '{a}', '{b}'), fc.nat(3000)).map((k) => k.join(''));
-    const stableKeysArbitrary = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
-    const transientKeysArbitrary = fc.array(key, { maxLength: 300, size: 'max' });
-    fc.assert(
-      fc.property(
-        stableKeysArbitrary,
-        transientKeysArbitrary,
-        fc.integer({ min: 1, max: 400 }),
-        (stableKeys, transientKeys, count) => {
-          let index = 0;
-          const stores = [kvStateMachine(), kvStateMachine()] as const;
-          const change = (opcode: number, ...parts: string[]) => {
-            index++;
-            for (const store of stores) apply(store, index, command(opcode, ...parts));
-          };
-          for (const name of stableKeys) change(operation.set, name, 'stays');
-          // The second store is restored from a snapshot of the first.
-          stores[1].restore([...stores[0].snapshot()]);
-          const seen: string[] = [];
-          let cursor = '0';
-          let step = 0;
-          do {
-            const [next, found] = scan(stores[step++ % 2]!, cursor, count);
-            seen.push(...found);
-            cursor = next;
-            for (const name of transientKeys.splice(0, 5)) {
-              if (stableKeys.includes(name)) continue;
-              change(step % 3 === 0 ? operation.remove : operation.set, name, 'comes and goes');
-            }
-          } while (cursor !== '0');
-          expect(new Set(seen).size).toBe(seen.length);
-          const seenKeys = new Set(seen);
-          expect(stableKeys.filter((name) => !seenKeys.has(name))).toEqual([]);
-        },
-      ),
-      { seed: 1, numRuns: 20 },
-    );
-  });
+  it(
+    'returns each key that exists throughout exactly once, whichever server responds',
+    slow,
+    () => {
+      // Keys with the same tag share a slot, so their hashes sometimes collide.
+      const key = fc.tuple(fc.constantFrom('', '{a}', '{b}'), fc.nat(3000)).map((k) => k.join(''));
+      const stableKeysArbitrary = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
+      const transientKeysArbitrary = fc.array(key, { maxLength: 300, size: 'max' });
+      fc.assert(
+        fc.property(
+          stableKeysArbitrary,
+          transientKeysArbitrary,
+          fc.integer({ min: 1, max: 400 }),
+          (stableKeys, transientKeys, count) => {
+            let index = 0;
+            const stores = [kvStateMachine(), kvStateMachine()] as const;
+            const change = (opcode: number, ...parts: string[]) => {
+              index++;
+              for (const store of stores) apply(store, index, command(opcode, ...parts));
+            };
+            for (const name of stableKeys) change(operation.set, name, 'stays');
+            // The second store is restored from a snapshot of the first.
+            stores[1].restore([...stores[0].snapshot()]);
+            const seen: string[] = [];
+            let cursor = '0';
+            let step = 0;
+            do {
+              const [next, found] = scan(stores[step++ % 2]!, cursor, count);
+              seen.push(...found);
+              cursor = next;
+              for (const name of transientKeys.splice(0, 5)) {
+                if (stableKeys.includes(name)) continue;
+                change(step % 3 === 0 ? operation.remove : operation.set, name, 'comes and goes');
+              }
+            } while (cursor !== '0');
+            expect(new Set(seen).size).toBe(seen.length);
+            const seenKeys = new Set(seen);
+            expect(stableKeys.filter((name) => !seenKeys.has(name))).toEqual([]);
+          },
+        ),
+        { seed: 1, numRuns: 20 },
+      );
+    },
+  );
 
   it('returns keys with equal hashes together, since a cursor cannot separate them', () => {
     const store = kvStateMachine();

@@ -243,7 +243,7 @@ it('a worker refuses wrong arguments, and accepts the limits of its options', as
   await startWorker(machines, connection, { concurrency: 1, drainMs: 2 ** 31 - 1 }).stop();
 });
 
-it('a worker stops working for a group that has left, and is not ready without groups', async () => {
+it('a worker stops working for a group that has left, and is then not ready', async () => {
   const [clock, groups] = [new ManualClock(), [{}]];
   const stop = vi.fn();
   const worker = startWorker(

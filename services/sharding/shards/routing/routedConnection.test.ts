@@ -141,7 +141,7 @@ it.each([
   },
 );
 
-it('an operation rejects if it throws, and does not start if no group reports its shards', async () => {
+it('an operation rejects if it throws, and does not start if no group responds', async () => {
   const start = vi.fn(() => JSON.parse('{'));
   await expect(setUp(vi.fn()).connection.run(start)).rejects.toThrow(SyntaxError);
   await expect(

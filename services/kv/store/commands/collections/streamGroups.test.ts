@@ -1,5 +1,6 @@
 /** What the comparison with Redis cannot show of consumer groups: times, limits and storage. */
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../../properties/testSupport/sampling.js';
 import { latin1Bytes } from '../../../../host/protocol/latin1.js';
 import { LimitedStore } from '../../../testSupport/limitedStore.fixture.js';
 import { plainReply, TestStore } from '../../../testSupport/testStore.fixture.js';
@@ -103,7 +104,7 @@ describe('a consumer group', () => {
     expect(store.state.equals(before)).toBe(true);
   });
 
-  it('survives a snapshot, a move in chunks, and a copy', () => {
+  it('survives a snapshot, a move in chunks, and a copy', slow, () => {
     const store = withGroup(new TestStore(), 1_000, 900);
     const expected = store.run(everything);
     const [restored, destination] = [new TestStore(), new TestStore()];
