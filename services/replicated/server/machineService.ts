@@ -5,6 +5,7 @@
  */
 
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
+import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { adminFrontEnd } from '../../host/adminFrontEnd.js';
@@ -104,6 +105,7 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
   const stateMachine = {
     ...typed,
     ...toBytesStateMachine(typed, codec),
+    slicing: moveSlicing(instances),
   } as GroupStore['stateMachine'];
   const hooks: GroupHooks = {
     answerQuery(query) {
@@ -124,6 +126,30 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     heldBytes: () => instances.usage.heldBytes,
     heapBytes: () => instances.usage.heapBytes,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
+  };
+}
+
+/** A group with fewer instances drops any of its shards well within a heartbeat. */
+const slowDropInstancesMin = 5_000;
+
+/**
+ * One entry installs or drops all instances of a move, which can outlast an election timeout. As a
+ * long entry, it blocks all servers at the same time, and they extend their timeouts.
+ */
+function moveSlicing(instances: Instances): Slicing<Uint8Array, unknown> {
+  function* announce(): Steps<void> {
+    yield;
+  }
+  return {
+    prepare(bytes) {
+      const command = bytes && readControl(bytes);
+      const isLong =
+        command?.order === 'decide'
+          ? command.pieces > 1
+          : command?.order === 'end' && instances.size.instances >= slowDropInstancesMin;
+      return isLong ? announce() : undefined;
+    },
+    read: () => undefined,
   };
 }
 
