@@ -3,7 +3,7 @@ import { filter, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
 import { server } from '../machines/server.js';
-import { appended } from '../properties/testSupport/charts/script.js';
+import { appendEntries, appended } from '../properties/testSupport/charts/script.js';
 import {
   ActorHarness,
   listHarness,
@@ -164,4 +164,32 @@ describe('a listener that stops the server', () => {
     s1.asServing();
     expect(cleanups).toBe(1);
   });
+});
+
+it("a change of the members does not take a newer leader's configuration for its own", () => {
+  // With this listener, messages wait in the mailbox behind queued proposals.
+  const stateMachine = stateMachineOf({
+    lookAhead(log) {
+      log.beforeAppend(() => {});
+      return () => true;
+    },
+  });
+  const s1 = new ActorHarness({ stateMachine }).asServing();
+  Object.defineProperty(s1.actor.dependencies.transport, 'featureLevels', { value: undefined });
+  const { term, lastIndex } = s1.status;
+  const entries = [
+    { ...s1.log.entryAt(1)!, index: lastIndex + 1, term: term + 1, stampMs: s1.log.lastStampMs },
+  ];
+  let result: unknown;
+  s1.sendToActor({
+    ...appendEntries({ term: term + 1 }),
+    prevLogIndex: lastIndex,
+    prevLogTerm: term,
+    entries,
+  });
+  s1.actor.changeMembers({ remove: ['S3'] }, (...args) => (result = args));
+  s1.proposes(1);
+  s1.clock.settle();
+  expect(s1.log.entryAt(lastIndex + 1)?.kind).toBe('configuration');
+  expect(result).toEqual([expect.stringContaining('handing leadership over'), undefined, true]);
 });

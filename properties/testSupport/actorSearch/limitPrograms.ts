@@ -11,9 +11,12 @@ import {
 } from 'xstate';
 import { activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import type { Instances } from '../../../services/replicated/instances.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import { toStored } from '../../../services/replicated/state/commandCodec.js';
+import { createMessage } from '../../../services/replicated/state/outbox.js';
+import { shardOfAddress } from '../../../services/replicated/state/shardMapping.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
@@ -270,6 +273,28 @@ async function fillOutbox(world: World, memory: { leastFreeBytes: number }): Pro
   await expect('applied', 'a', { type: 'tell', n: 3 }, 'x');
 }
 
+const remoteSender = 'jar/remote';
+
+/** Plays another group, whose messages must stay there once they are a backlog of a full group. */
+async function fillInbox(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+  const { connection, dice } = world;
+  const { expect, contextOf } = jarsOf(world);
+  const [admin, receiver] = [actorAdmin(connection), { machine: 'jar', key: 'b' }];
+  const message = createMessage(remoteSender, 'jar/b', { type: 'use', text: 'x'.repeat(20_000) });
+  const deliver = async (number: number): Promise<boolean> => {
+    const command = toStored({ kind: 'deliver', messages: [{ ...message, number }] });
+    return (await outcomeOf(connection.execute(command as never))) === 'applied';
+  };
+  await expect('applied', 'b', { type: 'fill', n: 0 });
+  await admin.pause(receiver);
+  memory.leastFreeBytes = dice.pick([-1, -500]);
+  for (const number of [1, 2]) check(await deliver(number), 'a small inbox refuses a message');
+  check(!(await deliver(3)), 'a large inbox grows although the memory is full');
+  await admin.resume(receiver);
+  await until(world, () => deliver(3), 'the refused message is accepted');
+  await until(world, async () => (await contextOf('b')).count === 3, 'each message applies once');
+}
+
 /** Hundreds of instances fill several pages of each index, and several entries with results. */
 async function gatherCrowd(world: World): Promise<void> {
   const { connection, dice } = world;
@@ -302,7 +327,7 @@ export function limitScenario(dice: Dice): ClientScenario {
   return {
     stateMachine: (id, surroundings) => Object.assign(machines(id, surroundings), { memory }),
     servers: 2,
-    ...dice.pick<Omit<ClientScenario, 'stateMachine'>>([
+    ...dice.pick<Partial<ClientScenario> & Pick<ClientScenario, 'programs'>>([
       { limits: stepLimits, programs: { 'Limits Refuse Without Effect': reachStepLimits } },
       {
         limits: { instancesMax: 3, timersMax: 2 },
@@ -331,6 +356,16 @@ export function limitScenario(dice: Dice): ClientScenario {
       {
         limits: { finishersMax: 0, signalBytesMax: 0 },
         programs: { 'Full Memory Stops Growth': (world) => fillMemory(world, memory) },
+      },
+      {
+        stateMachine(id, surroundings) {
+          const machine = Object.assign(machines(id, surroundings), { memory });
+          (machine as unknown as Instances).whenServing(
+            (it) => it !== shardOfAddress(remoteSender),
+          );
+          return machine;
+        },
+        programs: { 'Full Memory Bounds Inboxes': (world) => fillInbox(world, memory) },
       },
     ]),
   };

@@ -315,6 +315,12 @@ const interfaceMutants: readonly Mutant[] = [
     ['speculation/memoryGuard.ts', 'base.activities.length < stored.activities.length', 'false'],
   ),
   mutant(
+    'full-fills-inbox',
+    'Another group fills the inbox of a paused instance although the memory is full.',
+    ['Full Memory Bounds Inboxes'],
+    ['speculation/evaluator.ts', 'event === inboxEvent', 'false'],
+  ),
+  mutant(
     'no-finishers',
     'No instance may go on beyond the reserve.',
     ['A Full Cluster Recovers'],
