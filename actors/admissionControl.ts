@@ -4,7 +4,7 @@
  * The commands of clients first pass `overload/admissionQueue.ts`.
  */
 
-import type { DiskCondition, ServerContext } from '../machines/context.js';
+import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import type { SettleCallback } from './outcome.js';
@@ -44,7 +44,7 @@ export class AdmissionControl {
   /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */
   check(
     leadership: Leadership | undefined,
-    disk: DiskCondition,
+    diskFullReason: string | undefined,
     isOwn = false,
   ): ProposalRejection | undefined {
     if (leadership === undefined) {
@@ -52,12 +52,10 @@ export class AdmissionControl {
     }
     if (leadership.transfer !== undefined) {
       const reason = `server ${this.#id} is handing leadership over to ${leadership.transfer.to}`;
-      const cause = disk === 'full' ? ', because its disk is full' : '';
+      const cause = diskFullReason === undefined ? '' : `, because ${diskFullReason}`;
       return { refusal: 'RAFT_NOT_LEADER', reason: reason + cause };
     }
-    if (disk === 'full') {
-      return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
-    }
+    if (diskFullReason !== undefined) return { refusal: 'RAFT_OVERLOADED', reason: diskFullReason };
     if (this.isCommitStalled) {
       const reason = `server ${this.#id} cannot commit: the disks of a majority are full or hang`;
       return { refusal: 'RAFT_OVERLOADED', reason };
@@ -70,8 +68,14 @@ export class AdmissionControl {
   }
 
   /** Whether a leader gets entries faster than its disks or its network can commit them. */
-  isReplicationBehind({ log, commitIndex }: ServerContext, clock: Clock): boolean {
-    if (this.#uncommittedBytes <= replicationLag.bytes || this.isCommitStalled) return false;
+  isReplicationBehind(
+    { log, commitIndex }: ServerContext,
+    clock: Clock,
+    budgetBytes = Infinity,
+  ): boolean {
+    if (this.isCommitStalled) return false;
+    if (this.#uncommittedBytes > budgetBytes) return true;
+    if (this.#uncommittedBytes <= replicationLag.bytes) return false;
     const oldest = log.entryAt(commitIndex + 1);
     return oldest !== undefined && clock.wallMs() - oldest.stampMs > replicationLag.ms;
   }

@@ -289,6 +289,7 @@ export class ServerActor {
       post: (event) => this.#mailbox.post(event),
       emit: (event) => this.#emit(event),
       onEntriesReplaced: (index) => this.#proposals.onSnapshotInstalled(index),
+      onLogFull: (isFull) => this.#disk.setLogFull(isFull),
       onRestored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
         if (options.rejectsLostProposals)
@@ -574,7 +575,12 @@ export class ServerActor {
   }
 
   get isReplicationBehind(): boolean {
-    return this.#admission.isReplicationBehind(this.#context!, this.#time.clock);
+    const budget = this.stateMachine.logBudget?.();
+    return this.#admission.isReplicationBehind(this.#context!, this.#time.clock, budget?.bytes);
+  }
+
+  get diskFullReason(): string | undefined {
+    return this.#disk.fullReason;
   }
 
   /** Whether this server leads, but has entries of which none was committed for 5 s. */
@@ -641,7 +647,7 @@ export class ServerActor {
       time: this.#time,
       context: () => this.#context,
       post: (event) => this.#mailbox.post(event),
-      admit: (message) => this.#snapshots.admit(message),
+      admit: (message) => this.#snapshots.admit(message, this.#applyLoop.isBehind),
       onStoreId: (id, storeId) => {
         store.remember(id, storeId);
         this.#members.recordStoreId(id, storeId);
@@ -720,7 +726,7 @@ export class ServerActor {
   /** Returns why a proposal must be rejected now, or undefined if it can be accepted. */
   #checkAdmission(isOwn = false): ProposalRejection | undefined {
     const leadership = this.#isStopped ? undefined : this.#context?.leadership;
-    return this.#admission.check(leadership, this.#disk.condition, isOwn);
+    return this.#admission.check(leadership, this.diskFullReason, isOwn);
   }
 
   #onElected(): void {

@@ -1,10 +1,13 @@
 /** Tests how a server actor takes snapshots and starts from them (§7). */
 import { describe, expect, it } from 'vitest';
+import { proposal } from '../machines/entry.js';
 import type { LogBase } from '../machines/log.js';
+import { appendEntries } from '../properties/testSupport/charts/script.js';
 import {
   ActorHarness,
   listHarness,
   listStateMachine,
+  stateMachineOf,
 } from '../properties/testSupport/harnesses/actorHarness.js';
 
 /**
@@ -144,5 +147,85 @@ describe('a stopped server', () => {
       expect([s1.clock.timers, s1.clock.deferred, s1.store.openSnapshots]).toEqual([0, 0, 0]);
       expect([s1.events.length, s1.failures]).toEqual([before, []]);
     }
+  });
+});
+
+describe('a server with a budget for its log', () => {
+  const stateMachine = stateMachineOf({ logBudget: () => ({ entries: 10, bytes: 4_000 }) });
+  const kilobyte = Array.from({ length: 1_000 }, () => 0);
+
+  /** Sends the next `count` entries as committed ones. */
+  function sendEntries(s1: ActorHarness, count: number): void {
+    const { lastIndex, lastTerm } = s1.log;
+    const entries = Array.from({ length: count }, (_, n) => ({
+      ...proposal('command', Uint8Array.of(1)),
+      index: lastIndex + 1 + n,
+      term: 2,
+      stampMs: 0,
+    }));
+    s1.sendToActor({
+      ...appendEntries({ term: 2 }),
+      prevLogIndex: lastIndex,
+      prevLogTerm: lastTerm,
+      entries,
+      leaderCommit: lastIndex + count,
+    });
+  }
+
+  it.each([
+    ['entries', [1], 20],
+    ['bytes', kilobyte, 9],
+  ])('refuses commands at twice its %s until a snapshot succeeds', (_, command, lastIndex) => {
+    const s1 = new ActorHarness({ stateMachine, voters: ['S1'] }).asServing();
+    s1.store.failing.add('write');
+    for (let count = 0; count < 50 && s1.proposes(...command); count++) s1.clock.settle();
+    s1.clock.advance(5_000);
+    expect(s1.status.lastIndex).toBe(lastIndex);
+    expect(s1.refusal(1)).toEqual({
+      refusal: 'RAFT_OVERLOADED',
+      reason: expect.stringContaining('cannot write a snapshot'),
+    });
+    expect(s1.eventsOf('diskChanged')).toMatchObject([{ disk: 'full', cause: 'snapshots' }]);
+    s1.store.failing.clear();
+    s1.clock.advance(2_000);
+    expect(s1.refusal(1)).toBeUndefined();
+  });
+
+  it('takes no entries once a snapshot hangs, but does while it is only slow', () => {
+    const s1 = new ActorHarness({ stateMachine }).asFollower();
+    s1.store.createSnapshot = () => {};
+    const lastIndexes = [0, 0, 30_000, 0, 0].map((waitMs) => {
+      sendEntries(s1, 10);
+      s1.clock.settle();
+      s1.clock.advance(waitMs);
+      return s1.status.lastIndex;
+    });
+    expect(lastIndexes).toEqual([11, 21, 31, 41, 41]);
+  });
+
+  it('stores entries no faster than it applies them', () => {
+    const s1 = new ActorHarness({
+      stateMachine,
+      turnLimits: { entriesPerTurnMax: 1 },
+    }).asFollower();
+    let lagMax = 0;
+    s1.actor.applied$.subscribe(({ entry: { index } }) => {
+      lagMax = Math.max(lagMax, s1.log.lastIndex - index);
+      if (index < 200) sendEntries(s1, 5);
+    });
+    sendEntries(s1, 5);
+    s1.clock.settle();
+    expect(s1.status.lastApplied).toBeGreaterThanOrEqual(200);
+    expect(lagMax).toBeLessThanOrEqual(20);
+  });
+
+  it('holds back clients beyond it, and keeps half of it behind a snapshot', () => {
+    const s1 = new ActorHarness({ stateMachine }).asServing();
+    const isBehind = [1, 2, 3, 4, 5].map(
+      () => s1.proposes(...kilobyte) && s1.actor.isReplicationBehind,
+    );
+    expect(isBehind).toEqual([false, false, false, false, true]);
+    s1.clock.settle();
+    expect(s1.isReplicated().log.bytesFrom(0)).toBe(2_000);
   });
 });

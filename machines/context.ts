@@ -178,6 +178,8 @@ export type ServerEvent =
       readonly atMs: number;
       /** If set, no entry that the snapshot covers is kept for slow followers. */
       readonly dropsEntries?: boolean;
+      /** @internal Lowers the setting of this name. */
+      readonly trailingBytesMax?: number;
     }
   /** The snapshot chunk that ends at `offset` has been written. */
   | {

@@ -37,6 +37,7 @@ export class DiskMonitor {
   #sampledWrite = { number: 0, atMs: 0 };
   #isStalled = false;
   #hasFreeSpace = true;
+  #isLogFull = false;
   #isStopped = false;
   #condition: DiskCondition = 'ok';
   #cancelCheck: Cancel | undefined;
@@ -88,6 +89,16 @@ export class DiskMonitor {
     this.#updateCondition();
   }
 
+  /** Whether the disk counts as full only because it takes no snapshot. */
+  get lacksOnlySnapshot(): boolean {
+    return this.#isLogFull && this.#hasFreeSpace;
+  }
+
+  setLogFull(isLogFull: boolean): void {
+    this.#isLogFull = isLogFull;
+    this.#updateCondition();
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#cancelCheck?.();
@@ -129,7 +140,8 @@ export class DiskMonitor {
   }
 
   #updateCondition(): void {
-    const disk = !this.#hasFreeSpace ? 'full' : this.#isStalled ? 'stalled' : 'ok';
+    const isFull = !this.#hasFreeSpace || this.#isLogFull;
+    const disk = isFull ? 'full' : this.#isStalled ? 'stalled' : 'ok';
     if (disk === this.#condition) return;
     this.#condition = disk;
     this.#options.onChange(disk);

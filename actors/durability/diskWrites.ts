@@ -23,7 +23,10 @@ export interface DiskWritesOptions {
   readonly post: (event: ServerEvent) => void;
   /** Receives each measured write latency, in ms. Only some writes are measured. */
   readonly onSync?: (ms: number) => void;
-  readonly onConditionChange: (change: { disk: DiskCondition; cause?: 'threadPool' }) => void;
+  readonly onConditionChange: (change: {
+    disk: DiskCondition;
+    cause?: 'threadPool' | 'snapshots';
+  }) => void;
 }
 
 export class DiskWrites {
@@ -49,7 +52,8 @@ export class DiskWrites {
       checkFreeSpace: () => store.findRoom(),
       onChange: (disk) => {
         const isThreadPoolBusy = disk === 'stalled' && store.isThreadPoolBusy?.() === true;
-        onConditionChange(isThreadPoolBusy ? { disk, cause: 'threadPool' } : { disk });
+        if (this.#monitor.lacksOnlySnapshot) onConditionChange({ disk, cause: 'snapshots' });
+        else onConditionChange(isThreadPoolBusy ? { disk, cause: 'threadPool' } : { disk });
         post({ type: 'diskChanged', disk, atMs: clock.monotonicMs() });
       },
     });
@@ -57,6 +61,15 @@ export class DiskWrites {
 
   get condition(): DiskCondition {
     return this.#monitor.condition;
+  }
+
+  /** Why the server takes no entries, if its disk counts as full. */
+  get fullReason(): string | undefined {
+    if (this.condition !== 'full') return undefined;
+    const { id } = this.#options;
+    return this.#monitor.lacksOnlySnapshot
+      ? `server ${id} cannot write a snapshot, and its log has used up its memory`
+      : `the disk of server ${id} is full`;
   }
 
   /** Sequence number of the latest write that is known to be durable. */
@@ -92,6 +105,10 @@ export class DiskWrites {
 
   setHasFreeSpace(hasFreeSpace: boolean): void {
     this.#monitor.setHasFreeSpace(hasFreeSpace);
+  }
+
+  setLogFull(isLogFull: boolean): void {
+    this.#monitor.setLogFull(isLogFull);
   }
 
   stop(): void {

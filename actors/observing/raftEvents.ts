@@ -40,9 +40,14 @@ export type RaftEvent =
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
   /**
    * The condition of the disk changed. For a stall, `cause` is `threadPool` if writes are waiting
-   * because other work in this process occupies Node's thread pool.
+   * because other work in this process occupies Node's thread pool. For a full disk, it is
+   * `snapshots` if they have failed until the log has used up its memory.
    */
-  | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly cause?: 'threadPool' }
+  | {
+      readonly type: 'diskChanged';
+      readonly disk: DiskCondition;
+      readonly cause?: 'threadPool' | 'snapshots';
+    }
   /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Entry timestamps adjust to it gradually. */

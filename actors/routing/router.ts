@@ -150,7 +150,8 @@ export class Router {
 
   /** Returns why requests wait, if that is known, for a caller whose own timeout comes first. */
   obstacle(): string | undefined {
-    return this.#fullDiskReason() ?? this.#lastRejection;
+    // A server with a full disk does not campaign, so full disks can leave a group leaderless.
+    return this.#options.actor.diskFullReason ?? this.#lastRejection;
   }
 
   /** Fails unsent requests as `notDone`. Sent requests end when their stream or server stops. */
@@ -333,7 +334,8 @@ export class Router {
     }
     this.#scheduleExpiryCheck();
     for (const { done, lastRejection } of expiredUnsent) {
-      const reason = lastRejection ?? this.#fullDiskReason() ?? 'no leader was found in time';
+      const reason =
+        lastRejection ?? this.#options.actor.diskFullReason ?? 'no leader was found in time';
       done({ type: 'notDone', reason });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
@@ -341,12 +343,6 @@ export class Router {
       done({ type: payload.kind === 'query' ? 'notDone' : 'unknown', reason });
     }
     this.#drainQueue();
-  }
-
-  /** A server with a full disk does not campaign, so full disks can leave a group leaderless. */
-  #fullDiskReason(): string | undefined {
-    const { id, snapshot } = this.#options.actor;
-    return snapshot?.context.disk === 'full' ? `the disk of server ${id} is full` : undefined;
   }
 
   /** Returns the expired requests. They come first, since `requests` is ordered by deadline. */

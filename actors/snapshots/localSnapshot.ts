@@ -24,11 +24,15 @@ export interface LocalSnapshotsOptions {
 /** A part takes no further frame once it has this many bytes, or has taken this many ms. */
 const partBytesMax = 2 * 1024 * 1024;
 const partMsMax = 10;
+/** A snapshot hangs if one call of the store takes this many ms. */
+const hangMs = 30_000;
 
 export class LocalSnapshots {
   readonly #options: LocalSnapshotsOptions;
   #writer: SnapshotWriter | undefined;
   #isInProgress = false;
+  #hasFailed = false;
+  #lastProgressMs = 0;
   #isStopped = false;
 
   constructor(options: LocalSnapshotsOptions) {
@@ -39,11 +43,18 @@ export class LocalSnapshots {
     return this.#isInProgress;
   }
 
+  /** Whether the latest attempt that ended has failed, or the current one hangs. */
+  get isFailing(): boolean {
+    if (this.#hasFailed) return true;
+    return this.#isInProgress && this.#options.clock.monotonicMs() - this.#lastProgressMs >= hangMs;
+  }
+
   /** Starts writing `content`, a frozen view of the state. `isInProgress` must be false. */
   take(content: SnapshotContent): void {
     this.#isInProgress = true;
+    this.#lastProgressMs = this.#options.clock.monotonicMs();
     this.#options.store.createSnapshot(content.base, (error, writer) => {
-      if (error !== undefined) return this.#finishAttempt(() => this.#options.onFailed(error));
+      if (error !== undefined) return this.#fail(error);
       if (this.#isStopped) return writer.abandon();
       this.#writer = writer;
       this.#writeFrames(writer, content);
@@ -63,7 +74,7 @@ export class LocalSnapshots {
       // Close the iterator so that the state machine can release its point-in-time view of the
       // state.
       frames.return?.();
-      this.#finishAttempt(() => this.#options.onFailed(error));
+      this.#fail(error);
     };
     const writeNext = (bytesWritten: number): void => {
       if (this.#isStopped) return;
@@ -76,9 +87,9 @@ export class LocalSnapshots {
       }
       if (part === undefined) {
         return writer.commit((failure) => {
-          if (failure === undefined)
-            this.#finishAttempt(() => onTaken({ base, configuration }, bytesWritten));
-          else fail(failure);
+          if (failure !== undefined) return fail(failure);
+          this.#hasFailed = false;
+          this.#finishAttempt(() => onTaken({ base, configuration }, bytesWritten));
         });
       }
       const totalBytes = bytesWritten + part.length;
@@ -94,7 +105,8 @@ export class LocalSnapshots {
     const { clock, dueBytes } = this.#options;
     const lagBytes = dueBytes() - bytesWritten;
     const bytesMin = lagBytes > snapshotFormat.bodyBytesMax ? Math.min(partBytesMax, lagBytes) : 0;
-    const endMs = clock.monotonicMs() + partMsMax;
+    this.#lastProgressMs = clock.monotonicMs();
+    const endMs = this.#lastProgressMs + partMsMax;
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     for (let frame = frames.next(); frame.done !== true; frame = frames.next()) {
@@ -103,6 +115,11 @@ export class LocalSnapshots {
       if (bytes >= bytesMin || clock.monotonicMs() >= endMs) break;
     }
     return chunks.length > 1 ? concatChunks(chunks, bytes) : chunks[0];
+  }
+
+  #fail(error: Error): void {
+    this.#hasFailed = true;
+    this.#finishAttempt(() => this.#options.onFailed(error));
   }
 
   #finishAttempt(notify: () => void): void {

@@ -13,6 +13,21 @@ const commands = (count: number, length = 1) =>
 const baseAt = (index: number): LogBase => ({ index, term: 1, stampMs: index });
 
 describe('a snapshot is taken', () => {
+  it('in large parts while small entries use up their budget', () => {
+    const { clock, apply, store, stateMachine } = startSnapshots();
+    Object.assign(stateMachine, {
+      logBudget: () => ({ entries: 10, bytes: Infinity }),
+      snapshot: () => [command(1_000_000)],
+    });
+    const [calm, hurried] = [10, 20].map((count) => {
+      store.chunkCount = 0;
+      apply(...commands(count));
+      clock.settle();
+      return store.chunkCount;
+    });
+    expect(hurried).toBeLessThan(calm! / 4);
+  });
+
   it('every snapshotAfterEntries entries', () => {
     const { clock, apply, taken, posted } = startSnapshots({ snapshotAfterEntries: 10 });
     apply(...commands(9));

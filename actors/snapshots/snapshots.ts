@@ -16,7 +16,8 @@
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
  * A state machine whose replay is expensive lowers that bound with `replayCostFactor`.
- * One with a memory limit lowers both settings with `logBudget`.
+ * One with a memory limit lowers both settings with `logBudget`. If its snapshots fail until the
+ * log has twice that size, the server takes no further entries, as with a full disk.
  * After a failure, the next automatic attempt waits for one second. The state machine can also ask
  * for a snapshot, so that no replay needs an old version of its code.
  *
@@ -75,6 +76,8 @@ export interface SnapshotsOptions {
   readonly onEntriesReplaced: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
   readonly onRestored: () => void;
+  /** Called when failing snapshots have filled the log's memory, and when that has ended. */
+  readonly onLogFull: (isFull: boolean) => void;
   /** Called when restoring the state or opening a view of it fails. The server must then stop. */
   readonly onFailed: (error: Error) => void;
 }
@@ -99,7 +102,7 @@ export class Snapshots {
   #isDamaged = false;
   /** Cancels the timer, if any, for the next attempt to replace a damaged snapshot. */
   #cancelReplacement: (() => void) | undefined;
-  /** Cancels the timer, if any, that retries a snapshot that the state machine has asked for. */
+  /** Cancels the timer, if any, that retries a snapshot that cannot wait for an entry. */
   #cancelRetry: (() => void) | undefined;
   /** The applier's `workSteps` when the latest snapshot was started. */
   #workStepsAtStart = 0;
@@ -109,7 +112,9 @@ export class Snapshots {
   #retryAtMs = Number.NEGATIVE_INFINITY;
   /** Last entry of a snapshot that is yet to be restored. While set, no entries are applied. */
   #restoreTarget: LogBase | undefined;
-  readonly #receivedDuringRestore = { entries: 0, bytes: 0 };
+  /** The entries that have arrived since the state machine last kept up. */
+  readonly #receivedWhileBehind = { entries: 0, bytes: 0 };
+  #isLogFull = false;
   /** Whether a snapshot starts as soon as the current batch of entries is applied. */
   #isRequested = false;
   #isStopped = false;
@@ -181,9 +186,8 @@ export class Snapshots {
     if (this.#isRequested) return this.take();
     const { applier, settings, clock, stateMachine } = this.#options;
     const need = stateMachine.snapshotNeed?.(this.#snapshotIndex);
-    if (need === 'unsafe') return;
-    // Retry by a timer, because no further entry may be applied.
-    if (need === 'due') this.#cancelRetry ??= scheduleRetry(clock, 'progress', this.#retry);
+    // Only further entries can make a snapshot safe.
+    if (need === 'unsafe') return this.#setLogFull(false);
     const { entries, bytes } = applier.appliedSinceSnapshot;
     const bytesMin = this.#snapshotBytes / (stateMachine.replayCostFactor?.() ?? 1);
     const stepsMax = Math.max(snapshotAfterSteps, stepsPerSnapshotByte * this.#snapshotBytes);
@@ -195,12 +199,30 @@ export class Snapshots {
       entries >= Math.min(settings.snapshotAfterEntries, budget.entries) ||
       bytes >= Math.max(Math.min(settings.snapshotAfterBytes, budget.bytes), bytesMin);
     if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
+    const isLong = entries >= 2 * budget.entries || bytes >= 2 * Math.max(budget.bytes, bytesMin);
+    const isLogFull = isLong && this.#localSnapshots.isFailing;
+    // Retry by a timer, because no further entry may be applied.
+    if (need === 'due' || isLogFull)
+      this.#cancelRetry ??= scheduleRetry(clock, 'progress', this.#retry);
+    this.#setLogFull(isLogFull);
+  }
+
+  #setLogFull(isFull: boolean): void {
+    if (isFull === this.#isLogFull) return;
+    this.#isLogFull = isFull;
+    this.#options.onLogFull(isFull);
   }
 
   #dueBytes(): number {
     const { applier, stateMachine } = this.#options;
     const logBytes = applier.appliedSinceSnapshot.bytes - this.#appliedSizeAtStart.bytes;
-    return snapshotBytesPerLogByte * (stateMachine.replayCostFactor?.() ?? 1) * logBytes;
+    const entries = applier.appliedSinceSnapshot.entries - this.#appliedSizeAtStart.entries;
+    // Small entries use up their share of the heap long before their bytes matter.
+    const usedShare = entries / (stateMachine.logBudget?.() ?? unlimited).entries;
+    return Math.max(
+      snapshotBytesPerLogByte * (stateMachine.replayCostFactor?.() ?? 1) * logBytes,
+      usedShare * this.#snapshotBytes,
+    );
   }
 
   readonly #retry = (): void => {
@@ -220,7 +242,14 @@ export class Snapshots {
     this.#onNewSnapshot(snapshot.base);
     applier.onSnapshotStored(this.#appliedSizeAtStart);
     const atMs = clock.monotonicMs();
-    post({ type: 'snapshotTaken', snapshot, atMs, ...(dropsEntries && { dropsEntries }) });
+    const budget = stateMachine.logBudget?.();
+    post({
+      type: 'snapshotTaken',
+      snapshot,
+      atMs,
+      ...(dropsEntries && { dropsEntries }),
+      ...(budget && { trailingBytesMax: budget.bytes / 2 }),
+    });
     emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
   }
 
@@ -313,12 +342,16 @@ export class Snapshots {
   // ---- restoring
 
   /**
-   * Returns false if a message must be dropped, because the entries that wait for the end of a
-   * restore fill the log's budget. The leader sends them again, as after any loss.
+   * Returns false if a message must be dropped, because the entries that wait for a restore or a
+   * slow state machine fill the log's budget. The leader sends them again, as after any loss.
    */
-  admit(message: Message): boolean {
-    if (!this.isRestoring || message.type !== 'AppendEntriesRequest') return true;
-    const received = this.#receivedDuringRestore;
+  admit(message: Message, isApplierBehind = false): boolean {
+    if (message.type !== 'AppendEntriesRequest') return true;
+    const received = this.#receivedWhileBehind;
+    if (!this.isRestoring && !isApplierBehind) {
+      received.entries = received.bytes = 0;
+      return true;
+    }
     const { entries, bytes } = this.#options.stateMachine.logBudget?.() ?? unlimited;
     if (received.entries >= entries || received.bytes >= bytes) return message.entries.length === 0;
     received.entries += message.entries.length;
@@ -364,7 +397,6 @@ export class Snapshots {
       }
       if (isSuperseded) return this.#restoreNewest(newestBase);
       this.#restoreTarget = undefined;
-      Object.assign(this.#receivedDuringRestore, { entries: 0, bytes: 0 });
       emit({ type: 'snapshotInstalled', index: base.index, bytes: this.#snapshotBytes });
       this.#options.onRestored();
     });

@@ -31,7 +31,7 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
   const { snapshot } = event;
   if (snapshot.base.index <= context.snapshot.base.index) return noChange;
   const { index } = snapshot.base;
-  const log = context.log.compact(event.dropsEntries ? index : compactionIndex(context, index));
+  const log = context.log.compact(event.dropsEntries ? index : compactionIndex(context, event));
   const effects: Effect[] = [{ type: 'compact', index: log.base.index }];
   const nextContext = { ...context, log, snapshot };
   const leadership = startSnapshotTransfers(nextContext, event.atMs, effects);
@@ -39,15 +39,17 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
 }
 
 /**
- * Returns the index up to which the log can be compacted. A limited number of entries before
- * `index` is kept for slow followers. If the previous snapshot is still being sent, all entries
+ * Returns the index up to which the log can be compacted. A limited number of entries before the
+ * snapshot is kept for slow followers. If the previous snapshot is still being sent, all entries
  * after that snapshot are kept too.
  */
 function compactionIndex(
   { log, leadership, settings, snapshot }: ServerContext,
-  index: number,
+  event: EventOf<'snapshotTaken'>,
 ): number {
-  const { trailingEntriesMax, trailingBytesMax } = settings;
+  const { index } = event.snapshot.base;
+  const { trailingEntriesMax } = settings;
+  const trailingBytesMax = Math.min(settings.trailingBytesMax, event.trailingBytesMax ?? Infinity);
   let baseIndex = index;
   let trailingByteCount = 0;
   for (; baseIndex > log.base.index && index - baseIndex < trailingEntriesMax; baseIndex--) {

@@ -41,6 +41,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     emit: (event) => told.push(event),
     onEntriesReplaced: (index) => happened.push(`covered ${index}`),
     onRestored: () => happened.push(`restored ${applier.lastApplied}`),
+    onLogFull: (isFull) => happened.push(isFull ? 'log full' : 'log has room'),
     onFailed: ({ message }) => happened.push(`failed: ${message}`),
   });
   let log = Log.empty();

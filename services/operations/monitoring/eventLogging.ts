@@ -120,6 +120,9 @@ const diskLines = {
   ok: 'the disk serves again',
   full: 'the disk has no room: writes are refused until there is some; make room',
   stalled: 'the disk has not answered for an election timeout; look for what keeps it busy',
+  snapshots:
+    'snapshots fail, and the log has used up its memory: this server takes no writes until a ' +
+    'snapshot succeeds; make room on the disk, or repair it',
   threadPool:
     "writes wait for Node's thread pool, which other work of this process occupies (crypto, " +
     'zlib, files or DNS); run less of it at once, or raise UV_THREADPOOL_SIZE',
