@@ -93,7 +93,7 @@ const ofLastingWork: Readonly<Record<string, FieldsByClass>> = {
     WorkerDispatcher: '#kinds #waiting #suspects #waitingSinceMs #isBusy',
   },
   'Outbox.#channels': {
-    Outbox: '#lengths #parked',
+    Outbox: '#lengths',
     OutboxSender: '#busyShards #unconfirmed #isConfirming #isFlushing #isScheduled',
   },
 };
