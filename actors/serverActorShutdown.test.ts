@@ -4,7 +4,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
 import { appendEntries, requestVote } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../properties/testSupport/manualClock.js';
 import type { LeaderContext } from './applying/leaderContext.js';
+import { RequestTimer } from './observing/requestTimer.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
 /** Stops the server, and counts the calls of its stop callback. */
@@ -263,4 +265,33 @@ it.each([
   else s1.receives(appendEntries({ term: 9 }));
   s1.clock.settle();
   expect([onSettled.mock.calls, s1.actor.lastIndex]).toEqual([[[false]], lastIndex]);
+});
+
+it('a server refuses invalid settings, and knows no members before it starts', () => {
+  expect(() => new ActorHarness({ settings: { heartbeatMs: -1 } })).toThrow('heartbeatMs');
+  expect(new ActorHarness().actor.members()).toBeUndefined();
+});
+
+it('an observer of steps that stops the server prevents the effects of that step', () => {
+  const s1 = new ActorHarness().asFollower();
+  s1.actor.steps$.subscribe(() => stop(s1));
+  s1.receives(appendEntries({ term: 9 }));
+  expect([s1.sent, s1.events, s1.clock.timers]).toEqual([[], [], 0]);
+});
+
+it('a listener of timings gets those of included timers, until it is removed', () => {
+  const clock = new ManualClock();
+  const [outer, inner, kept, removed] = [
+    new RequestTimer(clock),
+    new RequestTimer(clock),
+    vi.fn(),
+    vi.fn(),
+  ];
+  outer.include(inner);
+  outer.listen(kept);
+  outer.listen(removed)();
+  const done = inner.time('read', () => {});
+  clock.advance(3);
+  done({ type: 'done' });
+  expect([kept.mock.calls, removed.mock.calls]).toEqual([[['read', 'done', 3]], []]);
 });

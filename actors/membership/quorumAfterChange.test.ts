@@ -1,6 +1,7 @@
 /** Tests that no change of addresses starts that would leave the cluster without a quorum. */
 
 import { expect, it, vi } from 'vitest';
+import { appendEntries } from '../../properties/testSupport/charts/script.js';
 import { ActorHarness } from '../../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { handshakeWithMoved, validateResultingQuorum } from './quorumAfterChange.js';
@@ -42,4 +43,21 @@ it.each([
   expect(
     validateResultingQuorum(actor.snapshot!.context, change as never, results)?.isRetryable,
   ).toBe(isRetryable);
+});
+
+it.each([
+  ['is deposed', 'does not lead'],
+  ['begins another change', 'is under way'],
+])('a move is refused if its leader %s during the handshake', (fate, reason) => {
+  const [s1, done] = [new ActorHarness().asServing(), vi.fn()];
+  const meet = vi.spyOn(s1.actor.dependencies.transport, 'meet').mockImplementation(() => {});
+  s1.actor.changeMembers({ move: { S3: 'new:1' } }, done);
+  s1.clock.settle();
+  if (fate === 'is deposed') s1.receives(appendEntries({ term: 9 }));
+  else s1.actor.changeMembers({ remove: ['S3'] }, () => {});
+  s1.clock.settle();
+  meet.mock.lastCall![2](undefined);
+  expect(done.mock.calls.map(([rejection]) => rejection)).toEqual([
+    expect.stringContaining(reason),
+  ]);
 });

@@ -26,3 +26,19 @@ it('a decision that is never committed holds proposals for a bounded time', () =
   clock.advance(50);
   expect([proposed, group.isHolding]).toEqual([[1, 2], false]);
 });
+
+it('proposals leave in order, in the tick after the latest decision is applied', () => {
+  const clock = new ManualClock();
+  const [commit, order] = [new GroupCommit(clock, 50), [] as number[]];
+  commit.onDecision(2);
+  commit.hold(() => order.push(1));
+  commit.onApplied(2);
+  if (commit.isHolding) commit.hold(() => order.push(2));
+  commit.onDecision(4);
+  commit.onApplied(3);
+  clock.turn();
+  commit.onApplied(4);
+  expect(order).toEqual([]);
+  clock.turn();
+  expect([order, commit.isHolding, clock.timers]).toEqual([[1, 2], false, 0]);
+});

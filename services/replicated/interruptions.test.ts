@@ -1,10 +1,12 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
 } from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
+import { Interruptions } from './interruptions.js';
 import { interrupterOption, replicate } from './replicate.js';
 
 const loop = { actions: assign(() => (burn(Number.POSITIVE_INFINITY), {})) };
@@ -33,3 +35,32 @@ it('leadership goes only to a server without an interruption, once there is one'
   await cluster.advance(5_000);
   expect([cluster.leader(), terms.size]).toEqual([leaders[0], 4]);
 });
+
+it.each([
+  [0, false],
+  [1, false],
+  [2, false],
+  [3, true],
+])(
+  'a leader that is elected after an interruption, and deposed after %i steps, hands over: %s',
+  (stepCount, handsOver) => {
+    const [clock, pollVersions, propose, handOver] = [new ManualClock(), vi.fn(), vi.fn(), vi.fn()];
+    const stop = Object.assign(new Interruptions(), { count: 1 }).lead({
+      leaderContext: { term: 1, clock, pollVersions, propose },
+      activeCharts: () => 'c',
+      handOver,
+    });
+    const steps = [
+      () => clock.advance(0),
+      () =>
+        pollVersions.mock.lastCall?.[0](new Map([['s2', { wantsToLead: true, chartSets: ['c'] }]])),
+      () => propose.mock.lastCall?.[1](true),
+    ];
+    for (const step of steps.toSpliced(stepCount, 0, stop)) step();
+    expect([handOver.mock.calls, propose.mock.calls.length, clock.timers]).toEqual([
+      handsOver ? [['s2']] : [],
+      Number(stepCount > 1),
+      0,
+    ]);
+  },
+);

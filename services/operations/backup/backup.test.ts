@@ -13,6 +13,8 @@ import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { replicate } from '../../replicated/replicate.js';
 import { fromShardReducer } from '../../sharding/shards/fromShardReducer.js';
+import { shardsAt } from '../../sharding/shards/moveShards.js';
+import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { type BackupSource, backup, restoreServer, verifyBackup } from './backup.js';
@@ -235,4 +237,21 @@ describe('the backup of several groups', () => {
     expect(await results[0]).toEqual([1, 3, 6]);
     expect(wasPaused).toEqual([false, false, false]);
   });
+});
+
+it('a restored plan has the given addresses, and never those of the original', async () => {
+  const neighbours = { execute: () => Promise.reject(new Error('unused')) };
+  const stateMachine = () => sharded(accounts(), { group: 'east', isFirst: true, neighbours });
+  const east = await start(stateMachine, memoryStore({ defer }));
+  await east.execute(
+    jsonShardCodec.order({ order: 'plan', event: { type: 'join', groups: { east: ['old:1'] } } }),
+  );
+  const bytes = await bytesOf({ groups: { east } });
+  for (const addresses of [{ east: ['new:1'] }, undefined]) {
+    const store = memoryStore({ defer });
+    await restoreServer({ ...identity, backup: () => [bytes], store, addresses });
+    expect((await shardsAt(await start(stateMachine, store))).plan.groups).toEqual(
+      addresses ?? { east: [] },
+    );
+  }
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
+import { clipEvent } from '../listing/instanceSummary.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
 
@@ -290,4 +291,22 @@ it('a dry run plans only events for a missing instance, and bad options do nothi
   );
   await expect(admin.forget({ where: { machine }, limit: 0 })).rejects.toThrow('limit');
   expect((await admin.list()).instances).toHaveLength(6);
+});
+
+it('an event is sent only with a valid id and cursor', async () => {
+  const { admin } = await createOrders();
+  const request = { where: { machine }, event: { type: 'pay' } };
+  for (const id of ['', 1, 'x'.repeat(10_000)])
+    await expect(admin.send({ ...request, id } as never)).rejects.toThrow('an id must be');
+  await expect(admin.send({ ...request, cursor: 1 } as never)).rejects.toThrow('previous page');
+});
+
+it('an operator sees an event whole up to the limit, and beyond it only its type', () => {
+  const event = { type: 'pay', items: [1, null, { name: 'x' }] };
+  const { length } = JSON.stringify(event);
+  expect([length, length - 1, 3].map((max) => clipEvent(event, max))).toEqual([
+    event,
+    { type: 'pay' },
+    { type: 'pay' },
+  ]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unpack } from '../packing/pack.js';
 import { inSandbox } from '../sandbox/sandbox.js';
+import { DeterminismCheck } from './determinismCheck.js';
 import {
   areTrapsEnabled,
   enterLocalTime,
@@ -112,4 +113,12 @@ it('an old entry keeps the results that its dates had', () => {
   ];
   expect(inSandbox(context, '', read, enterUtc)).toEqual([9, 0, 0, 10, false, 7]);
   expect(inSandbox(context, '', read, enterLocalTime)).toEqual([9, 9, 9, 18, false, 7]);
+});
+
+it('only the first step of a kind runs twice, for at most 1,000 kinds', () => {
+  const check = new DeterminismCheck();
+  const step = () => ({ effects: [], activityEvents: [], emitted: [] }) as never;
+  const prepareRepeat = vi.fn(() => step);
+  for (const kind of [0, ...Array(1_001).keys()]) check.run(`${kind}`, step, prepareRepeat);
+  expect(prepareRepeat).toHaveBeenCalledTimes(1_000);
 });

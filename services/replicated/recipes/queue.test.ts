@@ -3,6 +3,7 @@ import { createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { acquire } from './acquire.js';
+import { claimLimits } from './claim.js';
 import { itemsMax, queue } from './queue.js';
 import { queueOf } from './queueClient.js';
 import { semaphore, waitersMax } from './semaphore.js';
@@ -76,5 +77,18 @@ it.each([
     const execute = vi.fn().mockRejectedValue(error);
     await expect(request({ execute } as never)).rejects.toBe(error);
     expect(execute.mock.lastCall![0]).toEqual({ type, claim: execute.mock.calls[0]![0].claim });
+  },
+);
+
+it.each([1, claimLimits.leaseMsMax])(
+  'a claim of %i ms with the longest names ends exactly then',
+  (leaseMs) => {
+    const log = new InstancesLog(semaphore(1));
+    const request = { type: 'acquire', claim: 'c'.repeat(64), holder: 'h'.repeat(128), leaseMs };
+    expect(() => log.send({ ...request, claim: '' } as never)).toThrow('1 to 64 characters');
+    log.send(request);
+    expect(
+      [leaseMs - 1, leaseMs].map((at) => log.send({ type: 'nothing' }, at).snapshot.value),
+    ).toEqual(['held', 'free']);
   },
 );

@@ -7,12 +7,16 @@ import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { newestRules } from '../semanticsVersions.js';
 import { InstanceStore } from '../state/instanceStore.js';
 import { StoredCharts } from '../state/storedCharts.js';
+import { activityEventTypes } from '../stepResult.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
+import { validatePayloads } from '../validation/validatePayloads.js';
 import { Deployment } from './deployment.js';
+import { ConversionCheck } from './droppedConversions.js';
 import { FitCheck } from './fitCheck.js';
 import { IncompatibilityList, upgrade } from './requestUpgrade.js';
 import { Rollout } from './rollout.js';
 import { chartSetOf } from './skeleton.js';
+import { VersionUse } from './versionUse.js';
 
 /** Returns a leader whose charts differ from the active ones, which are of version 1. */
 function setUp(release: number, peer: object | undefined, hasUnfit = false) {
@@ -290,4 +294,51 @@ it('a log without stored charts refuses a version that converts payloads', () =>
   const store = Object.assign(new InstanceStore(), { release: 1, rules: 5 });
   const upgrader = new LegacyUpgrader({ releases, getStore: () => store } as never);
   expect(() => upgrader.check({ upgrade: 2, page: 0 })).toThrow('needs feature level 7');
+});
+
+it('old code is needed until a snapshot covers its last entry, or replaces the state', () => {
+  const use = new VersionUse();
+  const storeOf = (release: number, logsResults: boolean, upgradedFrom = 0) =>
+    ({ release, logsResults, upgradedFrom, version: 1 }) as InstanceStore;
+  [
+    storeOf(1, false),
+    storeOf(1, true),
+    storeOf(2, true, 1),
+    storeOf(2, true),
+    storeOf(2, true),
+  ].forEach((store, n) => use.update(store, n + 1));
+  const needsAfter = (index: number) =>
+    `${use.oldestAfter(index)} ${use.replaysWithCode(index)} ${use.needsSnapshot(index)}`;
+  expect([1, 2, 3, 4].map(needsAfter)).toEqual([
+    '1 true true',
+    '1 false true',
+    '1 false true',
+    '2 false false',
+  ]);
+  use.reset(storeOf(3, true));
+  expect(needsAfter(0)).toBe('3 false false');
+});
+
+it.each([
+  { type: 'pay' },
+  { type: activityEventTypes.event, value: { type: 'pay' } },
+  { type: '@undelivered', machine: 'm', event: { type: 'pay' } },
+])('a version that has dropped the conversion of version 2 refuses %j of version 1', (event) => {
+  const charts = { machines: new Map([['m', { conversions: { 'events.pay': 2 } }]]) };
+  const check = new ConversionCheck(charts as never, releaseOf(createMachine({}), 3), 'm/k');
+  expect(() => check.event(event as never, 1)).toThrow('keep events.pay');
+  expect(() => check.event(event as never, 2)).not.toThrow();
+});
+
+it('conversions may name the activity of a child, and need a version above 1', () => {
+  const child = createMachine({}, { actors: { work: createMachine({}) } });
+  const validate = (version: number) =>
+    validatePayloads(
+      { m: { actors: { work: { input: String } } } },
+      { m: createMachine({}, { actors: { child } }) },
+      new Map(),
+      version,
+    );
+  expect([...validate(2).keys()]).toEqual(['m']);
+  expect(() => validate(1)).toThrow('above 1');
 });

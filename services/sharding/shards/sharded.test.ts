@@ -4,6 +4,7 @@ import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { Watches } from '../../../actors/transport/watches.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { Shardable, ShardObjection, ShardPiece } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardOrder } from './controlCommands.js';
@@ -253,4 +254,97 @@ it('a group that the plan excludes redirects a request for all shards', () => {
   const configuration = { number: 1, groups: { east: [] }, ranges, planner: 'east' };
   apply(jsonShardCodec.order({ order: 'follow', configuration }) as Request);
   expect(() => apply({ shard: 0, value: 1 })).toThrow('MOVED 0 east');
+});
+
+const transactionStep = (step: object) =>
+  jsonShardCodec.transactions!.order(step as never) as Request;
+
+it('under overload, only what holds shards or is urgent for the machine goes first', () => {
+  const { machine } = createGroup(
+    Object.assign(new Numbers(), { isUrgent: ({ value }: Request) => value > 0 }),
+  );
+  const [plain, urgent] = [
+    { shard: 0, value: 0 },
+    { shard: 0, value: 1 },
+  ];
+  const first = [
+    urgent,
+    jsonShardCodec.order({ order: 'end', move: 1, isTaken: true }) as Request,
+    transactionStep({ order: 'close' }),
+    transactionStep({ order: 'run', commands: [urgent] }),
+  ];
+  const others = [
+    plain,
+    transactionStep({ order: 'begin' }),
+    transactionStep({ order: 'run', commands: [urgent, plain] }),
+  ];
+  expect([...first, ...others].filter((command) => machine.isUrgent!(command))).toEqual(first);
+});
+
+describe('shards that a transaction has locked', () => {
+  function lockBoth(members: object = {}) {
+    const group = createGroup(Object.assign(new Numbers(), members));
+    const commands = [0, 1].map((shard) => ({ shard, value: 1 }));
+    group.apply(
+      transactionStep({ order: 'hold', from: 'east', transaction: 1, floor: 0, commands }),
+    );
+    return group.machine;
+  }
+
+  it.each([
+    [499, 'begun'],
+    [500, 'notBegun'],
+  ])('are reported, and their move after %i ms is %s', (at, verdict) => {
+    const machine = lockBoth();
+    const begin = jsonShardCodec.order({
+      order: 'begin',
+      first: 1,
+      last: 1,
+      to: 'east',
+    }) as Request;
+    expect(machine.shardActivity!().lockHolders).toEqual([
+      { from: 'east', transaction: 1, at: 0, shards: [0, 1] },
+    ]);
+    expect(machine.apply(begin, { index: 2, term: 1, at, random: () => 0 })).toMatchObject({
+      verdict,
+    });
+  });
+
+  it('for reading serve queries, unless time alone can change them', () => {
+    const read = (members: object) =>
+      lockBoth({ onlyReads: () => true, ...members }).query!({ shard: 0, value: 0 });
+    expect([{}, { whenAged() {}, mayAge: () => false }].map(read)).toEqual([0, 0]);
+    expect(() => read({ whenAged() {} })).toThrow('TRYAGAIN');
+  });
+});
+
+it('a deposed leader stops its moves, broadcasts, transactions and other work', async () => {
+  const [clock, stopOwn, propose] = [new ManualClock(), vi.fn(), vi.fn()];
+  const { machine, apply, beginMove } = createGroup(
+    Object.assign(new Numbers(), { lead: () => stopOwn }),
+  );
+  const plan = (event: object) =>
+    apply(jsonShardCodec.order({ order: 'plan', event } as never) as Request);
+  const begin = () =>
+    apply(
+      transactionStep({
+        order: 'begin',
+        parts: ['west', 'zone'].map((group) => ({ group, commands: [] })),
+      }),
+    );
+  const timersAfterwards = async () => {
+    for (let round = 0; round < 5; round++)
+      await new Promise((done) => setImmediate(done, clock.advance(1_000)));
+    return clock.timers;
+  };
+  const stop = machine.lead!({ term: 1, clock, propose });
+  plan({ type: 'join', groups: { west: [], east: [] } });
+  plan({ type: 'move', first: 0, last: 1, group: 'east' });
+  beginMove();
+  begin();
+  expect(await timersAfterwards()).toBeGreaterThanOrEqual(4);
+  stop();
+  plan({ type: 'limit', bytesPerSecond: 1 });
+  begin();
+  expect([await timersAfterwards(), stopOwn.mock.calls, propose.mock.calls]).toEqual([0, [[]], []]);
 });

@@ -1,6 +1,8 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { ScriptedClock } from '../../testSupport/scriptedClock.fixture.js';
+import { machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';
 
 it('follows each newer plan in the background, and ignores an older one', async () => {
@@ -70,3 +72,20 @@ it.each([0, 1_000])(
     expect([clock.timers, groups.names()]).toEqual([0, ['a']]);
   },
 );
+
+it('a client reads the names of the machines every 5 s, until it stops', async () => {
+  const clock = new ManualClock();
+  const query = vi
+    .fn()
+    .mockRejectedValue(new Error('down'))
+    .mockResolvedValueOnce({ inspected: { machines: [] } });
+  const groups = {
+    clock,
+    connect: async () => ({ query, execute: query, watch: query }),
+    stop: async () => {},
+  };
+  const client = await machinesClient(groups as never, {});
+  await setImmediate(clock.advance(10_000));
+  await client.stop();
+  expect([query.mock.calls.length, clock.timers]).toEqual([3, 0]);
+});

@@ -4,7 +4,10 @@ import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import type { HttpExchange } from '../../../operations/http/httpExchange.js';
+import { decodeEvent } from '../parseRequest.js';
+import { createEndpoint } from '../webHandler.js';
 import { InstanceAccess } from './access.js';
+import { ActorService } from './actorService.js';
 import { defaultLimits, HttpEndpoint, type WebLimits } from './httpEndpoint.js';
 
 const read = { op: 'read', machine: 'm', key: 'k' };
@@ -237,4 +240,113 @@ describe('a poll', () => {
     );
     expect((await post(pollOf(1))).body.results).toMatchObject([{ after: 1 }]);
   });
+});
+
+it('a handler refuses options that would not limit or protect it', () => {
+  const create = (options: object, connection: object = { watch() {} }) =>
+    createEndpoint({ actor() {} } as never, connection as never, options);
+  expect(
+    create({ origins: ['https://a'], limits: { actorsMax: 1, transferMs: 2 ** 31 - 1 } }),
+  ).toBeInstanceOf(HttpEndpoint);
+  for (const limits of [{ actorMax: 1 }, { actorsMax: 0 }, { transferMs: 2 ** 31 }])
+    expect(() => create({ limits })).toThrow('limits.');
+  expect(() => create({ origins: ['*'] })).toThrow('not an origin');
+  expect(() => create({}, Promise.resolve())).toThrow(TypeError);
+});
+
+it.each(['xstate.stop', '@undelivered', '*'])('a client cannot send the event %s', (type) => {
+  expect(() => decodeEvent({ type })).toThrow('is internal');
+});
+
+describe('the access rules', () => {
+  const accessOf = (rules: object) => new InstanceAccess(rules, 'ann', read, async () => undefined);
+  const snapshot = { status: 'active', value: 'a', tags: [] } as never;
+
+  it.each([async () => ({ context: {} }), () => ({ secret: 1 }), () => null])(
+    'show nothing of a malformed view or event (%#)',
+    (view) => {
+      expect(() => accessOf({ view }).visibleState(snapshot)).toThrow('view() must return');
+      expect(() => accessOf({ emitted: view }).visibleEvents([{ type: 'a' }])).toThrow(
+        'emitted() must return',
+      );
+    },
+  );
+
+  it('show only the text of an error, the id of a child, and by default no event', () => {
+    const context = {
+      error: Object.assign(new Error('no'), { secret: 1 }),
+      child: Object.create({ id: 'c', getSnapshot() {} }),
+    };
+    const access = accessOf({ view: () => ({ context }) });
+    expect([access.visibleState(snapshot).context, access.visibleEvents([{ type: 'a' }])]).toEqual([
+      { error: { name: 'Error', message: 'no' }, child: { id: 'c' } },
+      [],
+    ]);
+  });
+
+  it('are asked about each state, if they look at it', async () => {
+    const access = accessOf({ authorize: async ({ find }: any) => (await find()) === snapshot });
+    expect([await access.mayRead([snapshot]), await access.mayRead([snapshot, undefined])]).toEqual(
+      [true, false],
+    );
+  });
+});
+
+describe('the events of a request', () => {
+  const outage = new RaftError('RAFT_TIMEOUT', 'notDone', 'no leader');
+
+  /** Sends events, of which `no` is forbidden. The rules fail on the action `failing`. */
+  function sendEvents(types: string[], response: object, failing?: string) {
+    const authorize = async ({ action, event }: any) =>
+      action === failing ? Promise.reject(outage) : event?.type !== 'no';
+    const machines = { actor: () => ({}), storedNameOf: String, release: { version: 1 } };
+    const service = new ActorService(
+      machines as never,
+      { execute: async () => response } as never,
+      { authorize },
+      new ManualClock(),
+    );
+    return service.send(
+      { user: 'ann', userId: 'ann' },
+      { ...send, op: 'send', events: types.map((type) => ({ type })) },
+      new AbortController().signal,
+    );
+  }
+
+  it.each([
+    [
+      ['no', 'a', 'b'],
+      [true, false],
+      ['notDone', true, false],
+    ],
+    [['no'], [true], ['notDone']],
+    [
+      ['no', 'a'],
+      [true, false],
+      [true, false],
+    ],
+    [['a', 'b'], [true], ['unknown', 'unknown']],
+  ])('%j, whose id has the results %j, end as %j', async (types, results, expected) => {
+    const { outcomes } = await sendEvents(types, {
+      outcomes: results.map((handled) => ({ handled })),
+    });
+    expect(outcomes.map((it) => ('error' in it ? it.error.outcome : it.handled))).toEqual(expected);
+  });
+
+  it.each([
+    [{ outcomes: [] }, 'send', { outcome: 'notDone' }],
+    [{ outcomes: [] }, 'read', { outcome: 'unknown' }],
+    [{ error: 'secret', reason: 'unsupported' }, '', { code: 'RAFT_VERSION' }],
+    [
+      { error: 'secret', reason: 'overloaded' },
+      '',
+      { code: 'RAFT_OVERLOADED', message: 'm/k rejected the request' },
+    ],
+    [{ error: 'for onError', reason: 'unknownMachine' }, '', { message: 'for onError' }],
+  ])(
+    'with the response %j and failing rules for "%s" fail with %j',
+    async (response, failing, error) => {
+      await expect(sendEvents(['a'], response, failing)).rejects.toMatchObject(error);
+    },
+  );
 });
