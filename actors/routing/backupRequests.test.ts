@@ -126,6 +126,7 @@ describe('a write pause', () => {
     send({ type: 'resume' });
     send({ type: 'pause', ms: 20 });
     s1.clock.advance(19);
+    expect(s1.actor.pause.isHolding).toBe(true);
     send({ type: 'pause', ms: 20 }, 'b');
     s1.clock.advance(1);
     expect(s1.actor.pause.isHolding).toBe(false);

@@ -116,3 +116,12 @@ it.each([5, 6])('under rules %i, a call that a wrapper repeats is computed', (ru
   gates.beginCall(command);
   expect(gates.beginCall(command).runStep(step, () => 'computed')).toBe('computed');
 });
+
+it('under rules 5, a verdict is sealed once it is committed, and applied with its seal', () => {
+  const { admit, log, decisions } = setUp(5, [], () => burn(Number.POSITIVE_INFINITY));
+  const progress = [1, 2, 3].map((commitIndex) => {
+    log.commitIndex = () => commitIndex;
+    return `${admit()} ${decisions.length}`;
+  });
+  expect(progress).toEqual(['false 1', 'false 2', 'true 2']);
+});

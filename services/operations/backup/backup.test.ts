@@ -242,16 +242,24 @@ describe('the backup of several groups', () => {
 it('a restored plan has the given addresses, and never those of the original', async () => {
   const neighbours = { execute: () => Promise.reject(new Error('unused')) };
   const stateMachine = () => sharded(accounts(), { group: 'east', isFirst: true, neighbours });
-  const east = await start(stateMachine, memoryStore({ defer }));
-  await east.execute(
-    jsonShardCodec.order({ order: 'plan', event: { type: 'join', groups: { east: ['old:1'] } } }),
+  const { groups } = await startGroups(accounts);
+  await groups['east']!.execute(
+    jsonShardCodec.order({
+      order: 'plan',
+      event: { type: 'join', groups: { east: ['old:1'], west: ['old:2'] } },
+    }),
   );
-  const bytes = await bytesOf({ groups: { east } });
+  await eventually(async () =>
+    expect((await shardsAt(groups['east']!)).owned).toEqual([{ first: 0, last: 1 }]),
+  );
+  const bytes = await bytesOf({ groups });
   for (const addresses of [{ east: ['new:1'] }, undefined]) {
     const store = memoryStore({ defer });
-    await restoreServer({ ...identity, backup: () => [bytes], store, addresses });
-    expect((await shardsAt(await start(stateMachine, store))).plan.groups).toEqual(
-      addresses ?? { east: [] },
-    );
+    await restoreServer({ ...identity, backup: () => [bytes], store, addresses, group: 'east' });
+    expect((await shardsAt(await start(stateMachine, store))).plan.groups).toEqual({
+      east: [],
+      west: [],
+      ...addresses,
+    });
   }
 });
