@@ -238,7 +238,7 @@ it('a stop ends each wait for an index or for members, also a later one', () => 
     s1.actor.whenMembersChange(99, done);
     stop(s1);
   }
-  expect(done.mock.calls).toEqual(Array(4).fill(['the server stopped']));
+  expect(done.mock.calls).toEqual(Array.from({ length: 4 }, () => ['the server stopped']));
 });
 
 it.each([

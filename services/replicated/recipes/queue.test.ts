@@ -43,11 +43,8 @@ describe.each([
     for (const claim of 'ab') send({ type: take, claim });
     send({ ...event, leaseMs: 200 });
     send({ type: 'nothing' }, ms);
-    expect(
-      Object(log.state()!.context)
-        [field].map(({ claim, token }: any) => claim + token)
-        .join(),
-    ).toBe(holders);
+    const held = Object(log.state()!.context)[field];
+    expect(held.map(({ claim, token }: any) => claim + token).join()).toBe(holders);
   });
 });
 

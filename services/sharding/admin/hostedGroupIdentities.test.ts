@@ -175,7 +175,9 @@ describe('a process whose groups have no ids yet', () => {
     );
     clock.advance(100);
     const command = { order: 'amend', amendment: { type: 'identify', ids: { b: 'y' } } };
-    expect(control.mock.calls).toEqual(Array(count).fill(['a', command, expect.any(Function)]));
+    expect(control.mock.calls).toEqual(
+      Array.from({ length: count }, () => ['a', command, expect.any(Function)]),
+    );
   });
 
   it.each([

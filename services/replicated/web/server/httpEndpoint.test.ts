@@ -35,7 +35,7 @@ function start(limits: Partial<WebLimits> = {}) {
     watches,
     lastProbeMs: -Infinity,
     nowMs: () => 0,
-    identify: async ({ header }: HttpExchange['request']) => ({ userId: header('user') }),
+    identify: async (request: HttpExchange['request']) => ({ userId: request.header('user') }),
     read: async () => ({}),
     send: async () => ({}),
     open: () => ({
@@ -113,7 +113,7 @@ it.each([
   ['id must be', { ...send, id: 'x'.repeat(129) }],
   ['version must be', { ...send, version: -1 }],
   ['1 to 64 events', { ...send, events: [] }],
-  ['0 to 64 events', { ...send, start: {}, events: Array(65).fill({}) }],
+  ['0 to 64 events', { ...send, start: {}, events: Array.from({ length: 65 }, () => ({})) }],
   ['at least one cursor', pollOf(0)],
   ['distinct instances', { ...pollOf(0), cursors: [read, read] }],
 ])('refuses a body with the message "%s"', async (problem, body) => {
@@ -126,7 +126,7 @@ it.each([
 it('accepts a request at its limits', async () => {
   const { post } = start({ actorsMax: 2 });
   const bodies = [
-    { ...send, id: 'x'.repeat(128), events: Array(64).fill({}) },
+    { ...send, id: 'x'.repeat(128), events: Array.from({ length: 64 }, () => ({})) },
     pollOf(2, 0),
     pollOf(3, 0),
     undefined,

@@ -106,9 +106,9 @@ it('gives up a read whose shards keep changing, at its timeout', () => {
   }));
   for (let n = 0; n < 2; n++) router.read([[0], [1]], done);
   expect(outcomes()).toMatchObject(
-    Array(2).fill({
+    Array.from({ length: 2 }, () => ({
       error: { outcome: 'notDone', message: expect.stringContaining('kept changing') },
-    }),
+    })),
   );
   expect(() => router.read(['all'], done)).toThrow(RangeError);
 });
