@@ -16,12 +16,13 @@ function busyLeader() {
     workMs: 0,
     isReplicationBehind: false,
     lagThrottle: { backlogMsMax: Infinity },
-    admitted: { add() {}, delete() {} },
+    admitted: { add() {}, delete: (): boolean => false },
     requestClock: { isPaused: false },
     overload: { waiting: 0, refused: 0 },
     stateMachine: {
       shouldDelay: () => false,
       isScript: () => false,
+      lookAhead: () => () => true,
       isUrgent: (it: Uint8Array) => it[0] === urgent,
     },
   };
@@ -87,6 +88,19 @@ describe('the admission queue', () => {
     expect(log).toHaveLength(512);
     drain();
     expect(log).toHaveLength(600);
+  });
+
+  it.each(['late refusals', 'cached results'])('learns no cost from %s', (kind) => {
+    const { server, log, pending, send, drain } = busyLeader();
+    drain();
+    server.admitted.delete = () => kind === 'late refusals';
+    for (let n = 0; n < 100; n++) {
+      send(0);
+      const index = kind === 'cached results' ? 1 : ++server.lastApplied;
+      pending.shift()!({ type: 'done', index, bytes: new Uint8Array(0) });
+    }
+    for (const n of [1, 2, 3]) send(n);
+    expect(log).toEqual([1, 2]);
   });
 
   it('closes a session after its waiting commands', () => {

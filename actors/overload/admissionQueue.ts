@@ -77,6 +77,7 @@ export class AdmissionQueue {
   readonly #lanes = new Map<number, Lane>();
   #serial = 0;
   #scriptCount = 0;
+  #lastResultIndex = 0;
   /** The term in which the waiting requests arrived. */
   #term = 0;
   /** How long the latest request took from this queue to its result, in ms, and its size. */
@@ -162,8 +163,11 @@ export class AdmissionQueue {
     this.#backlog.onAdmitted(length);
     return (response) => {
       if (isScript) this.#scriptCount--;
-      if (stateMachine.lookAhead !== undefined) admitted.delete(bytes);
-      const wasApplied = response.type === 'done' || response.type === 'threw';
+      const wasRefused = stateMachine.lookAhead !== undefined && admitted.delete(bytes);
+      // A cached result has the index of its first attempt. Like a refusal, it shows no cost.
+      const isNew = response.type === 'done' && response.index > this.#lastResultIndex;
+      if (isNew) this.#lastResultIndex = response.index;
+      const wasApplied = !wasRefused && (isNew || response.type === 'threw');
       this.#backlog.onFinished(length, wasApplied);
       if (wasApplied && dequeuedMs !== undefined)
         this.#latest = { latencyMs: this.#waitClock.monotonicMs() - dequeuedMs, bytes: length };

@@ -20,6 +20,8 @@ interface Admission {
   /** How long after `atMs` the command's work must have ended. */
   readonly allowedMs: number;
   isRefused: boolean | undefined;
+  /** How many parts of the command were considered, up to the first that was late. */
+  partCount: number;
 }
 
 export class AdmittedCommands {
@@ -41,11 +43,15 @@ export class AdmittedCommands {
       workMs: this.#server.workMs,
       allowedMs: remainingMs - reserveMs,
       isRefused: undefined,
+      partCount: 0,
     });
   }
 
-  delete(command: Uint8Array): void {
+  /** Returns whether the command was refused before any part of it ran. */
+  delete(command: Uint8Array): boolean {
+    const admission = this.#admissions.get(command);
     this.#admissions.delete(command);
+    return admission?.isRefused === true && admission.partCount === 1;
   }
 
   /** Decides whether the rest of a command is refused, if its next part may take `nextMs`. */
@@ -53,6 +59,7 @@ export class AdmittedCommands {
     const admission = this.#admissions.get(command);
     if (admission === undefined) return false;
     if (admission.isRefused !== undefined) return admission.isRefused;
+    admission.partCount++;
     const elapsedMs = this.#clock.monotonicMs() - admission.atMs;
     if (elapsedMs + nextMs <= admission.allowedMs) return false;
     const workedMs = this.#server.workMs - admission.workMs;

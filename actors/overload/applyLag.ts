@@ -7,6 +7,7 @@
  *
  * While no quorum keeps up, the leader spends only a share of its time on new commands. It never
  * stops, so a light load is not delayed by followers that replay a long log or run a long entry.
+ * A leader that has used less than its share has credit, so a burst passes at full speed.
  */
 import type { ServerContext, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -20,6 +21,8 @@ const reportAgeMsMax = 1_000;
 const throttledShare = 1 / 4;
 /** The work that a throttled leader may do ahead of its share, in ms. */
 const burstMs = 20;
+/** The most credit, in ms of work. It lasts for 4 s at full speed. */
+const creditMsMax = 3_000;
 /** Limits the wait after one long entry, in ms of work. */
 const debtMsMax = 200;
 
@@ -41,7 +44,7 @@ export class ApplyLagThrottle {
   readonly #reports = new Map<ServerId, AppendEntriesResponse>();
   #isThrottled = false;
   /** A leaky bucket: the work beyond the leader's share, as of the statechart's latest step. */
-  #debtMs = 0;
+  #debtMs = -creditMsMax;
   #workMs = 0;
   #atMs = 0;
 
@@ -58,12 +61,13 @@ export class ApplyLagThrottle {
   onStep(event: ServerEvent, { leadership, configuration }: ServerContext): void {
     const isReport = event.type === 'AppendEntriesResponse' && event.success;
     if (isReport) this.#reports.set(event.from, event);
-    if (!this.#isThrottled && !(isReport && event.conflictTerm >= lagMsMax)) return;
+    else if (!this.#isThrottled) return;
     const { atMs } = event;
     const { workMs } = this.#server;
     const debtMs = this.#debtMs + workMs - this.#workMs - throttledShare * (atMs - this.#atMs);
-    this.#debtMs = this.#isThrottled ? Math.min(debtMsMax, Math.max(0, debtMs)) : 0;
+    this.#debtMs = Math.min(this.#isThrottled ? debtMsMax : 0, Math.max(-creditMsMax, debtMs));
     [this.#workMs, this.#atMs] = [workMs, atMs];
+    if (!this.#isThrottled && isReport && event.conflictTerm < lagMsMax) return;
     this.#isThrottled = leadership !== undefined && !isQuorum(configuration.voters, this.#keepsUp);
   }
 

@@ -3,13 +3,15 @@
  *
  * A burst arrives at once and then drains, so its calls may wait for their whole timeout. Under
  * lasting overload, a long queue completes no more calls than a short one, and delays the recovery.
- * Overload counts as lasting if more calls arrived than were served in each of three seconds, and
- * the expected wait (Little's law) exceeds a call's timeout. Such a call then waits only briefly,
- * until the queue has kept up for about a second.
+ * Overload counts as lasting if calls arrived steadily, and faster than they were served, in each
+ * of three seconds, and the expected wait (Little's law) exceeds a call's timeout. Such a call then
+ * waits only briefly, until the queue has kept up for about a second.
  */
 
 const periodMs = 1_000;
 const growingPeriodsMin = 3;
+/** Arrivals that change by more than this factor in a period are the start or end of a burst. */
+const steadyFactorMax = 3;
 /** Under lasting overload: the longest wait in one queue, in ms. */
 const shortWaitMs = 300;
 /** Under lasting overload: the time that a client gives the leader for a request, in ms. */
@@ -20,6 +22,7 @@ export class LoadShedder {
   #periodStartMs = Number.NEGATIVE_INFINITY;
   #arrivedCount = 0;
   #servedCount = 0;
+  #previousArrivedCount = 0;
   #previousServedPerMs = 0;
   #growingPeriods = 0;
   /** The longest wait that was expected during this overload, in ms. */
@@ -54,6 +57,9 @@ export class LoadShedder {
     // A queue that serves nothing has an outage, after which it may drain quickly.
     const isGrowing =
       servedCount > 0 && this.#arrivedCount > servedCount && elapsedMs < 2 * periodMs;
+    const change = this.#arrivedCount / this.#previousArrivedCount;
+    if (Math.max(change, 1 / change) > steadyFactorMax) this.#growingPeriods = 0;
+    this.#previousArrivedCount = this.#arrivedCount;
     this.#growingPeriods = isGrowing ? this.#growingPeriods + 1 : 0;
     [this.#periodStartMs, this.#arrivedCount, this.#servedCount] = [nowMs, 0, 0];
     // Batches finish in lumps, so the rate is that of two periods.

@@ -40,6 +40,7 @@ import { savedEntries } from '../raftSearch/savedEntries.js';
 import { playSessions } from '../raftSearch/sessionSearch.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
+import { playApplyLag } from '../serverSearch/applyLagSearch.js';
 import { playLogCrashes } from '../serverSearch/logCrashes.js';
 import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
 import { playDevServer } from '../serverSearch/nodeDevSearch.js';
@@ -190,8 +191,8 @@ const overloadInterval = 13;
 const hostWorkloads = [playHosts, playDevServer, playTls, playMemoryCluster];
 const hostInterval = 9;
 
-function playSessionWorkload(seed: number): Promise<string | undefined> {
-  if (seed % overloadInterval === 1) return playOverload(seed);
+async function playSessionWorkload(seed: number): Promise<string | undefined> {
+  if (seed % overloadInterval === 1) return (await playOverload(seed)) ?? playApplyLag(seed);
   const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
   return workloads.at(seed % workloads.length)!(seed);
 }

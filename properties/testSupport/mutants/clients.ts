@@ -199,6 +199,13 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'apply-lag-ignored',
+    bug: 'A leader keeps its speed although no majority can apply as fast.',
+    breaks: ['A Majority Keeps Up'],
+    text: replaceIn('actors/overload/applyLag.ts', 'if (lagMs > 0)', 'if (false)'),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'urgent-command-waits',
     bug: 'Operators and accepted work wait behind new commands.',
     breaks: ['Accepted Work Goes First'],

@@ -34,6 +34,8 @@ import { clusterName, inMemory } from './networks.js';
 const ids = ['s1', 's2', 's3'];
 const loadMs = 9_000;
 const endMs = 90_000;
+/** The work ahead of an urgent command, at the cost of the latest commands (guarantees.md). */
+const windowMsMax = 400;
 
 export function drawOverload(seed: number) {
   const dice = new Dice(seed);
@@ -98,7 +100,7 @@ class OverloadRun {
         add: {
           actions: assign(({ context, event }) => {
             if (!options.startsCheap || event.id >= options.clientCount)
-              clock.stall(options.stepMs);
+              clock.stall(event.ms ?? options.stepMs);
             return { ids: `${context.ids} ${event.id}` };
           }),
         },
@@ -110,7 +112,7 @@ class OverloadRun {
   }
 
   async play(): Promise<void> {
-    const { load, clientCount, hasFaults } = this.#options;
+    const { load, clientCount, hasFaults, startsCheap } = this.#options;
     for (const id of ids) await this.#startServer(id);
     await sleep(this.#clock, 1_000);
     for (let n = 0; n < clientCount; n++) this.#addCaller();
@@ -119,10 +121,11 @@ class OverloadRun {
     // A load that is not shed delays the urgent command too, so its failure is reported first.
     const results = await Promise.allSettled([
       load === 'burst' ? this.#sendBurst() : this.#offer(load),
-      hasFaults ? this.#injectFaults() : this.#sendUrgent(this.#dice.between(3_000, 5_000)),
+      hasFaults ? this.#injectFaults() : this.#sendUrgent(this.#dice.between(3_000, 5_000), 1_500),
     ]);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
-    if (!hasFaults) await this.#overtakeQueue();
+    if (!hasFaults) await this.#overtakeQueue(1);
+    if (!hasFaults && startsCheap) await this.#overtakeQueue(this.#dice.between(2, 4));
     this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
     await this.#checkLedger();
     await assertNothingLingers(this.#clock, () => this.#servers.map(internalsOf));
@@ -226,21 +229,30 @@ class OverloadRun {
   }
 
   /** Sessions take turns anyway, so only commands without one show the priority. */
-  async #overtakeQueue(): Promise<void> {
-    const calls = Array.from({ length: 2_500 / this.#options.stepMs }, async () => {
-      const id = this.#outcomes.push('pending') - 1;
-      const command = { machine: 'ledger', key: '0', event: { type: 'add', id } };
-      this.#outcomes[id] = await sendOnce(this.#servers[0]!, command);
-    });
-    await Promise.all([...calls, this.#sendUrgent(100)]);
+  async #overtakeQueue(slowdown: number): Promise<void> {
+    const { stepMs } = this.#options;
+    if (slowdown > 1) await this.#sendWork(200, stepMs / slowdown);
+    await Promise.all([
+      this.#sendWork(2_500, stepMs),
+      this.#sendUrgent(10, slowdown * windowMsMax),
+    ]);
   }
 
-  async #sendUrgent(afterMs: number): Promise<void> {
+  async #sendWork(totalMs: number, ms: number): Promise<void> {
+    const calls = Array.from({ length: totalMs / ms }, async () => {
+      const id = this.#outcomes.push('pending') - 1;
+      const command = { machine: 'ledger', key: '0', event: { type: 'add', id, ms } };
+      this.#outcomes[id] = await sendOnce(this.#servers[0]!, command);
+    });
+    await Promise.all(calls);
+  }
+
+  async #sendUrgent(afterMs: number, msMax: number): Promise<void> {
     await sleep(this.#clock, afterMs);
     const startMs = this.#clock.monotonicMs();
     const outcome = await sendOnce(this.#dice.pick(this.#servers), toStored({ kind: 'flush' }));
     const ms = this.#clock.monotonicMs() - startMs;
-    check(outcome === 'done' && ms < 1_500, 'Accepted Work Goes First', `${outcome} in ${ms} ms`);
+    check(outcome === 'done' && ms <= msMax, 'Accepted Work Goes First', `${outcome} in ${ms} ms`);
   }
 
   async #injectFaults(): Promise<void> {
