@@ -76,18 +76,22 @@ describe('the admission queue', () => {
     expect(log).toEqual([1]);
   });
 
-  it('bounds the scripts in the log, however cheap the latest commands were', () => {
-    const { server, log, pending, send, drain } = busyLeader();
+  it.each([
+    [1, 512],
+    [100, 1_024],
+  ])('with a round trip of %i ms, the log holds %i cheap scripts', (roundTripMs, count) => {
+    const { clock, server, log, pending, send, drain } = busyLeader();
     drain();
+    server.stateMachine.isScript = () => true;
     for (let n = 0; n < 1_000; n++) {
       send(0);
+      clock.advance(roundTripMs);
       pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
     }
-    server.stateMachine.isScript = () => true;
-    for (let n = 0; n < 600; n++) send(1, 5_000, 0);
-    expect(log).toHaveLength(512);
+    for (let n = 0; n < 1_100; n++) send(1, 5_000, 0);
+    expect(log).toHaveLength(count);
     drain();
-    expect(log).toHaveLength(600);
+    expect(log).toHaveLength(1_100);
   });
 
   it.each(['late refusals', 'cached results'])('learns no cost from %s', (kind) => {

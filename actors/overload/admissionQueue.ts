@@ -36,6 +36,8 @@ const checkIntervalMs = 1;
 const refusalIntervalMs = 20;
 /** The most scripts in the log. They finish in time, or are so long that timeouts pause. */
 const scriptCountMax = 512;
+/** A longer round trip than this raises that limit in proportion, or it would cap the rate. */
+const scriptRoundTripMs = 50;
 
 export interface Leader {
   readonly term: number;
@@ -77,6 +79,8 @@ export class AdmissionQueue {
   readonly #lanes = new Map<number, Lane>();
   #serial = 0;
   #scriptCount = 0;
+  /** The shortest latency of a script since the log last had none, in ms. */
+  #scriptLatencyMs = 0;
   #lastResultIndex = 0;
   /** The term in which the waiting requests arrived. */
   #term = 0;
@@ -133,7 +137,8 @@ export class AdmissionQueue {
 
   /** The real wait can be a multiple of the backlog, since the leader has other things to do. */
   #hasRoom(remainingMs: number): boolean {
-    if (this.#scriptCount >= scriptCountMax) return false;
+    const scriptFactor = Math.max(1, this.#scriptLatencyMs / scriptRoundTripMs);
+    if (this.#scriptCount >= scriptFactor * scriptCountMax) return false;
     const throttledMs = this.#server.lagThrottle.backlogMsMax;
     const limitMs = Math.min(backlogMsMax, throttledMs, Math.max(0, remainingMs / 4));
     return this.#backlog.ms <= limitMs && !this.#server.isReplicationBehind;
@@ -157,12 +162,11 @@ export class AdmissionQueue {
     const { bytes } = request;
     const { length } = bytes;
     const { stateMachine, admitted } = this.#server;
-    const isScript = stateMachine.isScript?.(bytes) === true;
-    if (isScript) this.#scriptCount++;
+    const endScript = stateMachine.isScript?.(bytes) === true ? this.#beginScript() : undefined;
     if (stateMachine.lookAhead !== undefined) admitted.add(bytes, remainingMs);
     this.#backlog.onAdmitted(length);
     return (response) => {
-      if (isScript) this.#scriptCount--;
+      endScript?.();
       const wasRefused = stateMachine.lookAhead !== undefined && admitted.delete(bytes);
       // A cached result has the index of its first attempt. Like a refusal, it shows no cost.
       const isNew = response.type === 'done' && response.index > this.#lastResultIndex;
@@ -173,6 +177,15 @@ export class AdmissionQueue {
         this.#latest = { latencyMs: this.#waitClock.monotonicMs() - dequeuedMs, bytes: length };
       respond(response);
       if (response.type === 'notDone') this.rejectAll(response.reason);
+    };
+  }
+
+  #beginScript(): () => void {
+    const [isFirst, startMs] = [this.#scriptCount++ === 0, this.#clock.monotonicMs()];
+    return () => {
+      this.#scriptCount--;
+      const ms = this.#clock.monotonicMs() - startMs;
+      if (isFirst || ms < this.#scriptLatencyMs) this.#scriptLatencyMs = ms;
     };
   }
 
