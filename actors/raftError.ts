@@ -32,6 +32,7 @@ export type RejectionReason =
   | 'threw'
   | 'needsInput'
   | 'timedOut'
+  | 'missing'
   | 'ended'
   | 'failed'
   | 'paused'

@@ -22,6 +22,7 @@ const temporaryReasons: ReadonlySet<RejectionReason> = new Set([
   'failed',
   'paused',
   'needsInput',
+  'missing',
   'overloaded',
   'unfit',
   'moved',
