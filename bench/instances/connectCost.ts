@@ -31,8 +31,7 @@ export async function run(print: Print, roundMs = 1_000): Promise<boolean> {
   }
   if (!existsSync(resolve(baseline, 'dist/index.js')))
     throw new Error(`BENCH_BASELINE: ${baseline} is not a built checkout`);
-  const start = (checkout: string) =>
-    ClientProcess.start({ checkout, serverCount: 3, usesConnect: true });
+  const start = (checkout: string) => ClientProcess.start({ checkout, serverCount: 3 });
   const clients = new Map<SystemName, ClientProcess>();
   const [rows, targets]: [string[][], Target[]] = [[], []];
   try {

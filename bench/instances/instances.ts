@@ -1,9 +1,8 @@
 /**
- * Benchmarks replicated actors beside XState on PostgreSQL, Restate, and release 0.4.0, with three
- * durable replicas each. For each load, all systems get the same warm-up, and then take turns in
- * short rounds. A figure is the median of the rounds. The size argument is a round's length in ms.
+ * Benchmarks replicated actors beside XState on PostgreSQL and Restate, with three durable replicas
+ * each. For each load, all systems get the same warm-up, and then take turns in rounds. A figure is
+ * the median of the rounds. The size argument is a round's length in ms.
  */
-import { buildRelease, hasRelease } from '../harness/release.js';
 import { median } from '../percentile.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import type { SystemOptions } from './clientMain.js';
@@ -14,28 +13,22 @@ import { hasRestate } from './systems/restate.js';
 import { rivalsFolder, thisCheckout } from './systems/system.js';
 import { printTargets } from './targets.js';
 
-export type SystemName =
-  | 'raftchart'
-  | 'baseline'
-  | 'no history'
-  | '0.4.0'
-  | 'PostgreSQL'
-  | 'Restate';
+export type SystemName = 'raftchart' | 'baseline' | 'no history' | 'PostgreSQL' | 'Restate';
 type Clients = ReadonlyMap<SystemName, ClientProcess>;
 
 /** raftchart runs every load, beside the `others`. */
 export type Load = readonly [
   operation: Operation,
   inFlight: number,
-  warmUpRounds: number,
+  warmUpSeconds: number,
   others: readonly SystemName[],
 ];
 
 const rivals = ['PostgreSQL', 'Restate'] as const;
 const loads = {
-  events: ['event', 64, 6, ['no history', '0.4.0', ...rivals]],
-  'one event': ['event', 1, 3, ['0.4.0', ...rivals]],
-  'events, 8 kB': ['largeEvent', 64, 1, ['0.4.0']],
+  events: ['event', 64, 6, ['no history', ...rivals]],
+  'one event': ['event', 1, 3, [...rivals]],
+  'events, 8 kB': ['largeEvent', 64, 1, []],
   'events with ids': ['eventWithId', 64, 3, []],
   workflows: ['workflow', 64, 8, rivals],
   'one workflow': ['workflow', 1, 1, rivals],
@@ -51,7 +44,7 @@ const columns: Readonly<Record<keyof Round, string>> = {
   otherCores: 'other cores',
 };
 
-export async function run(print: Print, roundMs = 1_000): Promise<boolean> {
+export async function run(print: Print, roundMs = 4_000): Promise<boolean> {
   const clients = new Map<SystemName, ClientProcess>();
   try {
     for (const [name, options] of await availableSystems(print))
@@ -67,9 +60,6 @@ async function availableSystems(print: Print): Promise<Map<SystemName, SystemOpt
   const systems = new Map<SystemName, SystemOptions>();
   systems.set('raftchart', own).set('no history', { ...own, history: false });
   const install = `run npm install in ${rivalsFolder}`;
-  if (hasRelease('0.4.0'))
-    systems.set('0.4.0', { ...own, checkout: (await buildRelease('0.4.0')).folder });
-  else print('Skipped 0.4.0: this checkout lacks its commit.');
   if (hasPostgres()) systems.set('PostgreSQL', 'PostgreSQL');
   else print(`Skipped PostgreSQL: install the package postgresql, and ${install}.`);
   if (hasRestate()) systems.set('Restate', 'Restate');
@@ -91,18 +81,17 @@ async function compare(print: Print, clients: Clients, roundMs: number): Promise
     );
   const fields = Object.keys(columns) as (keyof Round)[];
   const rows = [...results].flatMap(([load, bySystem]) =>
-    [...bySystem.keys()].map((system) => [
+    [...bySystem].map(([system, rounds]) => [
       load,
       system,
       ...fields.map((field) => formatNumber(figureOf(load, system, field))),
+      formatNumber(spreadOf(rounds.map((round) => round.perSecond))),
     ]),
   );
-  for (const line of tableLines(['load', 'system', ...Object.values(columns)], rows))
+  for (const line of tableLines(['load', 'system', ...Object.values(columns), 'spread %'], rows))
     print(`  ${line}`);
 
-  const timers =
-    (await measureTimers(print, clients, 'raftchart')) /
-    (await measureTimers(print, clients, '0.4.0'));
+  await measureTimers(print, clients.get('raftchart')!);
   const ratio = (load: LoadName, field: keyof Round, other: SystemName, otherLoad = load) =>
     [
       `${load}: ${columns[field]}, over ${other}`,
@@ -115,9 +104,6 @@ async function compare(print: Print, clients: Clients, roundMs: number): Promise
     [...ratio('workflows', 'perSecond', 'PostgreSQL'), '≥', 2],
     [...ratio('one workflow', 'medianMs', 'PostgreSQL'), '≤', 1.25],
     [...ratio('events', 'totalMicros', 'no history'), '≤', 1.1],
-    [...ratio('events', 'totalMicros', '0.4.0'), '≤', 0.9],
-    [...ratio('events, 8 kB', 'totalMicros', '0.4.0'), '≤', 0.8],
-    ['timers: delay, over 0.4.0', timers, '≤', 0.2],
   ]);
 }
 
@@ -125,13 +111,13 @@ export async function measure(
   clients: Clients,
   load: Load,
   roundMs: number,
-  roundCount = 3,
+  roundCount = 5,
 ): Promise<Map<SystemName, Round[]>> {
-  const [operation, inFlight, warmUpRounds, others] = load;
+  const [operation, inFlight, warmUpSeconds, others] = load;
   const names = ['raftchart' as const, ...others].filter((name) => clients.has(name));
   const runFor = (name: SystemName, ms: number) =>
     clients.get(name)!.call('round', operation, inFlight, ms);
-  for (const name of names) await runFor(name, warmUpRounds * roundMs);
+  for (const name of names) await runFor(name, 1_000 * warmUpSeconds);
   const rounds = new Map(names.map((name) => [name, [] as Round[]]));
   for (let round = 0; round < roundCount; round++) {
     for (const name of round % 2 === 0 ? names : names.toReversed())
@@ -140,11 +126,15 @@ export async function measure(
   return rounds;
 }
 
-/** Returns the delay of the last timer in ms, or NaN if the system was skipped. */
-async function measureTimers(print: Print, clients: Clients, name: SystemName): Promise<number> {
-  const figures = await clients.get(name)?.call('timers', timerCount);
-  if (figures === undefined) return Number.NaN;
+/** Returns the larger distance of the two quartiles from the median, in per cent. */
+function spreadOf(values: readonly number[]): number {
+  const [sorted, middle] = [values.toSorted((a, b) => a - b), median(values)];
+  const quarter = Math.floor(values.length / 4);
+  return (100 * Math.max(middle - sorted[quarter]!, sorted.at(-1 - quarter)! - middle)) / middle;
+}
+
+async function measureTimers(print: Print, client: ClientProcess): Promise<void> {
+  const figures = await client.call('timers', timerCount);
   const [count, ms, seconds] = [timerCount, figures.lateMs, figures.cpuSeconds].map(formatNumber);
-  print(`  ${name}: ${count} timers were up to ${ms} ms late, and took ${seconds} processor s.`);
-  return figures.lateMs;
+  print(`  ${count} timers were up to ${ms} ms late, and took ${seconds} processor s.`);
 }

@@ -1,4 +1,4 @@
-/** Runs `raftchart serve --machines` with its defaults, and connects a native client. */
+/** Runs `raftchart serve --machines` with its defaults, and a client from `connect`. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createActor, toPromise } from 'xstate';
@@ -13,8 +13,6 @@ export interface RaftchartOptions {
   readonly checkout: string;
   readonly serverCount: number;
   readonly history?: false;
-  /** Whether the client is that of `connect`, which exists since 0.5.0, or `createClient`. */
-  readonly usesConnect?: true;
 }
 
 export interface Raftchart extends System {
@@ -29,7 +27,7 @@ export interface Raftchart extends System {
 const machinesPath = fileURLToPath(new URL('raftchartMachines.js', import.meta.url));
 
 export async function startRaftchart(options: RaftchartOptions): Promise<Raftchart> {
-  const { checkout, serverCount, history, usesConnect } = options;
+  const { checkout, serverCount, history } = options;
   process.env['BENCH_CHECKOUT'] = checkout;
   process.env['BENCH_OPTIONS'] = JSON.stringify({ history });
   const { machines, importFromBuild } = await import('./raftchartMachines.js');
@@ -44,15 +42,12 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
     }
   };
   serve(['--bootstrap']);
-  const { createClient } = await importFromBuild('index.js');
-  const { connect, tcpClientPort } = await importFromBuild('exports/node.js');
+  const { connect } = await importFromBuild('exports/node.js');
   const poller = layout.poller(1_000);
   // Connect to the leader, as the client of PostgreSQL connects to the primary.
   const { id: leaderId } = await untilSuccess(processes, () => poller.converged());
   const leader = layout.raftAddresses[layout.servers.findIndex(({ id }) => id === leaderId)];
-  const client = usesConnect
-    ? await connect(leader, { timeoutMs: 120_000 })
-    : createClient({ port: tcpClientPort({ cluster: 'main', servers: [leader] }) });
+  const client = await connect(leader, { timeoutMs: 120_000 });
   const actor = (machine: string, key: string): any => machines.actor(client, machine, key);
   const count: Raftchart['count'] = async (filter) => (await machines.count(client, filter)).total;
   // A start succeeds once the cluster has reached its feature level.
