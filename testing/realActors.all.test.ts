@@ -1,6 +1,6 @@
 /** Compares the verdicts on random charts with real XState actors. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { type AnyMachineSnapshot, createMachine, type EventObject } from 'xstate';
+import { type AnyMachineSnapshot, createMachine, type EventObject, fromPromise } from 'xstate';
 import { checkChart } from './checkChart.js';
 import { NotAllTaken, testPaths } from './testPaths.js';
 import {
@@ -127,8 +127,11 @@ describe('on random charts', () => {
       const runs: boolean[] = [];
       while (runs.length < 10) {
         const run = new RealRun(machine, choose);
-        for (const type of text.split(' → '))
-          await run.perform({ type: isAfter({ type }) ? 'timer' : type });
+        const payload = runs.length % 2 === 0 ? {} : { extra: 1 };
+        for (const type of text.split(' → ')) {
+          if (!isAfter({ type })) await run.perform({ type, ...payload });
+          else if (Number.isFinite(run.idleMs)) await run.perform({ type: 'timer' });
+        }
         runs.push(Stays(run.actor.getSnapshot()));
       }
       expect(runs, name).toContain(true);
@@ -167,4 +170,14 @@ describe('on random charts', () => {
     }
     expect(count).toBeGreaterThan(chartCount / 2);
   });
+});
+
+it('reports chance, and does not throw, if a replay with `children` crashes earlier', () => {
+  let count = 0;
+  const onError = { guard: () => ++count % 20 !== 0, target: 'b' };
+  const a = { invoke: { id: 'job', src: fromPromise(async () => {}), onError } };
+  const states = { a, b: { on: { next: 'c' } }, c: { on: { next: 'd' } }, d: {} };
+  const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
+  expect(checkChart(createMachine({ initial: 'a', states }), options).isComplete).toBe(false);
+  expect(count).toBeGreaterThan(20);
 });

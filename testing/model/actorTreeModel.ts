@@ -121,17 +121,21 @@ export class ActorTreeModel implements Model {
 
   /** Rebuilds the actors by replaying `deliveries`. `clock` is the time before the last of them. */
   #replay(deliveries: readonly Delivery[], clock: ModelClock): TreeState {
+    let lastEvent: EventObject | undefined;
     const tree = this.#platform.runStep(0, () => {
       this.#platform.nowMs = 0;
       const rebuilt = new ActorTree(this.#machine, this.#input, this.#names, this.#hooks);
       for (const delivery of deliveries) {
         this.#platform.nowMs = delivery.atMs ?? 0;
         rebuilt.deliver(delivery, clock);
+        lastEvent = delivery.event;
+        // A chart that depends on chance may fail earlier than in the previous replay.
+        if (rebuilt.runningMachines()[0]!.getSnapshot().status === 'error') break;
       }
       return rebuilt;
     });
     const [snapshot, ...children] = tree.runningMachines().map((actor) => actor.getSnapshot());
-    throwIfFailed(snapshot, deliveries.at(-1)?.event, this.#hooks);
+    throwIfFailed(snapshot, lastEvent, this.#hooks);
     const { lines, actors } = tree;
     const pending = snapshot.status === 'active' ? tree.pendingChildren() : [];
     return { snapshot, children, lines, actors, pending, clock: tree.clock, deliveries, tree };
