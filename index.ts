@@ -152,6 +152,7 @@ export type {
 } from './services/replicated/client/replicatedLogic.js';
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
+export { instance } from './services/replicated/messages/instanceLogic.js';
 export {
   type MessageOptions,
   sendToInstance,

@@ -84,6 +84,8 @@ export const capabilities = {
   requestTimeouts: 7,
   /** Replicated actors: the leader ends a batch whose steps take long or have large results. */
   shortBatches: 7,
+  /** An instance can invoke another, and a message can refuse to create its receiver. */
+  instanceLinks: 7,
 } as const;
 
 export type Capability = keyof typeof capabilities;

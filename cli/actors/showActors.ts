@@ -114,7 +114,7 @@ function noteOf({ error, attempt, status, isIgnored }: HistoryEntry): string {
 
 function descriptionLines(instance: InstanceDescription): string[] {
   const { context, output, failure, children, timers, activities, messages } = instance;
-  const { pausedAtMs } = instance;
+  const { pausedAtMs, parent } = instance;
   const sections = {
     instance: [nameText(instance)],
     state: [stateText(instance.value)],
@@ -124,9 +124,10 @@ function descriptionLines(instance: InstanceDescription): string[] {
     'on event': failure?.event === undefined ? [] : [eventText(failure.event)],
     context: [valueText(context)],
     output: output === undefined ? [] : [valueText(output)],
+    parent: parent === undefined ? [] : [nameText(parent)],
     children: children.map(
-      ({ path, status, value, context: own }) =>
-        `${path}: ${stateText(value) || status} ${valueText(own)}`,
+      ({ path, status, value, context: own, instance: name }) =>
+        `${path}: ${stateText(value) || status} ${name ? nameText(name) : valueText(own)}`,
     ),
     timers: timers.map(({ dueAtMs, event, to }) => {
       const action = event === undefined ? 'removes the instance' : eventText(event);

@@ -421,7 +421,14 @@ function createRelease<Ms extends MachinesByName>(
     if (staticFindings.length > 0) return staticFindings;
     const input = inputs[name] ?? ((key: string) => ({ key }));
     const storedName = storedNames.get(name) ?? name;
-    const hostedMachine = new HostedMachine({ name: storedName, machine, input, traps, effects });
+    const hostedMachine = new HostedMachine({
+      name: storedName,
+      machine,
+      input,
+      traps,
+      effects,
+      storedNames,
+    });
     hosted.set(storedName, hostedMachine);
     return dryRun(hostedMachine, machine.id);
   });

@@ -6,11 +6,11 @@ import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { Rejection } from './rejection.js';
 import { limits } from './sandbox/limits.js';
-import type { Activity, Instance, Timer } from './state/instance.js';
+import type { Activity, Instance, InstanceFailure, Timer } from './state/instance.js';
 import type { StateHead } from './state/stateText.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
-export interface Delivery {
+export interface Delivery extends Pick<InstanceFailure, 'onRetry'> {
   readonly event: Packed;
   /** The number of the receiving actor within the instance. Absent for the root. */
   readonly to?: number | undefined;

@@ -57,6 +57,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'ReplicateOptions HistoryOptions ExecuteOptions ListOptions',
         'Replicated ReplicatedLogic',
       ),
+      topic('instance', '', ''),
       topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall'),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
       topic('replicateStrict', '', 'typedSendToInstance'),

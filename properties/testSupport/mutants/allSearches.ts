@@ -31,6 +31,7 @@ import { playHandOvers } from '../deploySearch/handOvers.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
+import { playLinks } from '../patternSearch/linkPrograms.js';
 import { playWithCallbacks } from '../raftSearch/callbackCalls.js';
 import { withCallbacks } from '../raftSearch/callbackSchedules.js';
 import { withCatchUps } from '../raftSearch/catchUps.js';
@@ -126,7 +127,8 @@ function actorSearch(): ScheduleSearch {
   return {
     schedules: withSignals(withWorkers),
     play: playPeers,
-    programs: (seed) => (seed % 11 === 0 ? playHandOvers(seed) : playDeploys(seed)),
+    programs: (seed) =>
+      ([playHandOvers, playLinks, playLinks, playLinks][seed % 11] ?? playDeploys)(seed),
     schedulePeriod: 4,
   };
 }

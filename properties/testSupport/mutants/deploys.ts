@@ -1,11 +1,30 @@
 /** Mutants of deploys: work in flight that reaches the wrong code, is lost, or waits for ever. */
 import { deployLaws } from '../deploySearch/deployLaws.js';
+import { linkLaws } from '../patternSearch/linkPrograms.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 
 const { logic, version, messages, ids, progress, handOver } = deployLaws;
 
 export const deployMutants: readonly Mutant[] = [
+  mutant(
+    'outcome-skips-failed-parent',
+    'The outcome of a child instance is lost while its parent has failed.',
+    [linkLaws.outcomes, linkLaws.cancellations],
+    ['applying/linkDelivery.ts', 'instance.failure !== undefined', 'false'],
+  ),
+  mutant(
+    'forgotten-parent-keeps-children',
+    'The children of a forgotten parent are not told.',
+    [linkLaws.cancellations],
+    ['applying/instanceWriter.ts', 'this.#outgoing.cancelChildren(instance);', ''],
+  ),
+  mutant(
+    'message-always-creates',
+    'A message with `create: false` creates its receiver.',
+    [linkLaws.missing],
+    ['applying/messageDelivery.ts', 'receiver === undefined && create === false', 'false'],
+  ),
   mutant(
     'spawn-found-by-position',
     'After a deploy, a spawned child gets the inline logic at its old position.',

@@ -52,6 +52,7 @@ type Others = MessageOptions &
 
 const others: CoverageTable<Others> = {
   returnUnhandled: notDrawn('`accountPrograms` sets it during a run, for half of the messages.'),
+  create: notDrawn('`linkPrograms` sets it during a run.'),
   prefix: observes,
   liveView: notDrawn('It observes, and calls `ActorAdmin`, which has its own table.'),
   connection: required,

@@ -111,6 +111,8 @@ export interface ChildDescription {
   readonly path: string;
   /** The name of its logic. */
   readonly source: string;
+  /** Set if the child is an instance of its own. */
+  readonly instance?: InstanceName;
   readonly status: string;
   readonly value?: ActiveStates;
   readonly context?: unknown;
@@ -163,6 +165,8 @@ export interface InstanceDescription extends InstanceSummary {
   readonly output?: unknown;
   /** Why the instance has failed, and the event that `retry` would deliver again. */
   readonly failure?: ErrorDescription & { readonly event?: AdminEvent };
+  /** The instance that has invoked this one. It may have ended. */
+  readonly parent?: InstanceName;
   readonly children: readonly ChildDescription[];
   readonly timers: readonly TimerDescription[];
   readonly activities: readonly ActivityDescription[];

@@ -48,7 +48,8 @@ export type SystemCommand =
   | RelayCommand
   /** Carries messages from the outbox of another group. */
   | {
-      readonly kind: 'deliver';
+      /** A group that would misread one of the messages rejects `deliverExtended`. */
+      readonly kind: 'deliver' | 'deliverExtended';
       readonly messages: readonly NumberedMessage[];
       /** The sending group's machine version. A receiving group without a version adopts it. */
       readonly release?: number;
@@ -245,6 +246,7 @@ const parsers: {
     Array.isArray(command.messages) && command.messages.every(isNumberedMessage)
       ? command
       : undefined,
+  deliverExtended: (command) => parsers.deliver(command as never),
   delivered: (command) =>
     Array.isArray(command.watermarks) && command.watermarks.every(isWatermark)
       ? command

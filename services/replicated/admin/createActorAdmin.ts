@@ -241,7 +241,11 @@ async function describe(connection: ActorConnection, instance: InstanceName) {
     .sort((a, b) => a.sinceMs - b.sinceMs)
     .slice(0, describedMessagesMax)
     .map((it) => ({ ...it, from: catalog.toPublic(it.from), to: catalog.toPublic(it.to) }));
-  return { ...catalog.toPublic(description), messages };
+  const children = description.children.map((it) =>
+    it.instance ? { ...it, instance: catalog.toPublic(it.instance) } : it,
+  );
+  const parent = description.parent && { parent: catalog.toPublic(description.parent) };
+  return { ...catalog.toPublic(description), ...parent, children, messages };
 }
 
 async function history(connection: ActorConnection, instance: InstanceName) {

@@ -141,6 +141,7 @@ function describe(
         ...(failure?.event && { event: clipEvent(failure.event, payloadLengthMax) }),
       },
     }),
+    ...(instance.parent && { parent: parseAddress(instance.parent.address) }),
     children: [...actors.values()]
       .filter(({ number }) => !activityActors.has(number))
       .map((actor) => describeChild(actor, pathOf(actor.number))),
@@ -161,11 +162,15 @@ function describe(
   };
 }
 
-function describeChild({ src, state, snapshot }: PackedActor, path: string): ChildDescription {
+function describeChild(
+  { src, state, snapshot, link }: PackedActor,
+  path: string,
+): ChildDescription {
   const { status, value, context } = Object(state ?? snapshot) as ChildDescription;
   return {
     path,
     source: src,
+    ...(link && { instance: parseAddress(link.address) }),
     status,
     ...(state !== undefined && { value: value! }),
     ...(context !== undefined && { context }),

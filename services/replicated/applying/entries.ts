@@ -140,6 +140,7 @@ export class Entries {
         for (const outcome of command.outcomes) observer?.onOutcome(outcome);
         return activities.settleAll(command.outcomes);
       case 'deliver':
+      case 'deliverExtended':
         store.release ||= context.catalog(command.release ?? 1).version;
         if (messages.accept(command.messages, command).length === command.messages.length)
           return undefined;

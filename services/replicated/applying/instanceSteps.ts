@@ -10,7 +10,7 @@ import { joinDrafts } from '../evaluation/instanceDraft.js';
 import { noActor } from '../failure.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
-import { parseState } from '../packing/packedState.js';
+import { type Link, parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
@@ -53,11 +53,11 @@ export class InstanceSteps {
   }
 
   /** Creates an instance. Has no effect if it throws. */
-  start(address: string, input: MachineStep['input'], seed: number): void {
+  start(address: string, input: MachineStep['input'], seed: number, parent?: Link): void {
     const writer = this.#writer;
     try {
       const initial = this.#begin(address, input, seed);
-      writer.store(initial);
+      writer.store(parent === undefined ? initial : { ...initial, parent });
       writer.trace(address, 'start', initEvent, initial);
     } catch (thrown) {
       writer.recordRejection(address, 'start', initEvent, thrown);

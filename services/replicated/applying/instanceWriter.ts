@@ -5,8 +5,9 @@ import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import type { RecordedStep } from '../admin/historyRecorder.js';
 import type { Change } from '../changes/changeRing.js';
 import { type FailureCause, markFailed } from '../failure.js';
+import { statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
-import { describeEvent } from '../packing/packedState.js';
+import { describeEvent, unpackError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
@@ -44,6 +45,8 @@ export class InstanceWriter {
   fail(instance: Instance, cause: FailureCause): Instance {
     const failed = this.update(markFailed(instance, cause));
     this.context.observer?.onFailure(failed, cause.error);
+    const failure = { code: 'INSTANCE_FAILED', problem: 'has failed', onRetry: 'wait' } as const;
+    this.#outgoing.reportFailure(failed, { ...failure, cause: unpackError(failed.reason) });
     return failed;
   }
 
@@ -51,6 +54,13 @@ export class InstanceWriter {
   forget(instance: Instance): void {
     const { store } = this.context;
     const { address, pause, failure } = instance;
+    if (!hasEnded(instance)) {
+      this.#outgoing.cancelChildren(instance);
+      this.#outgoing.reportFailure(instance, {
+        code: 'INSTANCE_FORGOTTEN',
+        problem: 'was forgotten',
+      });
+    }
     store.remove(instance);
     for (const message of pause?.inbox ?? []) this.#outgoing.returnToSender(message, 'final');
     if (failure !== undefined) this.#outgoing.unpark(address);
@@ -114,7 +124,10 @@ export class InstanceWriter {
       emitted = emitted.filter((event) => !isMessageEvent(event));
     }
     const { release } = store;
-    const { version: previous, pause } = store.get(address) ?? {};
+    const before = store.get(address);
+    const { version: previous, pause, parent = draft.parent } = before ?? {};
+    const hasOutput =
+      parent !== undefined && draft.state.status === 'done' && !(before && hasEnded(before));
     const layout = store.charts?.fieldFor(address);
     const next = {
       address,
@@ -124,12 +137,18 @@ export class InstanceWriter {
       failure,
       reason,
       pause,
+      parent,
       lastNumber,
       release,
       layout,
     };
     const instance = store.change(next, store.reserveVersion(), draft.speculated);
     if (store.isSpeculative) draft.speculated = instance;
+    if (hasOutput) this.#outgoing.reportOutput(instance);
     this.notify({ address, version: instance.version, previous, text, emitted });
   }
+}
+
+function hasEnded(instance: Instance): boolean {
+  return statusAndValueOf(instance).status === 'done';
 }

@@ -3,13 +3,14 @@
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { asError } from '../../../actors/raftError.js';
 import { holdMessage } from '../admin/pausing.js';
+import { isNotice } from '../messages/links.js';
 import type { UndeliveredEvent } from '../messages/sendToInstance.js';
 import type { Packed } from '../packing/pack.js';
 import { describeEvent, parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { handlersOf } from '../state/codeIdentity.js';
-import { addressOf, type HeldMessage, parseAddress } from '../state/instance.js';
+import { addressOf, type HeldMessage, type Instance, parseAddress } from '../state/instance.js';
 import { unpackEvent } from '../state/instanceCommand.js';
 import {
   channelOf,
@@ -23,6 +24,7 @@ import {
 import { shardOfAddress } from '../state/shardMapping.js';
 import { type Draft, madeBy } from '../stepResult.js';
 import { inboxEvent } from '../stepRunner.js';
+import { endLink, startChild } from './linkDelivery.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -36,6 +38,7 @@ const rejectionReasons = {
   failed: 'failed',
   threw: 'threw',
   unhandled: 'invalid',
+  missing: 'missing',
 } as const;
 
 /** The version and the id of the charts that the sending group runs. Empty for this group. */
@@ -150,7 +153,7 @@ export class MessageDelivery {
   deliver(message: Message, heldSinceMs?: number): boolean {
     const { store, logTimeMs } = this.parts.context;
     store.work += lengthOf(message);
-    if (store.get(message.to)?.pause !== undefined) {
+    if (store.get(message.to)?.pause !== undefined && message.link?.kind !== 'start') {
       if (!this.hasMemoryToHold(message)) return false;
       const isHeld = holdMessage(store, this.withIdentity(message), logTimeMs);
       if (isHeld) this.#deliveredCount++;
@@ -159,17 +162,21 @@ export class MessageDelivery {
     const { steps, outgoing } = this.parts;
     steps.setCause(message.trace);
     const outerLengthMax = outgoing.setOutboxLimit(
-      message.isBounce ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
+      isNotice(message) ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
     );
     try {
-      const isDelivered = message.isBounce
-        ? this.deliverBounce(message, heldSinceMs)
-        : this.#settle(message, this.receive(message, heldSinceMs));
+      const isDelivered = this.#apply(message, heldSinceMs);
       if (isDelivered) this.#deliveredCount++;
       return isDelivered;
     } finally {
       outgoing.setOutboxLimit(outerLengthMax);
     }
+  }
+
+  #apply(message: Message, heldSinceMs?: number): boolean {
+    if (message.link?.kind === 'start') return startChild(this.parts, message);
+    if (isNotice(message)) return this.deliverNotice(message, heldSinceMs);
+    return this.#settle(message, this.receive(message, heldSinceMs));
   }
 
   /** Delivers a message from the inbox of a resumed instance, whose chart may have changed. */
@@ -196,7 +203,7 @@ export class MessageDelivery {
 
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */
   protected withIdentity(message: Message): Message {
-    if (message.isBounce) return message;
+    if (message.isBounce || message.link?.kind === 'outcome') return message;
     const handlers = this.#handlersFor(message);
     return handlers === undefined ? message : { ...message, handlers };
   }
@@ -217,8 +224,9 @@ export class MessageDelivery {
     return isUnrecorded ? message : { ...message, returnUnhandled: true };
   }
 
-  #handlersFor({ to, event }: Message): string | undefined {
+  #handlersFor({ to, event, link }: Message): string | undefined {
     const chart = this.parts.context.store.charts?.machines.get(parseAddress(to).machine);
+    if (link?.kind === 'start') return chart?.name;
     return handlersOf(chart, unpackEvent({ event: JSON.parse(event) }).type);
   }
 
@@ -243,6 +251,7 @@ export class MessageDelivery {
     const [address, event] = [message.to, JSON.parse(message.event) as Packed];
     try {
       timers.fireBeforeEvent(address, heldSinceMs);
+      if (isMissing(context.store.get(address), message)) return 'missing';
       return steps.applyEvent(
         address,
         { event, from: message.release },
@@ -253,6 +262,7 @@ export class MessageDelivery {
       if (thrown instanceof CannotApply) throw thrown;
       if (steps.mustWait(thrown)) return 'backpressure';
       const instance = context.store.get(address);
+      if (thrown instanceof Rejection && thrown.reason === 'missing') return 'missing';
       if (instance === undefined) return 'threw';
       writer.reportRejection(address, event, asError(thrown));
       if (instance.failure !== undefined) return 'failed';
@@ -268,10 +278,10 @@ export class MessageDelivery {
   }
 
   /**
-   * Applies a bounce like the event of a timer: the instance fails if its machine throws. A bounce
-   * never creates an instance, and never causes another bounce.
+   * Applies a bounce or the end of a link like the event of a timer: the instance fails if its
+   * machine throws. Neither creates an instance, or causes a bounce.
    */
-  protected deliverBounce(message: Message, heldSinceMs?: number): boolean {
+  protected deliverNotice(message: Message, heldSinceMs?: number): boolean {
     const { context, timers, steps, writer } = this.parts;
     const { store } = context;
     const { to: address, senders = [] } = message;
@@ -283,6 +293,7 @@ export class MessageDelivery {
       if (steps.mustWait(thrown)) return false;
       throw thrown;
     }
+    if (message.link !== undefined) return endLink(this.parts, message);
     const instance = store.get(address);
     if (instance?.failure !== undefined) {
       store.outbox.park(message, context.logTimeMs);
@@ -307,4 +318,9 @@ export class MessageDelivery {
       source,
     );
   }
+}
+
+function isMissing(receiver: Instance | undefined, { link, create }: Message): boolean {
+  if (link !== undefined) return receiver?.parent?.id !== link.id;
+  return receiver === undefined && create === false;
 }

@@ -1,12 +1,15 @@
 /** Collects the messages that the steps of one log entry send or return. */
 import type { EventObject } from 'xstate';
 import { publicAddressOf, storedNameOf } from '../machineVersions.js';
+import { cancellationsBetween, isNotice, type LinkOutcome, successOf } from '../messages/links.js';
 import {
   type MessageEvent,
   messageType,
   type UndeliveredEvent,
 } from '../messages/sendToInstance.js';
 import { type Packed, pack } from '../packing/pack.js';
+import { plainDataExtension } from '../packing/packExtensions.js';
+import { parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { addressOf, type Instance } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
@@ -18,8 +21,17 @@ import type { EntryContext } from './entryContext.js';
 export const outboxFullReason =
   'too many messages wait for delivery to other instances; try again later';
 
-export type ReturnReason = UndeliveredEvent<'unhandled'>['reason'];
-export type ReturnFields = Pick<Message, 'senders' | 'returnUnhandled'>;
+export type ReturnReason = UndeliveredEvent<'unhandled' | 'missing'>['reason'];
+export type ReturnFields = Pick<Message, 'senders' | 'returnUnhandled' | 'link' | 'create'>;
+
+type Child = Pick<Instance, 'address' | 'parent'>;
+
+interface ChildFailure extends Pick<LinkOutcome, 'onRetry'> {
+  readonly code: 'INSTANCE_FAILED' | 'INSTANCE_EXISTS' | 'INSTANCE_FORGOTTEN';
+  /** Follows the child's name in the message of the error. */
+  readonly problem: string;
+  readonly cause?: Error;
+}
 
 export function isMessageEvent(event: EventObject): event is MessageEvent {
   return event.type === messageType;
@@ -66,17 +78,17 @@ export class OutgoingMessages {
   send(from: string, events: readonly MessageEvent[]): void {
     const { eventLengthMax } = messageLimits;
     const { store } = this.context;
-    const catalog = this.context.catalog();
     const messages = events.map((sent) => {
-      const target = { machine: storedNameOf(catalog, sent.machine), key: sent.key };
-      const { machine, key } = resolveAddress(target, catalog.machines, 'invalid');
+      const to = this.#receiverOf(sent);
       const event = pack(sent.event, 'the event of a message');
-      unpackEvent({ event });
-      const message = createMessage(from, addressOf(machine.name, key), event);
+      const isStart = sent.link?.kind === 'start';
+      if (!isStart) unpackEvent({ event });
+      const message = createMessage(from, to, event);
       const { length } = message.event;
       if (length <= eventLengthMax)
         return this.withRelease(this.withReturnFields(message, sent), store.release);
-      const problem = `a message has ${length} characters; the limit is ${eventLengthMax}`;
+      const subject = isStart ? `the input of ${to}` : 'a message';
+      const problem = `${subject} has ${length} characters; the limit is ${eventLengthMax}`;
       throw new Rejection('tooLarge', problem);
     });
     for (const message of messages) store.work += lengthOf(message);
@@ -87,9 +99,53 @@ export class OutgoingMessages {
     for (const message of messages) this.#messages.push(message);
   }
 
+  #receiverOf({ machine: name, key, link }: MessageEvent): string {
+    // A deploy may have removed the machine of a child that has ended.
+    if (link !== undefined && link.kind !== 'start') return addressOf(name, key);
+    const catalog = this.context.catalog();
+    const target = { machine: link === undefined ? storedNameOf(catalog, name) : name, key };
+    return addressOf(resolveAddress(target, catalog.machines, 'invalid').machine.name, key);
+  }
+
+  /** Sends the output of an instance that has ended to its parent, if it has one. */
+  reportOutput(child: Instance): void {
+    if (child.parent !== undefined)
+      this.#report(child, successOf(child.address, parseState(child.text)));
+  }
+
+  /** The error is replicated state, so a new text of the bookkeeping needs a new feature level. */
+  reportFailure(child: Child, { code, problem, cause, ...retry }: ChildFailure): void {
+    if (child.parent === undefined) return;
+    const { machine, key } = publicAddressOf(this.context.catalog(), child.address);
+    const message = `${addressOf(machine, key)} ${problem}${cause ? `: ${cause.message}` : ''}`;
+    const fields = { name: 'Error', message, code, machine, key, ...(cause && { cause }) };
+    const error = pack(fields, 'error', plainDataExtension);
+    this.#report(child, { type: `xstate.error.actor.${child.address}`, error, ...retry });
+  }
+
+  /** A full outbox takes an outcome too, because a failure or a removal cannot wait. */
+  #report({ address, parent }: Child, outcome: LinkOutcome): void {
+    const message = createMessage(address, parent!.address, outcome as unknown as Packed);
+    const link = { kind: 'outcome', id: parent!.id } as const;
+    this.add(this.withRelease({ ...message, link }, this.context.store.release));
+  }
+
+  /** Adds a message that needs no check, with the trace of the current step. */
+  add(message: Message): void {
+    this.context.store.work += lengthOf(message);
+    this.#messages.push(this.withReturnFields(message, {}));
+  }
+
+  /** Tells the children of an instance that is removed before its end. */
+  cancelChildren({ address, text }: Instance): void {
+    const events = cancellationsBetween(parseState(text));
+    if (events.length > 0) this.withOutboxLimit(Infinity, () => this.send(address, events));
+  }
+
   /** Returns a message. A bounce is not returned, but goes to its receiver once more. */
   returnToSender(message: Message, reason: ReturnReason): void {
     const { from, to, event, senders, isBounce } = message;
+    if (isNotice(message) && !isBounce) return;
     const receiver = publicAddressOf(this.context.catalog(), to);
     const fields = { type: '@undelivered', ...receiver, reason };
     const bounce = isBounce
@@ -122,12 +178,14 @@ export class OutgoingMessages {
 
   /** Adds the fields that say when and to which actor a message is returned, and its trace. */
   protected withReturnFields(message: Message, fields: ReturnFields): Message {
-    const { senders, returnUnhandled } = fields;
+    const { senders, returnUnhandled, link, create } = fields;
     const { trace } = this.context;
     return {
       ...message,
       ...(Array.isArray(senders) && { senders }),
       ...(returnUnhandled === true && { returnUnhandled }),
+      ...(link !== undefined && { link }),
+      ...(create === false && { create }),
       ...(trace !== undefined && { trace }),
     };
   }

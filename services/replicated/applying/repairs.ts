@@ -2,7 +2,7 @@
 import { withoutBackoff } from '../activities/activityClaims.js';
 import type { OperatorCommand, RepairCommand } from '../activities/systemCommand.js';
 import { pauseInstance, resumeInstance } from '../admin/pausing.js';
-import { noActor, restoreFailed } from '../failure.js';
+import { noActor, restoreFailed, UnhandledActivityError } from '../failure.js';
 import {
   matchesFilter,
   missingReason,
@@ -13,8 +13,10 @@ import {
 import { Rejection } from '../rejection.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { contextOf, matchesContext } from '../state/fieldIndex.js';
-import { addressOf, type Instance } from '../state/instance.js';
+import { addressOf, type Instance, type InstanceFailure } from '../state/instance.js';
 import { type InstanceView, resolveAddress } from '../state/instanceCommand.js';
+import type { NextInstance } from '../state/instanceStore.js';
+import type { Draft } from '../stepResult.js';
 import type { ClientEvents } from './clientEvents.js';
 import type { MessageDelivery } from './messageDelivery.js';
 import type { CoreParts } from './timers.js';
@@ -116,24 +118,34 @@ export class Repairs {
   }
 
   #restore(instance: Instance, index: number): InstanceView {
-    const { context, steps, writer, events } = this.parts;
+    const { context, writer, events } = this.parts;
     const [{ store }, { address, failure }] = [context, instance];
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
-    const { to, fallbacks, from } = failure!;
-    const recorded = to === noActor ? {} : { event };
-    if (event !== undefined) {
-      const delivery = { event, to, fallbacks, from };
-      const draft = steps.draft(restored, delivery, seedOf(index, address), lastNumber);
-      writer.store(draft);
-      if (draft.isChanged) {
-        writer.record(address, 'retry', recorded);
-        return events.viewAfter(draft);
-      }
+    const recorded = failure!.to === noActor ? {} : { event };
+    const draft = this.#redeliver({ ...restored, lastNumber }, failure!, seedOf(index, address));
+    if (draft !== undefined) writer.store(draft);
+    if (draft?.isChanged === true) {
+      writer.record(address, 'retry', recorded);
+      return events.viewAfter(draft);
     }
     const stored = store.change({ ...restored, lastNumber });
     writer.record(address, 'retry', recorded);
     writer.notify({ address, version: stored.version, text: stored.text, emitted: [] });
     return context.viewOf(stored);
+  }
+
+  /** Returns undefined if the instance resumes without a step. */
+  #redeliver(restored: NextInstance, failure: InstanceFailure, seed: number): Draft | undefined {
+    const { steps, outgoing } = this.parts;
+    const { event, to, fallbacks, from, onRetry } = failure;
+    if (event === undefined) return undefined;
+    try {
+      return steps.draft(restored, { event, to, fallbacks, from }, seed, restored.lastNumber);
+    } catch (thrown) {
+      if (onRetry === undefined || !(thrown instanceof UnhandledActivityError)) throw thrown;
+      if (onRetry !== 'wait') outgoing.add(onRetry);
+      return undefined;
+    }
   }
 }
 

@@ -9,6 +9,7 @@
  *   number that is unique in its instance; references and timers are stored with these numbers.
  * - Delayed events become timer commands.
  * - Logic with side effects is replaced by a stub, which mirrors the activity on the leader.
+ * - The stub of a child instance sends messages (`../messages/links.ts`).
  * - Plain function actions are collected for the leader instead of being run.
  *
  * An error in a child goes to its parent, as in XState. The whole step is rejected if an error
@@ -22,6 +23,7 @@ import {
   createActor,
   type EventObject,
 } from 'xstate';
+import { asError } from '../../../actors/raftError.js';
 import { withLazyFields } from '../../../actors/wire/lazyFields.js';
 import {
   activeNodes,
@@ -36,11 +38,14 @@ import {
   type SystemHost,
 } from '../../../machines/xstateInternals.js';
 import { canSetActorFields } from '../../../machines/xstateSelfTest.js';
+import { linkDefinitionOf } from '../messages/instanceLogic.js';
+import { cancellationOf, createLink, messageToChild } from '../messages/links.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { childLogicsOf } from '../packing/childLogic.js';
 import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
 import { plainDataExtension, withActors } from '../packing/packExtensions.js';
 import {
+  type Link,
   type PackedActor,
   type PackedMachineState,
   type PackedState,
@@ -52,7 +57,7 @@ import {
 } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { now, reportTransitions } from '../sandbox/stepContext.js';
-import { type Activity, emptyList } from '../state/instance.js';
+import { type Activity, addressOf, emptyList } from '../state/instance.js';
 import {
   type ActivityEvent,
   activityEventTypes,
@@ -76,6 +81,9 @@ export const systemLimits = {
 } as const;
 
 export interface SystemOptions {
+  /** The name under which the instances are stored, and those of all renamed machines. */
+  readonly name: string;
+  readonly storedNames?: ReadonlyMap<string, string> | undefined;
   readonly root: HostedChart;
   /** If set to `'leader'`, side effects are allowed, and the leader runs them. */
   readonly effects: 'leader' | undefined;
@@ -102,6 +110,7 @@ interface ActorRecord {
   previousSnapshot?: unknown;
   /** An ended actor that this machine version cannot restore. It is stored again unchanged. */
   unresolvedActor?: PackedActor;
+  link?: Link | undefined;
 }
 
 type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
@@ -260,7 +269,7 @@ export class ActorSystem implements SystemHost {
         : createActor(blankLogic, options as never);
     if (hasEnded === true) hostedActor.markStopped(actor);
     else actor.start();
-    return this.#add({ number, actor, parent, src, logic });
+    return this.#add({ number, actor, parent, src, logic, link: packed.link });
   }
 
   #restoreSnapshot(packed: PackedActor, input: Packed | undefined): void {
@@ -317,7 +326,12 @@ export class ActorSystem implements SystemHost {
     if (logic === undefined) return member;
     if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.logic);
     else if (logic.kind === 'reducer') hostedActor.setLogic(actor, isolatedReducer(logic.original));
-    else hostedActor.setLogic(actor, this.#activityStub(number));
+    else if (logic.kind === 'link') hostedActor.setLogic(actor, this.#linkStub(member));
+    else
+      hostedActor.setLogic(
+        actor,
+        this.#stub((event) => this.#activityEvents.push({ actor: number, event })),
+      );
     hostedActor.intercept(
       actor,
       (action) => this.#mapAction(action),
@@ -469,10 +483,40 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  /** Returns stub logic whose snapshots mirror an activity that runs on the leader. */
-  #activityStub(actor: number): AnyActorLogic {
+  #linkStub(member: ActorRecord): AnyActorLogic {
+    const { name, storedNames } = this.#options;
+    const send = (event: EventObject): void => this.#emit(member.parent!.number, event);
+    const start = ({ input }: { readonly input: unknown }): void => {
+      const { machine, key } = linkDefinitionOf(member.logic!.original)!;
+      const invocation = {
+        parentAddress: addressOf(name, this.#key),
+        actorNumber: member.number,
+        input,
+      };
+      try {
+        member.link = createLink(
+          { machine: storedNames?.get(machine) ?? machine, key },
+          invocation,
+        );
+        send(messageToChild(member.link, 'start', { type: 'xstate.init', input }));
+      } catch (error) {
+        this.#stepError ??= asError(error);
+      }
+    };
+    const stub = this.#stub(
+      (event) => member.link && send(messageToChild(member.link, 'event', event)),
+      () => member.link && send(cancellationOf(member.link)),
+    );
+    return { ...stub, start };
+  }
+
+  /** Returns logic whose snapshots mirror an activity or a child instance. */
+  #stub(onEvent: (event: EventObject) => void, onStop?: () => void): AnyActorLogic {
     const transition = (snapshot: object, event: ReportEvent, { self }: AnyActorScope): object => {
-      if (event.type === 'xstate.stop') return ended(snapshot, { status: 'stopped' });
+      if (event.type === 'xstate.stop') {
+        onStop?.();
+        return ended(snapshot, { status: 'stopped' });
+      }
       const type = event === this.#deliveredEvent && self === this.#receiver ? event.type : '';
       switch (parseBuiltInEvent(type)?.kind ?? type) {
         case 'done':
@@ -484,7 +528,7 @@ export class ActorSystem implements SystemHost {
         case activityEventTypes.snapshot:
           return { ...snapshot, context: event.value };
         default:
-          this.#activityEvents.push({ actor, event });
+          onEvent(event);
           return snapshot;
       }
     };
@@ -505,6 +549,7 @@ export class ActorSystem implements SystemHost {
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
+    if (status === 'done') this.#cancelOrphans();
     const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
@@ -524,6 +569,12 @@ export class ActorSystem implements SystemHost {
       effects: this.#effects.length === 0 ? emptyList : this.#effects,
       activityEvents,
     };
+  }
+
+  /** XState does not stop a child whose id a later spawn has taken, or whose parent has thrown. */
+  #cancelOrphans(): void {
+    for (const { actor, link } of this.#members.values())
+      if (link !== undefined && hostedActor.isRunning(actor)) this.#emit(0, cancellationOf(link));
   }
 
   readonly #isRunning = ({ actor }: Activity): boolean =>
@@ -564,7 +615,7 @@ export class ActorSystem implements SystemHost {
       const { actor, previousSnapshot, logic, number } = member;
       if (previousSnapshot !== undefined || logic?.kind === 'machine' || logic?.kind === 'reducer')
         continue;
-      if (!hostedActor.isRunning(actor)) continue;
+      if (logic?.kind === 'link' || !hostedActor.isRunning(actor)) continue;
       const { id } = actor;
       const { input } = actor.getSnapshot() as { readonly input: unknown };
       const packed =
@@ -629,6 +680,7 @@ export class ActorSystem implements SystemHost {
       ...(systemId === undefined ? {} : { systemId }),
       ...(hostedActor.isSynced(actor) ? { isSynced: true as const } : {}),
       ...(hostedActor.isRunning(actor) ? {} : { hasEnded: true as const }),
+      ...(member.link && { link: member.link }),
     };
     if (unresolvedActor !== undefined) return unresolvedActor;
     try {
@@ -659,7 +711,8 @@ export class ActorSystem implements SystemHost {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
     // Store only an activity's status: its outcome may be large or secret, and clients see the
     // state.
-    if (logic?.kind === 'activity') return { status: snapshot['status'] as string };
+    if (logic?.kind === 'activity' || logic?.kind === 'link')
+      return { status: snapshot['status'] as string };
     let fields: object = Object.fromEntries(
       Object.keys(snapshot).map((name) => [name, name === 'input' ? undefined : snapshot[name]]),
     );

@@ -21,6 +21,8 @@ export type HostedLogic =
     }
   /** Pure logic such as `fromTransition`, which every server runs. */
   | { readonly kind: 'reducer'; readonly original: AnyActorLogic }
+  /** The logic of `instance()`, which stands for another instance. */
+  | { readonly kind: 'link'; readonly original: AnyActorLogic }
   /**
    * Logic with side effects, which only the leader runs. The kind is `activity` for `activity()`,
    * and `effect` for other logic such as `fromPromise`.

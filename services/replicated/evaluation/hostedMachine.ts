@@ -16,7 +16,7 @@ import type { Delivery, StepBase, StepResult } from '../stepResult.js';
 import { ActorSystem, type SystemOptions } from './actorSystem.js';
 import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
 
-export interface HostedMachineOptions {
+export interface HostedMachineOptions extends Pick<SystemOptions, 'storedNames'> {
   readonly name: string;
   readonly machine: AnyStateMachine;
   readonly input: (key: string) => unknown;
@@ -32,12 +32,12 @@ export class HostedMachine {
   readonly traps: boolean | undefined;
   readonly #systemOptions: SystemOptions;
 
-  constructor({ name, machine, input, traps, effects }: HostedMachineOptions) {
+  constructor({ name, machine, input, traps, effects, storedNames }: HostedMachineOptions) {
     this.name = name;
     this.chart = hostLogic(machine) as HostedChart;
     this.inputFor = input;
     this.traps = traps;
-    this.#systemOptions = { root: this.chart, effects };
+    this.#systemOptions = { name, root: this.chart, effects, storedNames };
   }
 
   /** Without `input`, the `input` option supplies it. Errors from the machine propagate. */

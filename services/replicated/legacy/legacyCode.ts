@@ -1,9 +1,14 @@
 /** Below feature level 6, every server runs the machines, and needs the log's exact version. */
+
+import type { EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
+import { isMessageEvent } from '../applying/outgoingMessages.js';
+import type { DraftOptions } from '../evaluation/instanceDraft.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import { MachineCode } from '../machineCode.js';
 import type { MachineRelease } from '../machineVersions.js';
-import type { MachineStep } from '../stepRunner.js';
+import { isExtended } from '../messages/links.js';
+import { Backpressure, type MachineStep } from '../stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
 export class LegacyCode extends MachineCode {
@@ -25,6 +30,10 @@ export class LegacyCode extends MachineCode {
     return !this.host.store.logsResults || super.migratesReads;
   }
 
+  override draftOptions(seed: number, lastNumber: number): DraftOptions {
+    return Object.assign(super.draftOptions(seed, lastNumber), { assertSupported });
+  }
+
   protected override withCurrentPayload(step: MachineStep): MachineStep {
     return this.host.store.logsResults ? super.withCurrentPayload(step) : step;
   }
@@ -39,4 +48,13 @@ export class LegacyCode extends MachineCode {
       ? super.finalKeptMs
       : releases.newest.finalKeptMs;
   }
+}
+
+/** Makes a step wait if a server of an earlier release would misread its result. */
+function assertSupported(emitted: readonly EventObject[]): void {
+  const message = emitted.filter(isMessageEvent).find(isExtended);
+  if (message === undefined) return;
+  const feature = message.link === undefined ? 'create: false' : 'instance()';
+  const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
+  throw new Backpressure(`${feature} needs feature level 7 (${remedy}); try again later`);
 }

@@ -30,6 +30,7 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
   assign: 'loggedResults',
   heartbeat: 'loggedResults',
   expireIds: 'packedIds',
+  deliverExtended: 'instanceLinks',
 };
 
 export class LegacyEntries extends Entries {

@@ -179,8 +179,8 @@ class LegacyDelivery extends MessageDelivery {
   }
 
   /** Only an active root actor receives a bounce. */
-  protected override deliverBounce(message: Message, heldSinceMs?: number): boolean {
-    if (this.#isReliable) return super.deliverBounce(message, heldSinceMs);
+  protected override deliverNotice(message: Message, heldSinceMs?: number): boolean {
+    if (this.#isReliable) return super.deliverNotice(message, heldSinceMs);
     const { context, writer } = this.parts;
     const { from, to } = message;
     if (context.store.get(to) === undefined) return true;

@@ -5,6 +5,7 @@ import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
+import { isExtended } from './links.js';
 
 /** Executes a command at least once, in the group that owns its shard. */
 export type RouteCommand<C = SystemCommand> = (
@@ -80,7 +81,7 @@ export class OutboxSender {
     this.#busyShards.add(to);
     const { release, charts } = this.#getStore();
     const command = {
-      kind: 'deliver',
+      kind: messages.some(isExtended) ? 'deliverExtended' : 'deliver',
       messages,
       release,
       charts: charts?.packed.active.id,

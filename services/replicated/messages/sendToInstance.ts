@@ -9,10 +9,12 @@ import {
   type ParameterizedObject,
 } from 'xstate';
 import { computedEvent } from '../../../machines/computedEvent.js';
+import type { Message } from '../state/instance.js';
 
 export const messageType = 'xstate.replicated.message';
 
-export interface MessageEvent {
+/** With a `link`, `machine` is the name under which the receiver is stored. */
+export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
   readonly type: typeof messageType;
   readonly machine: string;
   readonly key: string;
@@ -25,13 +27,16 @@ export interface MessageEvent {
 export interface MessageOptions {
   /** Also returns the message if no transition takes it. */
   readonly returnUnhandled?: boolean | undefined;
+  /** If false, the message returns instead of creating its receiver. */
+  readonly create?: boolean | undefined;
 }
 
 /**
  * The event that a sender receives if the receiver rejected its message. A sender that sets
- * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`.
+ * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`, and one that may not create its
+ * receiver an `UndeliveredEvent<'missing'>`.
  */
-export interface UndeliveredEvent<OtherReason extends 'unhandled' = never> {
+export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = never> {
   readonly type: '@undelivered';
   /** The machine name of the instance that rejected the message. */
   readonly machine: string;
@@ -39,7 +44,7 @@ export interface UndeliveredEvent<OtherReason extends 'unhandled' = never> {
   readonly event: EventObject;
   /**
    * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
-   * machine `threw` on the event, or it left the event `unhandled`.
+   * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
    */
   readonly reason: 'final' | 'failed' | 'threw' | OtherReason;
 }
@@ -81,8 +86,10 @@ export function sendToInstance<
   machine: Computed<string, ActionArgs<C, Trigger, E>, P>,
   key: Computed<string, ActionArgs<C, Trigger, E>, P>,
   event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
-  { returnUnhandled }: MessageOptions = {},
+  { returnUnhandled, create }: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
+  if (create !== undefined && typeof create !== 'boolean')
+    throw new TypeError('sendToInstance: create must be true or false');
   return emit(
     computedEvent({
       type: messageType,
@@ -90,6 +97,7 @@ export function sendToInstance<
       key,
       event,
       ...(returnUnhandled === true && { returnUnhandled }),
+      ...(create === false && { create }),
     }),
   ) as never;
 }

@@ -40,6 +40,12 @@ export interface PackedState extends PackedMachineState {
   readonly lastActor?: number;
 }
 
+/** The other end of a link between a parent and a child instance; see `../messages/links.ts`. */
+export interface Link {
+  readonly address: string;
+  readonly id: string;
+}
+
 /** An invoked or spawned actor. It is stored while it runs or another actor refers to it. */
 export interface PackedActor {
   readonly number: number;
@@ -52,6 +58,8 @@ export interface PackedActor {
   readonly isSynced?: true | undefined;
   /** Set if the actor receives no more events. */
   readonly hasEnded?: true | undefined;
+  /** Set if the actor stands for a child instance. */
+  readonly link?: Link;
   readonly state?: PackedMachineState;
   readonly snapshot?: Packed;
 }

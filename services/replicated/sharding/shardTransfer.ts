@@ -8,7 +8,7 @@
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { capabilities } from '../../../actors/capabilities.js';
+import { capabilities, supports } from '../../../actors/capabilities.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import { minOf } from '../../../machines/arrays.js';
 import type {
@@ -20,6 +20,7 @@ import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { withoutClaim } from '../activities/activityClaims.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { ShardArrival } from '../changes/changeRing.js';
+import { isExtended } from '../messages/links.js';
 import { type Stored, toStored } from '../state/commandCodec.js';
 import { Receipts } from '../state/ids/receipts.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
@@ -148,12 +149,24 @@ function sectionsOf(
   return sections;
 }
 
-/** A group below feature level 7 would lose packed receipts, and it rejects this empty command. */
+/** Whether a group below feature level 7 would lose or misread data of the shards. */
+function hasNewerData(store: InstanceStore, { first, last }: Shards): boolean {
+  if (store.receipts.bytesOfShards(first, last) > 0) return true;
+  // The charts tell of parents, whose states would be costly to read.
+  if (supports(store.rules, 'instanceLinks') && store.charts?.hasLinks === true) return true;
+  for (let shard = first; shard <= last; shard++) {
+    for (const { parent, pause } of store.table.instancesOfShard(shard))
+      if (parent !== undefined || pause?.inbox.some(isExtended) === true) return true;
+  }
+  return store.outbox.messages((from) => first <= from && from <= last).some(isExtended);
+}
+
+/** Returns an empty command that a group below feature level 7 rejects. */
 export function prerequisiteOf(
-  { receipts }: InstanceStore,
-  { first, last }: Shards,
+  store: InstanceStore,
+  shards: Shards,
 ): MovePrerequisite<Stored<SystemCommand>> | undefined {
-  if (receipts.bytesOfShards(first, last) === 0) return undefined;
+  if (!hasNewerData(store, shards)) return undefined;
   return {
     command: toStored({ kind: 'expireIds', keptMs: 0, count: 0 }),
     isUnmet: (error) =>

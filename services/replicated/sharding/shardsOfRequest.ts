@@ -16,7 +16,8 @@ export function shardOf(machine: string, key: string): number {
  */
 export function shardsOfRequest(request: unknown): readonly number[] {
   const command = fromStored(request) as SystemCommand | undefined;
-  if (command?.kind === 'deliver' && Array.isArray(command.messages)) {
+  const isDelivery = command?.kind === 'deliver' || command?.kind === 'deliverExtended';
+  if (isDelivery && Array.isArray(command.messages)) {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }
   if (command?.kind === 'batch' && Array.isArray(command.commands)) {

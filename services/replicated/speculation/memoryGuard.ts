@@ -139,7 +139,9 @@ export class MemoryGuard {
       return true;
     }
     const isNew = base.text === '';
-    const growth = sizeOf(draft) - sizeOf(stored ?? base);
+    // A draft lacks the link to a parent, which no step changes.
+    const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
+    const growth = sizeOf(next) - sizeOf(stored ?? base);
     const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
     const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
     // The step of a message takes one message out of the backlog.
@@ -156,7 +158,7 @@ export class MemoryGuard {
     }
     // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
     const request = this.#requestFor([machine, from, to].join(), address, store);
-    if (this.#loans!.admitStep(request, draft, addsToBacklog ? sentBytes : 0)) return true;
+    if (this.#loans!.admitStep(request, next, addsToBacklog ? sentBytes : 0)) return true;
     this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
     return false;
   }

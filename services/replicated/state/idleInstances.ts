@@ -36,7 +36,7 @@ export class IdleInstance implements Instance {
   };
 
   constructor(instance: Instance, stored: StoredText, label: string) {
-    const { failure, reason, pause } = instance;
+    const { failure, reason, pause, parent } = instance;
     this.address = instance.address;
     this.version = instance.version;
     this.timers = instance.timers;
@@ -49,6 +49,7 @@ export class IdleInstance implements Instance {
     Object.defineProperty(this, 'text', IdleInstance.#textProperty);
     if (failure !== undefined || pause !== undefined)
       Object.assign(this, { failure, reason, pause });
+    if (parent !== undefined) Object.assign(this, { parent });
   }
 
   get stored(): StoredText {

@@ -5,6 +5,7 @@
 import { encoder } from '../../../actors/wire/utf8.js';
 import type { ErrorDescription, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
+import type { Link } from '../packing/packedState.js';
 
 /** A timer that sends a delayed event, or removes a finished instance. */
 export interface Timer {
@@ -94,6 +95,11 @@ export interface InstanceFailure {
   readonly fallbacks?: readonly number[] | undefined;
   /** The version of the machines that has made the event. Default: that of the instance. */
   readonly from?: number | undefined;
+  /**
+   * Set if `event` is the error of a child instance. If the machine still does not handle it,
+   * `retry` waits for the child's repair, or sends this message to start the child.
+   */
+  readonly onRetry?: 'wait' | Message;
   readonly timers: readonly Timer[];
   /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];
@@ -108,7 +114,10 @@ export interface Message {
   readonly event: string;
   /** Set if the message is a bounce: it tells a sender that its message was rejected. */
   readonly isBounce?: true;
-  /** Set if the bounce is parked. `from` then equals `to`. */
+  readonly link?: { readonly kind: 'start' | 'event' | 'cancel' | 'outcome'; readonly id: string };
+  /** Set if the message must be returned if its receiver does not exist. */
+  readonly create?: false;
+  /** Set if the message is parked. `from` then equals `to`. */
   readonly isParked?: true;
   /** The child that sent the original message, and its ancestors. Absent for the root. */
   readonly senders?: readonly number[];
@@ -148,6 +157,8 @@ export interface Instance {
   readonly reason?: Packed | undefined;
   /** Set while an operator has paused the instance; see `admin/pausing.ts`. */
   readonly pause?: Pause | undefined;
+  /** Set if another instance has invoked this one. */
+  readonly parent?: Link | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
   /** The layout of the chart that the instance follows; see `storedCharts.ts`. */
@@ -252,6 +263,7 @@ class PlainInstance implements Instance {
   declare readonly release: number;
   declare readonly digest: StateDigest;
   declare readonly layout?: string;
+  declare readonly parent?: Link;
 
   constructor(fields: Omit<Instance, 'digest'>, digest: StateDigest) {
     this.address = fields.address;
@@ -262,6 +274,7 @@ class PlainInstance implements Instance {
     this.release = fields.release;
     this.digest = digest;
     if (fields.layout !== undefined) this.layout = fields.layout;
+    if (fields.parent !== undefined) this.parent = fields.parent;
   }
 }
 
@@ -278,9 +291,10 @@ export function createInstance(
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
-  const { address, version, timers, activities, failure, pause, release, layout } = instance;
+  const { address, version, timers, activities, failure, pause, parent, release, layout } =
+    instance;
   const isOriginal = release === 1 && layout === undefined;
-  if (isOriginal && timers.length + activities.length === 0 && !failure && !pause) {
+  if (isOriginal && timers.length + activities.length === 0 && !failure && !pause && !parent) {
     return `[${JSON.stringify(address)},${version}]`;
   }
   // JSON omits the fields that are undefined.
@@ -291,6 +305,7 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
     activities: activities.length === 0 ? undefined : activities,
     failure,
     pause,
+    parent,
   };
   const metadataJson = `,${JSON.stringify(metadata)}`;
   return `[${JSON.stringify(address)},${version}${metadataJson}]`;

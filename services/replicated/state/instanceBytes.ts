@@ -11,6 +11,9 @@ export const bytesPerCharacter = 2;
 /** The memory of an instance's objects and index entries, and that of a timer or an activity. */
 const [instanceOverheadBytes, itemBytes] = [340, 380];
 
+/** The memory of a child's link to its parent, without the address. */
+const linkBytes = 140;
+
 const jsonLengths = new WeakMap<object, number>();
 
 /** Returns all the memory that an instance takes once it is idle. It may encode the state. */
@@ -36,11 +39,19 @@ export function heapBytesOf(instance: SizedInstance | undefined): number {
   return recordBytesOf(instance) + (isShort ? instance.text.length : 0);
 }
 
-function recordBytesOf({ address, timers, activities, failure, pause }: SizedInstance): number {
+function recordBytesOf({
+  address,
+  timers,
+  activities,
+  failure,
+  pause,
+  parent,
+}: SizedInstance): number {
   let bytes = instanceOverheadBytes + address.length;
   for (const timer of timers) bytes += itemBytesOf(timer);
   for (const activity of activities) bytes += itemBytesOf(activity);
   if (failure !== undefined) bytes += itemBytes + jsonBytesOf(failure);
+  if (parent !== undefined) bytes += linkBytes + parent.address.length;
   return bytes + inboxBytesOf(pause);
 }
 

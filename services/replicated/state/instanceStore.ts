@@ -468,7 +468,8 @@ export class InstanceStore {
 
   get #objectBytes(): number {
     const indexBytes = this.fieldIndex?.bytes ?? 0;
-    return this.#instanceHeapBytes + indexBytes + bytesPerCharacter * this.outbox.length;
+    const { length, parkedLength } = this.outbox;
+    return this.#instanceHeapBytes + indexBytes + bytesPerCharacter * (length + parkedLength);
   }
 
   get instanceCount(): number {
@@ -531,11 +532,15 @@ export class InstanceStore {
       failure,
       reason,
       pause,
+      parent: next.parent,
       release,
       layout,
     };
     const isKnown =
-      known?.version === version && known.release === release && known.pause === pause;
+      known?.version === version &&
+      known.release === release &&
+      known.pause === pause &&
+      known.parent === next.parent;
     const instance = isKnown ? known : createInstance(fields);
     this.put(instance);
     return instance;

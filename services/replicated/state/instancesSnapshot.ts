@@ -289,6 +289,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
     activities = emptyList,
     failure,
     pause,
+    parent,
     layout,
   } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
@@ -301,7 +302,7 @@ function parseInstance(json: string, text: string): Omit<Instance, 'digest'> {
   ) {
     throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
-  const fields = { address, version, text, release, timers, activities, pause, layout };
+  const fields = { address, version, text, release, timers, activities, pause, parent, layout };
   return hasFailed ? { ...fields, failure, reason: reason as Packed } : fields;
 }
 

@@ -10,8 +10,8 @@
  * number that it has applied from each channel, and skips messages up to that number. Waiting
  * messages move with the sender's shard, and the remembered numbers with the receiver's.
  *
- * A bounce for a failed instance is parked: it waits outside the channels, in that instance's
- * shard, until the instance is resumed or removed.
+ * A bounce or the end of a link is parked if its receiver has failed: it waits outside the
+ * channels, in that instance's shard, until the instance is resumed or removed.
  *
  * Invariant: the receiver applies each channel's messages once and in order.
  */
@@ -84,6 +84,8 @@ export class Outbox {
   readonly #base: Outbox | undefined;
   #length: number;
   #hash: number;
+  /** The total length of the parked messages. A view has only the difference from its base. */
+  parkedLength = 0;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -154,6 +156,7 @@ export class Outbox {
   /** Removes and returns the parked bounces of an instance, oldest first. */
   unpark(address: string): readonly Message[] {
     const bounces = this.#parkedFor(address);
+    for (const bounce of bounces) this.parkedLength -= lengthOf(bounce);
     if (this.#base === undefined) this.#parked.delete(address);
     else this.#parked.set(address, []);
     return bounces.map(({ isParked: _isParked, number: _number, ...bounce }) => bounce);
@@ -168,6 +171,7 @@ export class Outbox {
     if (message.isParked === true) {
       const bounces = this.#parkedFor(message.to);
       bounces.push(message);
+      this.parkedLength += lengthOf(message);
       this.#parked.set(message.to, bounces);
       return;
     }
@@ -278,7 +282,7 @@ export class Outbox {
 
   drop(isDropped: (shard: number) => boolean): void {
     for (const address of this.#parked.keys()) {
-      if (isDropped(shardOfAddress(address))) this.#parked.delete(address);
+      if (isDropped(shardOfAddress(address))) this.unpark(address);
     }
     for (const watermark of watermarksOf(this.messages(isDropped))) this.confirm(watermark);
     for (const [from, to] of this.watermarks(isDropped)) {

@@ -14,6 +14,8 @@ export interface ChartSkeleton {
   readonly config: object;
   /** The logic of the children. A number stands for the enclosing chart at that depth. */
   readonly actors: Readonly<Record<string, ChartSkeleton | 'reducer' | 'activity' | number>>;
+  /** The logic of `instance()`. For release 0.5.0, `actors` lists it as a reducer. */
+  readonly links?: readonly string[];
   /** The named delays that are numbers. */
   readonly delays?: Readonly<Record<string, number>>;
   /** The types of the events that some state handles. */
@@ -96,6 +98,13 @@ export class StoredCharts implements Catalog {
     this.storedNames = new Map(charts.map(({ name, publicName }) => [publicName, name]));
     this.#defaults = new Map(packed.defaults);
     this.#areDefaultsActive = charts.every((it) => this.#defaults.get(it.name) === it.layout);
+  }
+
+  /** Whether any of the charts invokes other instances. */
+  get hasLinks(): boolean {
+    const has = ({ links, actors }: ChartSkeleton): boolean =>
+      links !== undefined || Object.values(actors).some((it) => typeof it === 'object' && has(it));
+    return [...this.machines.values(), ...this.packed.earlier].some((it) => has(it.skeleton));
   }
 
   /** Returns the first charts of a group. `isInUse` says that its instances already follow them. */

@@ -32,6 +32,7 @@ import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
 import { noActor } from '../failure.js';
 import { endActor, type MachineRelease } from '../machineVersions.js';
+import { cancellationsBetween } from '../messages/links.js';
 import { copyJson, type Packed } from '../packing/pack.js';
 import {
   type PackedActor,
@@ -215,12 +216,14 @@ class InstanceUpgrade {
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const result = inSandbox(options.stepContext, salt, invoke, options.semantics.enterSandbox);
     if (result.state.status === 'error') throw new Error('a new invocation fails at its start');
-    return applyStep(base, result, release, options);
+    const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
+    return applyStep(base, { ...result, emitted }, release, options);
   }
 
   #finalDraft(): ComputedDraft {
     const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
-    const noEffects = { emitted: [], timers: [], kept: [], started: [], effects: [] };
+    const emitted = this.#oldState.status === 'done' ? [] : cancellationsBetween(this.#oldState);
+    const noEffects = { emitted, timers: [], kept: [], started: [], effects: [] };
     const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
     const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);
     if (!this.#timers.some(({ event }) => event === undefined)) return draft;

@@ -106,6 +106,8 @@ function keepsAll(edit: Edit): boolean {
 function keepsLogic(edit: Edit, src: string): boolean {
   const [old, next] = edit.map(({ actors }) => actors[src]);
   const [oldSite, site] = edit.map((skeleton) => inlineSitesIn(skeleton).get(src));
+  const [wasLink, isLink] = edit.map(({ links = [] }) => links.includes(src));
+  if (wasLink !== isLink) return false;
   // A number stands for an enclosing chart, in any of its states.
   if (!isSame(oldSite, site) || typeof old === 'number') return false;
   return typeof old === 'object' && typeof next === 'object' ? keepsAll([old, next]) : old === next;

@@ -5,6 +5,7 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { defaultInvokeId } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
+import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packing/childLogic.js';
 import { inlineSitesIn } from '../state/codeIdentity.js';
 import { digestOf, formatDigest } from '../state/instance.js';
@@ -38,6 +39,8 @@ export function inlineSitesOf(machine: AnyStateMachine): Sites {
 }
 
 export function hashOfLogic(logic: AnyActorLogic): string {
+  const link = linkDefinitionOf(logic);
+  if (link !== undefined) return hashOfText(textOf(link));
   const text = isMachine(logic)
     ? JSON.stringify([logic.id, Object.keys(logic.states).sort()])
     : String((activityDefinitionOf(logic)?.work ?? logic?.config) as unknown);

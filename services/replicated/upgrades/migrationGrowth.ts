@@ -10,7 +10,7 @@ const toleratedFraction = 1 / 32;
 
 /** `adapted` is undefined for an instance that the migration drops. */
 export function growthOf(instance: SizedInstance, adapted: SizedInstance | undefined): MemorySize {
-  const after = adapted && { ...adapted, pause: instance.pause };
+  const after = adapted && { ...adapted, pause: instance.pause, parent: instance.parent };
   return {
     bytes: bytesOf(after) - bytesOf(instance),
     heapBytes: heapBytesOf(after) - heapBytesOf(instance),

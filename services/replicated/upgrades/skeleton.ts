@@ -19,6 +19,7 @@ import {
 } from '../../../machines/xstateInternals.js';
 import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
+import { linkDefinitionOf, instance as linkLogic } from '../messages/instanceLogic.js';
 import { childLogicsOf, isMachine } from '../packing/childLogic.js';
 import { activityKeyOf, activityKeysOf } from '../state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';
@@ -92,11 +93,12 @@ export function storedChartOf(
   publicName: string,
   skeleton: ChartSkeleton,
 ): StoredChart {
-  const layoutOf = ({ config, delays, actors, inline }: ChartSkeleton): unknown => [
+  const layoutOf = ({ config, delays, actors, inline, links }: ChartSkeleton): unknown => [
     config,
     delays,
     Object.entries(actors).map(([src, it]) => [src, typeof it === 'object' ? layoutOf(it) : it]),
     ...(inline ? [inline] : []),
+    ...(links ?? []),
   ];
   return { name, publicName, layout: hashOf(layoutOf(skeleton)), skeleton };
 }
@@ -135,8 +137,11 @@ function skeletonOf(
       if (logic === undefined) return [];
       if (path.includes(logic)) return [[name, path.indexOf(logic)]];
       if (isMachine(logic)) return [[name, skeletonOf(logic, path, transitions)]];
-      return [[name, logicKindOf(logic) === 'reducer' ? 'reducer' : 'activity']];
+      return [[name, ['reducer', 'link'].includes(logicKindOf(logic)) ? 'reducer' : 'activity']];
     },
+  );
+  const links = [...childLogicsOf(machine)].flatMap(([name, logic]) =>
+    linkDefinitionOf(logic) ? name : [],
   );
   const delays = Object.entries(implementationsOf(machine).delays).filter(([, ms]) =>
     Number.isFinite(ms),
@@ -147,6 +152,7 @@ function skeletonOf(
     delays: Object.fromEntries(delays) as Record<string, number>,
     events: [...events],
     ...storedSitesOf(machine),
+    ...(links.length > 0 && { links }),
   };
 }
 
@@ -205,7 +211,8 @@ function machineOf(
   restoreInlineSites(machine, skeleton);
   const path = [...ancestors, machine];
   for (const [name, logic] of Object.entries(skeleton.actors)) {
-    if (logic === 'reducer') actors[name] = fromTransition((state) => state, undefined);
+    if (skeleton.links?.includes(name)) actors[name] = linkLogic('placeholder');
+    else if (logic === 'reducer') actors[name] = fromTransition((state) => state, undefined);
     else if (logic === 'activity') actors[name] = fromPromise(async () => {});
     else actors[name] = typeof logic === 'number' ? path[logic]! : machineOf(logic, path);
   }

@@ -16,6 +16,7 @@ import {
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
+import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
@@ -43,9 +44,12 @@ export function needsActorSystem(machine: AnyStateMachine): boolean {
 }
 
 /** Classifies actor logic. Non-machine logic has side effects if it has a `start` function. */
-export function logicKindOf(logic: AnyActorLogic): 'machine' | 'reducer' | 'activity' | 'effect' {
+export function logicKindOf(
+  logic: AnyActorLogic,
+): 'machine' | 'reducer' | 'activity' | 'effect' | 'link' {
   if (isMachine(logic)) return 'machine';
   if (activityDefinitionOf(logic) !== undefined) return 'activity';
+  if (linkDefinitionOf(logic) !== undefined) return 'link';
   return logic.start === undefined ? 'reducer' : 'effect';
 }
 

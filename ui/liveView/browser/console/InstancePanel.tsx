@@ -3,6 +3,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { waitTexts } from '../../../../services/operations/admin/activityWaits.js';
 import type {
   InstanceDescription,
+  InstanceName,
   MachineSummary,
 } from '../../../../services/operations/admin/actorAdmin.js';
 import { eventText, stateText } from '../../statePaths.js';
@@ -103,10 +104,18 @@ function Section(props: { title: string; note?: string; children: ComponentChild
   );
 }
 
+function linkTo({ machine, key }: InstanceName): JSX.Element {
+  return (
+    <a href={hashOf({ machine, key })}>
+      {machine} {key}
+    </a>
+  );
+}
+
 type Row = readonly [name: string, text: ComponentChildren];
 
 function PendingWork(instance: InstanceDescription): JSX.Element {
-  const { activities, timers, children, messages } = instance;
+  const { activities, timers, parent, children, messages } = instance;
   const lists: Readonly<Record<string, readonly Row[]>> = {
     Activities: activities.map(
       ({ source, phase, attempt, nextRetryAtMs, lastError, worker, waitsFor }) => [
@@ -121,9 +130,11 @@ function PendingWork(instance: InstanceDescription): JSX.Element {
       event === undefined ? 'removal' : eventText(event.type),
       `due at ${timeText(dueAtMs)}${to === undefined ? '' : `, for ${to}`}`,
     ]),
-    Children: children.map(({ path, status, value, context }) => [
+    Parent: parent === undefined ? [] : [['invoked by', linkTo(parent)]],
+    Children: children.map(({ path, status, value, context, instance: name }) => [
       path,
       <>
+        {name && <>{linkTo(name)}, </>}
         {value === undefined ? status : `${stateText(value)} (${status})`}
         {context !== undefined && <pre>{jsonText(context)}</pre>}
       </>,
@@ -134,11 +145,7 @@ function PendingWork(instance: InstanceDescription): JSX.Element {
       return [
         event.type,
         <>
-          {isOutgoing ? 'to' : 'from'}{' '}
-          <a href={hashOf(other)}>
-            {other.machine} {other.key}
-          </a>
-          , since {timeText(sinceMs)}
+          {isOutgoing ? 'to' : 'from'} {linkTo(other)}, since {timeText(sinceMs)}
         </>,
       ];
     }),

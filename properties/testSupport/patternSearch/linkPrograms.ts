@@ -1,0 +1,317 @@
+/**
+ * Programs of the search `actors`: parents spawn and stop child instances in two groups. Meanwhile
+ * both sides fail, pause and are forgotten, shards move, and a deploy changes the unit of payloads.
+ */
+import { assign, createMachine, enqueueActions, raise } from 'xstate';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { instance } from '../../../services/replicated/messages/instanceLogic.js';
+import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
+import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
+import { parseAddress } from '../../../services/replicated/state/instance.js';
+import { Violated } from '../actorSearch/clientWorld.js';
+import { overrideLimits } from '../actorSearch/limitOverrides.js';
+import { groupNames, MachineCluster } from '../deploySearch/machineCluster.js';
+import { Dice } from '../runs/dice.js';
+
+export const linkLaws = {
+  /** A parent gets one outcome for each child that it has not stopped, and it is that child's. */
+  outcomes: 'Children Report Once',
+  /** A child is cancelled if, and only if, its parent has stopped it or is gone. */
+  cancellations: 'Stopped Children Are Told',
+  /** A message with `create: false` returns instead of creating its receiver. */
+  missing: 'Messages Need Not Create',
+} as const;
+
+/** `waits`: until its parent sends `finish`. `collides`: its key is that of another instance. */
+const jobKinds = [
+  'ends',
+  'ends',
+  'endsAtOnce',
+  'waits',
+  'waits',
+  'fails',
+  'throws',
+  'collides',
+] as const;
+const parentKeys = ['a', 'b', 'c'];
+
+interface Job {
+  readonly id: string;
+  readonly kind: (typeof jobKinds)[number];
+  readonly parent: string;
+  readonly ms: number;
+  /** The outcomes that the faults of the run explain. */
+  readonly expected: Set<string>;
+}
+
+const codes: Partial<Record<Job['kind'], string>> = {
+  fails: 'INSTANCE_FAILED',
+  throws: 'INSTANCE_FAILED',
+  collides: 'INSTANCE_EXISTS',
+};
+
+/** Each payload names the version that it is meant for. */
+function linkMachines(version: number, isBroken: () => boolean): Replicated<any> {
+  const crash: any = assign(() => {
+    if (isBroken()) throw new Error('broken');
+    return {};
+  });
+  const child = createMachine({
+    context({ input }: any) {
+      if (input.kind === 'throws') throw new Error('bad input');
+      return { ...input, isConverted: input.version === version };
+    },
+    initial: 'working',
+    on: { '@cancelled': '.cleaning' },
+    states: {
+      working: {
+        entry: raise({ type: 'due' }, { delay: ({ context }) => context.ms }),
+        always: { guard: ({ context }) => context.kind === 'endsAtOnce', target: 'done' },
+        on: {
+          finish: 'done',
+          due: [
+            { guard: ({ context }) => context.kind === 'ends', target: 'done' },
+            { guard: ({ context }) => context.kind === 'fails', target: 'done', actions: crash },
+          ],
+        },
+      },
+      cleaning: { after: { 20: 'cancelled' } },
+      cancelled: { type: 'final' },
+      done: { type: 'final' },
+    },
+    output: ({ context }) => ({ id: context.isConverted ? context.id : 'old input', version }),
+  });
+  const close = (outcomeOf: (event: any) => string): any => ({
+    actions: enqueueActions(({ context, event, enqueue }: any) => {
+      const { actorId: id } = event;
+      enqueue.assign({ jobs: { ...context.jobs, [id]: [...context.jobs[id], outcomeOf(event)] } });
+      enqueue.stopChild(id);
+    }),
+  });
+  const isOpen = ({ context, event }: any): boolean => context.jobs[event.actorId]?.length === 0;
+  const job = instance('child', ({ input }) => (input.kind === 'collides' ? 'taken' : input.id));
+  const parent = createMachine(
+    {
+      context: { jobs: {}, unreturned: 0 },
+      on: {
+        spawn: {
+          actions: enqueueActions(({ context, event: { job: input }, enqueue }: any) => {
+            enqueue.assign({ jobs: { ...context.jobs, [input.id]: [] } });
+            enqueue.spawnChild('job', { id: input.id, input: { ...input, version } });
+          }),
+        },
+        stop: { guard: isOpen, ...close(() => 'stopped') },
+        finish: {
+          guard: isOpen,
+          actions: enqueueActions(({ event, enqueue }: any) =>
+            enqueue.sendTo(event.actorId, event),
+          ),
+        },
+        'xstate.done.actor.*': close(({ output }) =>
+          output.version === version ? output.id : 'old output',
+        ),
+        'xstate.error.actor.*': close(({ error }) => error.code),
+        break: { actions: raise({ type: 'crash' }, { delay: 1 }) },
+        crash: { actions: crash },
+        probe: {
+          actions: [
+            assign({ unreturned: ({ context }) => context.unreturned + 1 }),
+            sendToInstance(
+              'parent',
+              ({ event }: any) => event.actorId,
+              { type: 'ping' },
+              { create: false },
+            ),
+          ],
+        },
+        '@undelivered': {
+          guard: ({ event }: any) => event.event.type === 'ping' && event.reason === 'missing',
+          actions: assign({ unreturned: ({ context }) => context.unreturned - 1 }),
+        },
+      },
+    },
+    { actors: { job } },
+  );
+  const convert = (old: any): object => ({ ...old, version: old.version + 1 });
+  const migratePayloads = {
+    child: { input: convert },
+    parent: { actors: { job: { output: convert } } },
+  };
+  const options = { version, finalKeptMs: 3_600_000, stepTimeoutMs: Infinity };
+  return replicate({ parent, child }, { ...options, ...(version > 1 && { migratePayloads }) });
+}
+
+/** Resolves with a description of the run's failure. Adds the outcomes that it met to `reached`. */
+export function playLinks(seed: number, reached = new Set<string>()): Promise<string | undefined> {
+  const restoreLimits = overrideLimits(seed % 3 === 0 ? { workPerEntryMax: 1_000 } : {});
+  return new LinkRun(seed, reached).play().finally(restoreLimits);
+}
+
+class LinkRun {
+  readonly #dice: Dice;
+  readonly #reached: Set<string>;
+  readonly #cluster: MachineCluster;
+  readonly #connection: ReturnType<MachineCluster['connect']>;
+  readonly #admin: ReturnType<typeof actorAdmin>;
+  readonly #code = [1, 2].map((version) => linkMachines(version, () => this.#isBroken));
+  readonly #upgraded = new Set<number>();
+  readonly #jobs: Job[] = [];
+  readonly #pending: Promise<unknown>[] = [];
+  readonly #forgottenParents = new Set<string>();
+  #isBroken = true;
+
+  constructor(seed: number, reached: Set<string>) {
+    const dice = (this.#dice = new Dice(seed));
+    this.#reached = reached;
+    const isSplit = !dice.oneIn(3);
+    this.#cluster = new MachineCluster({
+      seed,
+      servers: isSplit ? 1 : 3,
+      isSplit,
+      abstractLog: !dice.oneIn(10),
+      settings: { snapshotAfterEntries: 25, trailingEntriesMax: 5 },
+      codeOf: (process) => this.#code[Number(this.#upgraded.has(process))]!,
+    });
+    this.#connection = this.#cluster.connect();
+    this.#admin = actorAdmin(this.#connection);
+  }
+
+  play(): Promise<string | undefined> {
+    const [cluster, dice] = [this.#cluster, this.#dice];
+    return cluster.run(linkLaws.outcomes, async () => {
+      const input = { kind: 'waits', ms: 0 };
+      await this.#code[0]!.actor(this.#connection, 'child', 'taken').start({ input });
+      const isDeploy = dice.oneIn(2);
+      for (const process of dice.subset(3, 3, [0, 1, 2])) {
+        for (let count = dice.between(5, 15); count > 0; count--) await this.#act();
+        if (!cluster.processes.includes(process)) continue;
+        if (isDeploy) this.#upgraded.add(process);
+        await cluster.restart(process, dice.pick([5, 300]));
+      }
+      await Promise.all(this.#pending);
+      this.#isBroken = false;
+      await cluster.until(linkLaws.outcomes, () => this.#finish());
+      await cluster.until(linkLaws.cancellations, () => this.#findActiveChild());
+      await cluster.until(linkLaws.missing, () => this.#findLostProbe());
+      this.#check();
+    });
+  }
+
+  async #act(): Promise<void> {
+    const [cluster, dice] = [this.#cluster, this.#dice];
+    if (this.#jobs.length === 0 || dice.oneIn(2)) this.#spawn();
+    const [job, group] = [dice.pick(this.#jobs.slice(-4)), dice.pick(groupNames)];
+    const [child, parent] = [
+      { machine: 'child', key: job.id },
+      { machine: 'parent', key: job.parent },
+    ];
+    const either = dice.pick([child, parent]);
+    const actions = {
+      send: () =>
+        this.#send(job.parent, { type: dice.pick(['finish', 'probe', 'break']), actorId: job.id }),
+      stop: () => {
+        job.expected.add('stopped');
+        return this.#send(job.parent, { type: 'stop', actorId: job.id });
+      },
+      forget: () => {
+        if (either === child) job.expected.add('INSTANCE_FORGOTTEN');
+        else this.#forgottenParents.add(job.parent);
+        return this.#admin.forget(either);
+      },
+      pause: () => this.#admin.pause(either),
+      resume: () => this.#admin.resume(parent),
+      move: async () => cluster.move(shardOf(either.machine, either.key), group),
+      cutOff: () => cluster.sleep(400).then(cluster.cutOff(group)),
+    };
+    await cluster.sleep(dice.pick([0, 10, 50]));
+    this.#pending.push(
+      dice
+        .pick<() => Promise<unknown>>([...Object.values(actions), actions.send])()
+        .catch(String),
+    );
+    await cluster.sleep(dice.pick([0, 10, 100]));
+  }
+
+  #spawn(): void {
+    const dice = this.#dice;
+    const job = {
+      id: `job${this.#jobs.length}`,
+      kind: dice.pick(jobKinds),
+      ms: dice.pick([1, 100, 800]),
+    };
+    const expected = new Set([codes[job.kind] ?? job.id]);
+    // It may get `finish`, or the repair, before it fails.
+    if (job.kind === 'fails') expected.add(job.id);
+    const parent = dice.pick(parentKeys);
+    this.#jobs.push({ ...job, parent, expected });
+    this.#pending.push(this.#send(parent, { type: 'spawn', job }));
+  }
+
+  #send(key: string, event: any): Promise<unknown> {
+    return this.#code[0]!.actor(this.#connection, 'parent', key).execute(event).catch(String);
+  }
+
+  #instancesOf(machine: string) {
+    return groupNames
+      .flatMap((group) => [...this.#cluster.storeOf(group).table.instances()])
+      .map((it) => ({ ...it, name: parseAddress(it.address), state: JSON.parse(it.text) }))
+      .filter(({ name }) => name.machine === machine);
+  }
+
+  /** Repairs all instances, and lets the waiting children end. Returns what is still open. */
+  async #finish(): Promise<string | undefined> {
+    let problem = this.#cluster.unfinishedMove;
+    for (const { name, pause, failure } of ['child', 'parent'].flatMap((it) =>
+      this.#instancesOf(it),
+    )) {
+      if (pause === undefined && failure === undefined) continue;
+      problem = `${name.key} cannot be repaired`;
+      await this.#admin[pause ? 'resume' : 'retry'](name).catch(String);
+    }
+    for (const { name, state } of this.#instancesOf('parent')) {
+      for (const { id, kind } of this.#jobs.filter(
+        (it) => state.context.jobs[it.id]?.length === 0,
+      )) {
+        problem = `${name.key} has no outcome of ${id}, which ${kind}`;
+        if (kind === 'waits') await this.#send(name.key, { type: 'finish', actorId: id });
+      }
+    }
+    return problem;
+  }
+
+  #findActiveChild(): string | undefined {
+    const child = this.#instancesOf('child').find(
+      ({ name, state }) => (state.status === 'active') !== (name.key === 'taken'),
+    );
+    return child && `${child.address} is in ${child.state.value}`;
+  }
+
+  #findLostProbe(): string | undefined {
+    const parent = this.#instancesOf('parent').find(
+      ({ name, state }) => state.context.unreturned > 0 || !parentKeys.includes(name.key),
+    );
+    return parent && `${parent.address} has ${parent.text}`;
+  }
+
+  #check(): void {
+    const outcomes = Object.assign(
+      {},
+      ...this.#instancesOf('parent').map((it) => it.state.context.jobs),
+    );
+    const children = this.#instancesOf('child');
+    for (const { id, kind, parent, expected } of this.#jobs) {
+      const outcome: string | undefined = outcomes[id]?.join();
+      if (outcome !== undefined && !expected.has(outcome))
+        throw new Violated(linkLaws.outcomes, `${id}, which ${kind}, has the outcome ${outcome}`);
+      this.#reached.add(outcome === id ? 'output' : (outcome ?? 'none'));
+      if (children.find(({ name }) => name.key === id)?.state.value !== 'cancelled') continue;
+      this.#reached.add('cancelled');
+      if (outcome === undefined ? !this.#forgottenParents.has(parent) : outcome !== 'stopped')
+        throw new Violated(
+          linkLaws.cancellations,
+          `${id} was cancelled, and has the outcome ${outcome}`,
+        );
+    }
+  }
+}

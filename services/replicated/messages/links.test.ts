@@ -1,0 +1,272 @@
+import { describe, expect, it } from 'vitest';
+import { assign, createActor, createMachine, sendTo, spawnChild, toPromise } from 'xstate';
+import { activity } from '../activities/activity.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
+import { replicate } from '../replicate.js';
+import { atLevel } from '../testSupport/atLevel.fixture.js';
+import { Deployment } from '../testSupport/deployment.fixture.js';
+import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { instance } from './instanceLogic.js';
+import { sendToInstance } from './sendToInstance.js';
+
+const note: any = assign(({ context, event }: any) => ({
+  seen: [...context.seen, event.error ?? event.reason ?? event.output],
+}));
+
+/** Starts the parent `p`, which invokes the child `c` after the event `go`. */
+async function start(invoke: object = {}, level?: number) {
+  const broken = new Set<string>();
+  const check = (name: string) => {
+    if (broken.has(name)) throw Object.assign(new Error('broken'), { code: 'BROKEN', name });
+    return true;
+  };
+  const child = createMachine({
+    context: ({ input }: any) => ({ input, isValid: check('start') }),
+    initial: 'open',
+    on: { '@cancelled': '.cancelled' },
+    states: {
+      open: { on: { finish: 'closing' } },
+      closing: {
+        after: { 1: { actions: assign({ isValid: () => check('child') }), target: 'closed' } },
+      },
+      cancelled: {},
+      closed: { type: 'final' },
+    },
+    output: ({ context, self }) => (context.input === 'self' ? self : context.input),
+  });
+  const parentWith = (changes: object | undefined) => {
+    const src = instance('child', 'c');
+    const ended = { target: 'idle', actions: note };
+    return createMachine({
+      context: { seen: [] },
+      initial: 'idle',
+      on: {
+        '@undelivered': { actions: note },
+        end: '.over',
+        ping: { actions: sendToInstance('child', 'c', { type: 'finish' }, { create: false }) },
+        spawn: { actions: spawnChild(instance('child'), { id: 'same' }) },
+      },
+      states: {
+        idle: { on: { go: 'waiting' } },
+        waiting: {
+          invoke: changes
+            ? { id: 'job', src, input: new Set([1n]), onDone: ended, onError: ended, ...changes }
+            : [],
+          after: { 60: { guard: () => check('parent') } },
+          on: { leave: 'idle', finish: { actions: sendTo('job', { type: 'finish' }) } },
+        },
+        over: { type: 'final' },
+      },
+    } as never);
+  };
+  const machines = replicate({ parent: parentWith(invoke), child });
+  const deployment = new Deployment(level ? atLevel(level, machines) : machines, 1);
+  const admin = actorAdmin(deployment.connection);
+  const nameOf = (key: string) => ({ machine: key === 'p' ? 'parent' : 'child', key });
+  const logicOf = (key: string): any =>
+    machines.actor(deployment.connection, nameOf(key).machine as never, key);
+  const show = async (key: string) => (await deployment.settle(admin.describe(nameOf(key))))!;
+  return {
+    broken,
+    deployment,
+    show,
+    child,
+    parentWith,
+    /** Runs steps such as `p go`, which sends an event, and `retry c`. */
+    async run(...steps: string[]) {
+      for (const [first, second] of steps.map((step) => step.split(' ') as [string, string])) {
+        const isEvent = first.length === 1;
+        await deployment.settle(
+          isEvent
+            ? logicOf(first).execute({ type: second })
+            : admin[first as 'retry'](nameOf(second)),
+        );
+        await deployment.wait(100);
+      }
+    },
+    seen: async () => (await deployment.settle<any>(logicOf('p').read())).context.seen,
+    children: async () => (await deployment.settle(admin.list({ machine: 'child' }))).instances,
+  };
+}
+
+const output = new Set([1n]);
+
+describe('a child instance', () => {
+  it('gets its input and events, and its output arrives', async () => {
+    const { run, seen, show } = await start();
+    await run('p go');
+    expect((await show('p')).children).toMatchObject([
+      { instance: { machine: 'child', key: 'c' } },
+    ]);
+    expect((await show('c')).parent).toEqual({ machine: 'parent', key: 'p' });
+    await run('p finish', 'forget c');
+    expect(await seen()).toEqual([output]);
+  });
+
+  it.each([
+    [undefined, { key: 'c' }],
+    ['self', { sessionId: 'x:0' }],
+  ])('with the input %s gives the output %j', async (input, expected) => {
+    const { run, seen } = await start({ input });
+    await run('p go', 'p finish');
+    expect(await seen()).toEqual([expected]);
+  });
+
+  it.each([[['p leave']], [['p end']], [['forget p']], [['pause c', 'p leave', 'resume c']]])(
+    'is cancelled after %j',
+    async (steps) => {
+      const { run, show } = await start();
+      await run('p go', ...steps);
+      expect((await show('c')).value).toBe('cancelled');
+    },
+  );
+
+  it('gets a new key by default, and is cancelled even if another has taken its id', async () => {
+    const { run, children } = await start();
+    await run('p spawn', 'p spawn', 'p end');
+    const expected = { key: expect.stringMatching(/^p-\w{16}$/u), value: 'cancelled' };
+    expect(await children()).toMatchObject([expected, expected]);
+  });
+
+  it.each([
+    ['', ['c hello', 'p go'], 'INSTANCE_EXISTS', 'exists already'],
+    ['', ['c hello', 'pause c', 'p go'], 'INSTANCE_EXISTS', 'exists already'],
+    ['', ['p go', 'forget c'], 'INSTANCE_FORGOTTEN', 'was forgotten'],
+    ['start', ['p go'], 'INSTANCE_FAILED', 'cannot start: broken'],
+    ['child', ['p go', 'p finish'], 'INSTANCE_FAILED', 'has failed: broken'],
+  ])('with a broken "%s" reports once after %j: %s', async (name, steps, code, problem) => {
+    const { run, seen, broken } = await start();
+    broken.add(name);
+    await run(...steps);
+    broken.clear();
+    await run('retry c');
+    const cause = name && { cause: { name, message: 'broken', code: 'BROKEN' } };
+    const error = { name: 'Error', message: `child/c ${problem}`, machine: 'child', key: 'c' };
+    expect(await seen()).toEqual([{ ...error, code, ...cause }]);
+  });
+
+  it('does not report to a later parent with the same key', async () => {
+    let count = 0;
+    const { run, seen } = await start({ src: instance('child', () => 'cd'[count]!) });
+    await run('p go', 'pause c', 'forget p');
+    count++;
+    await run('p go', 'forget c');
+    expect(await seen()).toEqual([]);
+  });
+});
+
+describe('a parent', () => {
+  it.each([
+    ['parent', [], 'retry p'],
+    ['', ['pause p'], 'resume p'],
+  ])('with a broken "%s" and %j gets the output after %s', async (name, steps, repair) => {
+    const { run, seen, broken } = await start();
+    broken.add(name);
+    await run('p go', ...steps, 'c finish', 'forget c');
+    expect(await seen()).toEqual([]);
+    broken.clear();
+    await run(repair);
+    expect(await seen()).toEqual([output]);
+  });
+
+  it.each([
+    ['child', ['c finish'], ['retry c', 'retry p']],
+    ['child', ['c finish'], ['retry p', 'retry c']],
+    ['start', [], ['retry p', 'c finish']],
+  ])(
+    'without onError fails with a broken %s, %j, and goes on after %j',
+    async (name, steps, repairs) => {
+      const { run, seen, show, broken } = await start({ onError: undefined });
+      broken.add(name);
+      await run('p go', ...steps);
+      expect((await show('p')).failure).toMatchObject({ code: 'INSTANCE_FAILED' });
+      broken.clear();
+      await run(...repairs);
+      expect(await seen()).toEqual([output]);
+    },
+  );
+
+  it.each([
+    [{ src: instance('nobody') }, 'there is no machine nobody'],
+    [{ src: instance('child', () => 7 as never) }, 'but is of type number'],
+    [{ src: instance('child', 'k'.repeat(1_025)) }, 'but has 1025'],
+    [{ input: 'x'.repeat(300_000) }, 'the input of child/c has 300033 characters'],
+    [{ input: ({ self }: any) => self }, 'an actor reference cannot leave its instance'],
+  ])('rejects a wrong invocation (%#)', async (invoke, message) => {
+    const { run, children } = await start(invoke);
+    await expect(run('p go')).rejects.toThrow(message);
+    expect(await children()).toEqual([]);
+  });
+});
+
+describe('a deploy', () => {
+  it('cancels the child of a removed invocation, and starts that of an added one', async () => {
+    const { run, show, deployment, parentWith, child } = await start();
+    await run('p go');
+    await deployment.deploy(replicate({ parent: parentWith(undefined), child }));
+    expect((await show('c')).value).toBe('cancelled');
+    await deployment.deploy(
+      replicate({ parent: parentWith({ src: instance('child', 'd') }), child }),
+    );
+    expect((await show('d')).value).toBe('open');
+  });
+
+  it('keeps the link through renames of the invocation and of the machine', async () => {
+    const { run, seen, show, deployment, parentWith, child } = await start();
+    await run('p go');
+    const parent = parentWith({ src: instance('renamed', 'd') });
+    await deployment.deploy(
+      replicate({ parent, renamed: child }, { storedAs: { renamed: 'child' } }),
+    );
+    await run('p finish', 'p go');
+    expect((await show('p')).children[0]!.instance).toEqual({ machine: 'renamed', key: 'd' });
+    await run('p finish');
+    expect(await seen()).toEqual([output, output]);
+  });
+
+  it('is refused if an activity replaces a running child', async () => {
+    const { run, deployment, parentWith, child } = await start();
+    await run('p go');
+    await deployment.deploy(
+      replicate({ parent: parentWith({ src: activity(async () => {}) }), child }),
+    );
+    expect(deployment.leader.versions?.notReady).toMatch('another kind of logic');
+  });
+
+  it('is refused if it starts a child while the group is at an earlier level', async () => {
+    const { run, deployment, parentWith, child } = await start(null as never, 6);
+    await run('p go');
+    await deployment.deploy(atLevel(6, replicate({ parent: parentWith({}), child })));
+    expect(deployment.leader.versions?.notReady).toMatch('needs feature level 7');
+  });
+});
+
+it('a message with `create: false` returns unless its receiver exists', async () => {
+  const { run, seen, show } = await start();
+  await run('p ping');
+  expect(await show('c')).toBeNull();
+  await run('c hello', 'p ping');
+  expect([await seen(), (await show('c')).value]).toEqual([['missing'], 'closed']);
+});
+
+it('a group at an earlier level neither sends nor takes such messages', async () => {
+  const { run } = await start({}, 6);
+  for (const step of ['p go', 'p ping'])
+    await expect(run(step)).rejects.toMatchObject({
+      outcome: 'notDone',
+      message: expect.stringMatching('level 7'),
+    });
+  const log = new InstancesLog(createMachine({})).adoptNewestRules();
+  expect(() => log.apply({ duty: 'deliverExtended', messages: [] })).toThrow('earlier release');
+});
+
+it('wrong arguments, and use outside a cluster, get a clear message', async () => {
+  expect(() => instance(createMachine({}) as never)).toThrow('takes the name');
+  expect(() => instance('child', 7 as never)).toThrow('the key must be');
+  expect(() => sendToInstance('m', 'k', { type: 'a' }, { create: 0 as never })).toThrow(
+    'true or false',
+  );
+  await expect(toPromise(createActor(instance('child')).start())).rejects.toThrow(
+    'only in a cluster',
+  );
+});
