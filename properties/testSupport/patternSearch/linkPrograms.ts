@@ -138,7 +138,8 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
     child: { input: convert },
     parent: { actors: { job: { output: convert } } },
   };
-  const options = { version, finalKeptMs: 3_600_000, stepTimeoutMs: Infinity };
+  // A message may return to a parent that is forgotten, which the default listener would print.
+  const options = { version, finalKeptMs: 3_600_000, stepTimeoutMs: Infinity, onActionError() {} };
   return replicate({ parent, child }, { ...options, ...(version > 1 && { migratePayloads }) });
 }
 

@@ -11,6 +11,9 @@ import { resolveAddress } from '../state/instanceCommand.js';
 import { activityDelivery, type Delivery, madeBy } from '../stepResult.js';
 import type { CoreParts } from './timers.js';
 
+/** A parent's step rebuilds an actor for each link, which costs far more than its characters. */
+const workPerLink = 1_000;
+
 /** Creates a child, or tells its parent why not. Returns false if the message must wait. */
 export function startChild(
   { context, timers, steps, outgoing }: CoreParts,
@@ -56,7 +59,7 @@ export function startChild(
 export function endLink({ context, steps }: CoreParts, message: Message): boolean {
   const { store, logTimeMs } = context;
   const instance = store.get(message.to);
-  const delivery = instance && deliveryOf(message, instance);
+  const delivery = instance && deliveryOf(message, instance, store);
   if (instance === undefined || delivery === undefined) return true;
   if (instance.failure !== undefined) store.outbox.park(message, logTimeMs);
   if (statusAndValueOf(instance).status !== 'active') return true;
@@ -65,10 +68,16 @@ export function endLink({ context, steps }: CoreParts, message: Message): boolea
 }
 
 /** Returns undefined if the instance is not an end of the message's link. */
-function deliveryOf({ link, event }: Message, instance: Instance): Delivery | undefined {
+function deliveryOf(
+  { link, event }: Message,
+  instance: Instance,
+  store: { work: number },
+): Delivery | undefined {
   if (link!.kind === 'cancel')
     return instance.parent?.id === link!.id ? { event: JSON.parse(event) as Packed } : undefined;
-  const actor = linkedActorsOf(parseState(instance.text)).find((it) => it.link!.id === link!.id);
+  const actors = linkedActorsOf(parseState(instance.text));
+  store.work += workPerLink * actors.length;
+  const actor = actors.find((it) => it.link!.id === link!.id);
   if (actor === undefined) return undefined;
   const { output, error, onRetry } = JSON.parse(event) as LinkOutcome;
   const receiver = { id: actor.id, actor: actor.number };
