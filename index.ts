@@ -137,6 +137,7 @@ export {
   type ActivityOptions,
   type ActivityWork,
   activity,
+  type ProgressCall,
   type RetryOptions,
 } from './services/replicated/activities/activity.js';
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';

@@ -80,6 +80,8 @@ export const capabilities = {
   packedIds: 7,
   /** A worker accepts a claim before its attempt begins and counts. */
   workerOffers: 7,
+  /** An activity sends events back, and saves checkpoints. */
+  activityProgress: 7,
   /** A command tells the leader how long its sender waits. */
   requestTimeouts: 7,
   /** Replicated actors: the leader ends a batch whose steps take long or have large results. */

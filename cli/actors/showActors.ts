@@ -151,6 +151,7 @@ function activityLines(activity: ActivityDescription): string[] {
   return [
     `${source}: ${phase}${place}, attempt ${attempt}${next}`,
     ...(waitsFor === undefined ? [] : [`  waits for ${waitTexts[waitsFor]}`]),
+    ...('checkpoint' in activity ? [`  checkpoint ${JSON.stringify(activity.checkpoint)}`] : []),
     ...errors.map((line) => `  ${line}`),
   ];
 }

@@ -5,10 +5,12 @@
  */
 
 import * as fc from 'fast-check';
+import type { AnyEventObject } from 'xstate';
 import { isPromiseLogic } from '../../machines/xstateInternals.js';
 import {
   type ActivityCall,
   activityDefinitionOf,
+  type ProgressCall,
 } from '../../services/replicated/activities/activity.js';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import { type MachineRelease, publicAddressOf } from '../../services/replicated/machineVersions.js';
@@ -19,7 +21,7 @@ import type { Timeline } from '../../sim/timeline.js';
 import { activityNameOf } from '../search/asyncActivities.js';
 
 /** A generator, or a function that chooses one for each call. */
-type Generated<T> = fc.Arbitrary<T> | ((call: ActivityCall<any>) => fc.Arbitrary<T>);
+type Generated<T> = fc.Arbitrary<T> | ((call: ProgressCall<any>) => fc.Arbitrary<T>);
 
 /** Describes how an activity can end. */
 export interface ActivityModel {
@@ -29,6 +31,13 @@ export interface ActivityModel {
   readonly error?: Generated<unknown> | false;
   /** The duration of an attempt, in virtual ms, or `Infinity`. Default: up to 500. */
   readonly delayMs?: Generated<number>;
+  /**
+   * The events and checkpoints of an attempt, which are spread over its duration. An attempt that
+   * fails or hangs reports only some of them. Use a function to go on from `call.checkpoint`.
+   */
+  readonly progress?: Generated<
+    readonly { readonly event?: AnyEventObject; readonly checkpoint?: unknown }[]
+  >;
 }
 
 /** One call of an activity. The machine ignores its outcome if the call is aborted first. */
@@ -39,6 +48,8 @@ export interface ActivityAttempt extends Omit<ActivityCall<any>, 'signal'> {
   readonly group: string;
   /** The worker that ran the attempt. Absent if the leader did. */
   readonly worker?: string;
+  /** The checkpoint that the attempt received, if any. */
+  readonly checkpoint?: any;
   /** When the attempt began, in virtual ms. */
   readonly at: number;
   /** Undefined if the attempt never ends. */
@@ -55,6 +66,8 @@ export interface ActivitySimulatorOptions {
 }
 
 const defaultDelayMs = fc.oneof(fc.nat(20), fc.nat(100), fc.nat(500));
+/** An attempt that never ends reports its progress within this time, in virtual ms. */
+const hangingProgressMs = 500;
 const defaultError = fc.constant(null).map(() => new Error('a simulated failure'));
 
 export class ActivitySimulator {
@@ -95,6 +108,7 @@ export class ActivitySimulator {
     const { worker, term } = pending.activity.claim!;
     const caller = {
       ...(worker && { worker }),
+      ...(call.checkpoint !== undefined && { checkpoint: call.checkpoint }),
       activity,
       ...publicAddressOf(release, pending.instance.address),
       group,
@@ -110,6 +124,15 @@ export class ActivitySimulator {
       term,
       durationMs: succeeds ? durationMs : Number.POSITIVE_INFINITY,
     });
+    const { progress } = models[activity]!;
+    const steps = progress === undefined ? [] : generate(progress);
+    const count = succeeds || steps.length === 0 ? steps.length : generate(fc.nat(steps.length));
+    const spanMs = outcome === undefined ? hangingProgressMs : durationMs;
+    for (const [index, { event, ...saved }] of steps.slice(0, count).entries()) {
+      clock.schedule(Math.floor((spanMs * (index + 1)) / (count + 1)), () => {
+        void (event ? call.sendBack(event, saved) : call.saveCheckpoint(saved.checkpoint));
+      });
+    }
     if (outcome !== undefined) clock.schedule(durationMs, () => done(outcome));
     const endMs = nowMs() + Math.min(durationMs, timeoutMs);
     if (Number.isFinite(endMs)) this.busyUntilMs = Math.max(this.busyUntilMs, endMs);
@@ -128,7 +151,7 @@ export class ActivitySimulator {
   }
 
   /** The values of one instance do not depend on those of others, so that shrinking keeps them. */
-  #generatorFor(name: string, call: ActivityCall): <T>(generated: Generated<T>) => T {
+  #generatorFor(name: string, call: ProgressCall): <T>(generated: Generated<T>) => T {
     const count = (this.#attemptCounts.get(name) ?? 0) + 1;
     this.#attemptCounts.set(name, count);
     let valueCount = 0;

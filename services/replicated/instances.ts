@@ -494,6 +494,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       rulesMax: this.#rulesMax,
       idKeptMs: this.#options.idKeptMs,
       getMemory: () => this.memory,
+      interrupter: this.#options.interrupter,
       intercept: this.#intercept,
       isDraining: () => this.#isDraining,
       onActionError: this.#options.onActionError,

@@ -8,6 +8,7 @@ import { type Heartbeat, workerLimits } from './activities/workerProtocol.js';
 import type { Diagnostics } from './admin/diagnostics.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import type { Replica } from './replica.js';
+import type { Interrupter } from './sandbox/interrupter.js';
 import type { SearchHooks } from './searchHooks.js';
 import { adoptNewestRules } from './semanticsVersions.js';
 import type { MemoryGuard } from './speculation/memoryGuard.js';
@@ -25,6 +26,7 @@ export interface LeaderOptions
   readonly replica: Replica;
   readonly diagnostics: Diagnostics;
   readonly memoryGuard: MemoryGuard;
+  readonly interrupter: Interrupter | undefined;
   readonly workerFeed: WorkerFeed;
   readonly deployment: Deployment | undefined;
   /** Sends a command to the group that owns its shards. Undefined without shards. */
@@ -69,6 +71,8 @@ export class LeaderTasks {
       memoryGuard: options.memoryGuard,
       isDraining: options.isDraining,
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
+      getCode: () => releases.codeFor(views.store.release),
+      interrupter: options.interrupter,
       hasCode: () => deployment?.lacksCode !== true,
       getLogTimeMs: () => views.logTimeMs,
     });

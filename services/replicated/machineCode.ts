@@ -3,8 +3,10 @@ import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceD
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
+import type { Packed } from './packing/pack.js';
 import { parseState } from './packing/packedState.js';
 import type { StepContext } from './sandbox/stepContext.js';
+import type { Activity, Checkpoint, Instance } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Draft } from './stepResult.js';
 import type { MachineStep } from './stepRunner.js';
@@ -72,6 +74,23 @@ export class MachineCode {
       lastNumber,
       largeStates: this.#largeStates,
     };
+  }
+
+  /** Converts what an attempt saves whose claim names an earlier version. Call it in a step. */
+  convertCheckpoint(
+    { address, text }: Instance,
+    { claim, actor }: Activity,
+    value: Packed,
+    seed: number,
+  ): Checkpoint {
+    const [release, from] = [this.release(), claim!.release!];
+    new ConversionCheck(this.host.store.charts, release, address).actor('checkpoint', from);
+    const child = parseState(text).actors?.find(({ number }) => number === actor);
+    return new PayloadConverter(release, address, this.stepContext(seed)).checkpoint(
+      value,
+      from,
+      child,
+    );
   }
 
   protected withCurrentPayload(step: MachineStep): MachineStep {

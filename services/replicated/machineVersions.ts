@@ -69,9 +69,11 @@ export interface PayloadMigrations {
   readonly input?: ConvertPayload;
   /** Converts events, by their old type. */
   readonly events?: { readonly [type: string]: ConvertPayload<EventObject> };
-  /** Converts what children take and return, by their name in `setup`, or their inline `id`. */
+  /** Converts what children take, save and return, by their name in `setup` or their inline `id`. */
   readonly actors?: {
-    readonly [name: string]: { readonly [Part in 'input' | 'output' | 'error']?: ConvertPayload };
+    readonly [name: string]: {
+      readonly [Part in 'input' | 'output' | 'error' | 'checkpoint']?: ConvertPayload;
+    };
   };
 }
 

@@ -58,7 +58,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'Replicated ReplicatedLogic',
       ),
       topic('instance', '', ''),
-      topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall'),
+      topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall ProgressCall'),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
       topic('replicateStrict', '', 'typedSendToInstance'),
       topic('actorAdmin', '', 'ActorAdmin'),

@@ -130,6 +130,8 @@ export interface ActivityDescription {
   readonly id: string;
   readonly source: string;
   readonly input?: unknown;
+  /** What the next attempt would receive as its `checkpoint`. */
+  readonly checkpoint?: unknown;
   /** `waiting`: for a leader, a worker or a slot. `suspended`: the instance is paused or failed. */
   readonly phase: 'waiting' | 'running' | 'backoff' | 'suspended';
   /** In the phase `waiting`: the reason. */

@@ -2,17 +2,19 @@
  * Defines activities: side effects that the leader or a worker runs. Their outcomes are written to
  * the log and delivered to the machine as events.
  */
-import { fromPromise, type PromiseActorLogic } from 'xstate';
+import { type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/random.js';
+import { hostedActor } from '../../../machines/xstateInternals.js';
+import { endedError, progressFunctions } from './progress.js';
 
-/** The argument of an activity's function. */
+/** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
 export interface ActivityCall<I = unknown> {
   readonly input: I;
   /**
    * Aborts once the outcome of this call will be ignored. `signal.reason.code` says why:
    * `ACTIVITY_CANCELLED` (the state was exited, and no attempt follows), `ACTIVITY_REASSIGNED`
    * (another process may go on), `ACTIVITY_SUSPENDED` (the instance is paused or has failed),
-   * `ACTIVITY_TIMEOUT`, or `ACTIVITY_OUTPUT` (an event that it has sent cannot be stored).
+   * `ACTIVITY_TIMEOUT`, or `ACTIVITY_OUTPUT` (its event or checkpoint cannot be stored).
    */
   readonly signal: AbortSignal;
   /**
@@ -30,6 +32,25 @@ export interface ActivityCall<I = unknown> {
   readonly attempt: number;
 }
 
+/** The whole argument of an activity's function. `C` is the type of its checkpoint. */
+export interface ProgressCall<I = unknown, C = any> extends ActivityCall<I> {
+  /** The last checkpoint that an earlier attempt of this invocation has saved. */
+  readonly checkpoint: C | undefined;
+  /**
+   * Sends an event to the invoking machine. Events arrive in order, and before the outcome. With a
+   * `checkpoint`, either both are stored or neither, so the next attempt can go on exactly there.
+   *
+   * Resolves once the event is committed, and rejects with `signal.reason` if the attempt is
+   * aborted first. Awaiting it gives backpressure, and is optional.
+   */
+  readonly sendBack: (
+    event: AnyEventObject,
+    options?: { readonly checkpoint?: C },
+  ) => Promise<void>;
+  /** Like `sendBack` without an event. A checkpoint is data of at most 32 KiB as JSON. */
+  readonly saveCheckpoint: (checkpoint: C) => Promise<void>;
+}
+
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
 export interface RetryOptions {
@@ -45,7 +66,7 @@ export interface RetryOptions {
   readonly when?: (error: any) => boolean;
 }
 
-export interface ActivityOptions {
+export interface ActivityOptions<I = any> {
   /**
    * Retries failed attempts with exponential backoff. By default the first failure is final. An
    * error with a number in its field `retryAfterMs` sets the next delay itself.
@@ -56,13 +77,18 @@ export interface ActivityOptions {
   /**
    * How many calls a group runs at a time; the others wait in order. The limit is shared by all
    * machines that invoke this activity. Default: 256 for each machine.
+   *
+   * With a `key`, a group runs `limit` calls for each key and `total` (default: 256) in all, and
+   * the keys take turns. If `key` throws or returns no string, `onError` gets `ACTIVITY_KEY`.
    */
-  readonly concurrency?: number;
+  readonly concurrency?:
+    | number
+    | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
   /**
    * How many attempts may be interrupted by the loss of their leader or their worker, or
    * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
    * which kills its process does not kill one leader after another. A transfer of leadership, as in
-   * a rolling restart, does not count. Default: 5.
+   * a rolling restart, does not count, and a new checkpoint restarts the count. Default: 5.
    */
   readonly interruptionsMax?: number;
   /**
@@ -73,7 +99,7 @@ export interface ActivityOptions {
 }
 
 export interface ActivityDefinition extends ActivityOptions {
-  readonly work: ActivityWork;
+  readonly work: (call: ProgressCall) => PromiseLike<unknown>;
 }
 
 /** The longest delay that the platform's timers support, in ms. */
@@ -89,6 +115,7 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * becomes `{ name, message, cause }` with its own fields.
  *
  * Outside a cluster it behaves like XState's `fromPromise`, and `options` have no effect.
+ * `sendBack` then sends to the parent at once, and no checkpoint is kept.
  *
  * @example
  * ```ts
@@ -109,17 +136,24 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * await cluster.stop();
  * ```
  */
-export function activity<O, I = unknown>(
-  work: ActivityWork<O, I>,
-  options: ActivityOptions = {},
+export function activity<O, I = unknown, C = any>(
+  work: (call: ProgressCall<I, C>) => PromiseLike<O>,
+  options: ActivityOptions<NoInfer<I>> = {},
 ): PromiseActorLogic<O, I> {
   validateOptions(options);
   let prefix: string | undefined;
   const logic = fromPromise<O, I>(({ input, signal, self }) => {
     prefix ??= randomPrefix();
-    return work({ input, signal, token: 0, id: `${prefix}-${self.sessionId}`, attempt: 1 });
+    const functions = progressFunctions((read) => {
+      if (self.getSnapshot().status !== 'active') return Promise.reject(endedError(signal));
+      const { event } = read();
+      if (event !== undefined) hostedActor.parentOf(self)?.send(event);
+      return Promise.resolve();
+    });
+    const id = `${prefix}-${self.sessionId}`;
+    return work({ input, signal, token: 0, id, attempt: 1, checkpoint: undefined, ...functions });
   });
-  definitionsByLogic.set(logic, { ...options, work: work as ActivityWork });
+  definitionsByLogic.set(logic, { ...options, work: work as ActivityDefinition['work'] });
   return logic;
 }
 
@@ -133,13 +167,25 @@ function validateOptions(options: ActivityOptions): void {
   const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
   assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
-  assertInRange('concurrency', concurrency ?? 1, 1, infinity);
+  validateConcurrency(concurrency ?? 1);
   assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);
   if (retry === undefined) return;
   assertInRange('retry.attempts', retry.attempts, 1, infinity);
   assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);
   assertInRange('retry.delayMsMax', retry.delayMsMax ?? 0, 0, timerMsMax);
   assertInRange('retry.factor', retry.factor ?? 1, 1, 1_000);
+}
+
+function validateConcurrency(option: NonNullable<ActivityOptions['concurrency']>): void {
+  if (typeof option !== 'object') return assertInRange('concurrency', option, 1, Infinity);
+  const { key, limit, total = 1, ...others } = option;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new RangeError(`concurrency: there is no ${unknown}; known: key, limit, total`);
+  if (typeof key !== 'function' || key.constructor.name === 'AsyncFunction')
+    throw new TypeError('concurrency.key must be a synchronous function of the input');
+  assertInRange('concurrency.limit', limit, 1, Infinity);
+  assertInRange('concurrency.total', total, 1, Infinity);
 }
 
 function assertInRange(name: string, value: unknown, min: number, max: number): void {

@@ -8,6 +8,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { activityKeyOf } from '../state/codeIdentity.js';
 import {
   type Activity,
+  type Checkpoint,
   digestOf,
   formatDigest,
   type Instance,
@@ -196,6 +197,19 @@ function withoutDelay(activity: Activity): Activity {
 export function resetInterruptions(store: InstanceStore, pending: PendingActivity): void {
   const { interruptions: _, ...activity } = pending.activity;
   replaceActivity(store, pending, activity);
+}
+
+/**
+ * Returns a claimed activity with a new checkpoint. Progress forgets the interrupted attempts. They
+ * count again if the attempt returns to its initial checkpoint, as one does that starts over.
+ */
+export function withCheckpoint(activity: Activity, checkpoint: Checkpoint): Activity {
+  const { interruptions, ...rest } = activity;
+  const digest = activity.checkpoint?.digest ?? '';
+  const began = activity.claim!.began ?? (interruptions && { digest, interruptions });
+  if (!began) return { ...rest, checkpoint };
+  const count = began.digest === checkpoint.digest && { interruptions: began.interruptions };
+  return { ...rest, claim: { ...activity.claim!, began }, checkpoint, ...count };
 }
 
 export function replaceActivity(

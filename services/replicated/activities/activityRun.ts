@@ -9,9 +9,10 @@ import { supports } from '../../../actors/capabilities.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import { withLazyFields } from '../../../actors/wire/lazyFields.js';
+import { encoder } from '../../../actors/wire/utf8.js';
 import type { ErrorDescription } from '../../operations/admin/actorAdmin.js';
 import { errorLengthMax } from '../listing/instanceSummary.js';
-import { copyJson, type Extension, type Packed, pack } from '../packing/pack.js';
+import { copyJson, type Extension, type Packed, pack, unpack } from '../packing/pack.js';
 import { plainDataExtension, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
@@ -24,13 +25,21 @@ import {
   type ActivityDefinition,
   activityDefinitionOf,
   logicNameOf,
+  type ProgressCall,
   retryDelayMs,
 } from './activity.js';
 import { type InvokedActivity, idempotencyKeyOf } from './activityClaims.js';
 import { runDetached } from './nodeActivityScope.js';
+import { endedError, type Progress, progressFunctions } from './progress.js';
 import { runLogic } from './runLogic.js';
 import { storablePartsOf } from './storableParts.js';
-import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
+import type {
+  ActivityReport,
+  LogicReport,
+  ProgressReport,
+  SettleCommand,
+  SystemCommand,
+} from './systemCommand.js';
 
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
@@ -61,10 +70,18 @@ export interface RunOptions {
 export interface OfferedAttempt {
   readonly pending: InvokedActivity;
   readonly logic: AnyActorLogic;
-  readonly call: ActivityCall;
+  readonly call: ProgressCall;
   readonly done: (outcome: ActivityOutcome) => void;
   /** The clock of the server or the worker. */
   readonly clock: Clock;
+}
+
+interface QueuedReport {
+  report: ActivityReport;
+  /** Set for progress: the caller's promise, and the functions that settle it. */
+  stored?: Promise<void>;
+  resolve?: () => void;
+  reject?: (reason: unknown) => void;
 }
 
 /** An activity fails once this many of the events that it has sent are waiting to enter the log. */
@@ -89,21 +106,30 @@ export class ActivityRun {
   #attemptStartMs = 0;
   #span: OpenSpan | undefined;
   #sendToLogic: ((event: EventObject) => void) | undefined;
-  readonly #reports: ActivityReport[] = [];
+  readonly #reports: QueuedReport[] = [];
   #appliedReportCount = 0;
   #outcome: SettleCommand | undefined;
   #isProposing = false;
   #isStopped = false;
+  #stopReason: Error | undefined;
 
-  /** `logic` is undefined if this version of the machine lacks the activity. */
-  constructor(options: RunOptions, pending: InvokedActivity, logic: AnyActorLogic | undefined) {
+  /**
+   * `logic` is undefined if this version of the machine lacks the activity. With a `refusal`, the
+   * activity fails for good, and its function is not called.
+   */
+  constructor(
+    options: RunOptions,
+    pending: InvokedActivity,
+    logic: AnyActorLogic | undefined,
+    refusal?: Error,
+  ) {
     this.#options = options;
     // The whole instance would keep its state on the heap for as long as the activity runs.
     this.#pending = { ...pending, instance: { address: pending.instance.address } };
     this.#logic = logic;
     this.#definition = activityDefinitionOf(logic);
     this.token = pending.activity.claim!.token;
-    options.clock.defer(() => this.#runAttempt());
+    options.clock.defer(() => this.#runAttempt(refusal));
   }
 
   /** Passes an event to the `receive` listener of a `fromCallback` actor. */
@@ -124,9 +150,20 @@ export class ActivityRun {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     this.#endSpan(message);
-    if (controller === undefined) return;
+    if (controller === undefined && this.#reports.length === 0) return;
     const reason = Object.assign(new Error(message), { code });
-    this.#options.clock.defer(() => this.#runUserCode(() => controller.abort(reason)));
+    this.#stopReason = reason;
+    this.#options.clock.defer(() => {
+      this.#runUserCode(() => controller?.abort(reason));
+      for (const { reject } of this.#reports.splice(0)) reject?.(reason);
+    });
+  }
+
+  /** Notes that the log has applied this many of the run's reports. */
+  confirm(reportCount: number): void {
+    const count = Math.max(0, reportCount - this.#appliedReportCount);
+    this.#appliedReportCount += count;
+    for (const { resolve } of this.#reports.splice(0, count)) resolve?.();
   }
 
   /**
@@ -158,7 +195,7 @@ export class ActivityRun {
     this.#span = undefined;
   }
 
-  #runAttempt(): void {
+  #runAttempt(refusal?: Error): void {
     if (this.#isStopped) return;
     const { clock, propose } = this.#options;
     const { activity, instance } = this.#pending;
@@ -170,7 +207,8 @@ export class ActivityRun {
     if (this.#logic === undefined) {
       return void done({ error: new Error(`${this.#displayName} is not defined in this version`) });
     }
-    const { interruptions = 0, number } = activity;
+    if (refusal !== undefined) return this.#finish({ error: refusal }, true);
+    const { interruptions = 0, number, checkpoint } = activity;
     if (interruptions >= (this.#definition?.interruptionsMax ?? limits.interruptionsMax)) {
       const [lost, crashed] = activity.claim!.worker ? ['process', 'worker'] : ['leader', 'server'];
       const reason = `was interrupted ${interruptions} times by the loss of its ${lost}`;
@@ -179,10 +217,19 @@ export class ActivityRun {
       return this.#finish({ error: Object.assign(error, fields) }, true);
     }
     // The user's code calls this, and the server must not go on in that code's async context.
-    const report = (kind: ActivityReport['kind'], value: unknown) =>
-      this.#abortController === controller && runDetached(() => this.#report(kind, value));
+    const report = (kind: LogicReport['kind'], value: unknown) =>
+      this.#abortController === controller &&
+      runDetached(() => this.#report(() => this.#packReport(kind, value)));
     const relay = (delivery: Delivery) => report('delivery', delivery);
-    const callFields: Omit<ActivityCall, 'signal'> = {
+    const { sendBack, saveCheckpoint } = progressFunctions((read) => {
+      const queued =
+        this.#abortController === controller &&
+        runDetached(() => this.#report(() => this.#packProgress(read())));
+      return queued
+        ? queued.stored!
+        : Promise.reject(this.#stopReason ?? endedError(controller.signal));
+    });
+    const callFields: Omit<ProgressCall, 'signal'> = {
       // Pass a copy, so that the activity cannot mutate the input in the replicated state.
       input:
         activity.input === undefined
@@ -191,9 +238,12 @@ export class ActivityRun {
       token: this.token,
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
+      checkpoint: checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors),
+      sendBack,
+      saveCheckpoint,
     };
     // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
-    const call = withLazyFields<ActivityCall>(callFields, ['signal'], () => controller.signal);
+    const call = withLazyFields<ProgressCall>(callFields, ['signal'], () => controller.signal);
     const [pending, logic] = [this.#pending, this.#logic];
     if (isTracing()) this.#startSpan(call);
     const isTakenOver = () =>
@@ -237,25 +287,55 @@ export class ActivityRun {
     this.#runUserCode(() => controller?.abort(reason));
   }
 
-  #report(kind: ActivityReport['kind'], value: unknown): void {
+  /** Queues a report, or fails the attempt. */
+  #report(create: () => ActivityReport): QueuedReport | undefined {
+    let report: ActivityReport;
     try {
       if (this.#reports.length >= waitingReportsMax) {
         throw new Error(
           `${this.#displayName} has sent ${waitingReportsMax} events that wait for the log`,
         );
       }
-      const path = `an event from ${this.#displayName}`;
-      // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
-      const packed =
-        kind === 'delivery'
-          ? copyJson(value as Packed)
-          : packWithSizeLimit(value, path, withErrors);
-      this.#reports.push({ kind, value: packed });
+      report = create();
     } catch (error) {
       const reason = new Error(describeThrown(error).message, { cause: error });
-      return this.#failAttempt(error, Object.assign(reason, { code: 'ACTIVITY_OUTPUT' }));
+      this.#failAttempt(error, Object.assign(reason, { code: 'ACTIVITY_OUTPUT' }));
+      return undefined;
     }
+    // A checkpoint replaces the one before it, if no command can have carried that yet.
+    const last = this.#reports.length > reportsPerCommandMax ? this.#reports.at(-1) : undefined;
+    if (last && isOnlyCheckpoint(last.report) && isOnlyCheckpoint(report))
+      return Object.assign(last, { report });
+    const queued: QueuedReport = { report };
+    if (report.kind === 'progress')
+      queued.stored = new Promise(
+        (resolve, reject) => void Object.assign(queued, { resolve, reject }),
+      );
+    this.#reports.push(queued);
     this.#proposeNext();
+    return queued;
+  }
+
+  #packReport(kind: LogicReport['kind'], value: unknown): LogicReport {
+    // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
+    if (kind === 'delivery') return { kind, value: copyJson(value as Packed) };
+    const path = `an event from ${this.#displayName}`;
+    return { kind, value: packWithSizeLimit(value, path, withErrors) };
+  }
+
+  #packProgress(progress: Progress): ProgressReport {
+    if (!supports(this.#options.getRules(), 'activityProgress')) {
+      const remedy = 'first upgrade raftchart on every server';
+      throw new Error(`sendBack and saveCheckpoint need feature level 7: ${remedy}`);
+    }
+    const event = progress.event && { event: this.#packReport('event', progress.event).value };
+    if (!('checkpoint' in progress)) return { kind: 'progress', ...event };
+    const path = `the checkpoint of ${this.#displayName}`;
+    const json = JSON.stringify(pack(progress.checkpoint, path, withErrors));
+    const bytes = encoder.encode(json).length;
+    if (bytes > limits.checkpointBytesMax)
+      throw new Error(`${path} has ${bytes} bytes; the limit is ${limits.checkpointBytesMax}`);
+    return { kind: 'progress', ...event, checkpoint: JSON.parse(json) as Packed };
   }
 
   #finish(outcome: ActivityOutcome, isFinal = false): void {
@@ -325,24 +405,20 @@ export class ActivityRun {
     const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
     if (command === undefined) return;
     const { clock, findActivity, propose } = this.#options;
+    const countBefore = this.#appliedReportCount;
     this.#isProposing = true;
     propose(command, () => {
       if (this.#isStopped) return;
       // Read the store to see whether the command took effect. The activity is not found there
       // while its shard is migrating.
-      const activity = findActivity(this.#pending.activity.number);
-      const count = (activity?.claim?.reports ?? 0) - this.#appliedReportCount;
+      const claim = findActivity(this.#pending.activity.number)?.claim;
+      if (claim?.token === this.token) this.confirm(claim.reports ?? 0);
       const resume = () => {
         this.#isProposing = false;
         this.#proposeNext();
       };
-      if (count <= 0) {
-        scheduleRetry(clock, 'proposal', resume);
-        return;
-      }
-      this.#reports.splice(0, count);
-      this.#appliedReportCount += count;
-      clock.defer(resume);
+      if (this.#appliedReportCount > countBefore) clock.defer(resume);
+      else scheduleRetry(clock, 'proposal', resume);
     });
   }
 
@@ -350,7 +426,7 @@ export class ActivityRun {
     if (this.#reports.length === 0) return this.#outcome;
     const reports: ActivityReport[] = [];
     let length = 0;
-    for (const report of this.#reports.slice(0, reportsPerCommandMax)) {
+    for (const { report } of this.#reports.slice(0, reportsPerCommandMax)) {
       reports.push(report);
       length += JSON.stringify(report).length;
       if (length >= reportsLengthMax) break;
@@ -358,6 +434,10 @@ export class ActivityRun {
     const { number } = this.#pending.activity;
     return { kind: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
   }
+}
+
+function isOnlyCheckpoint(report: ActivityReport): boolean {
+  return report.kind === 'progress' && report.event === undefined;
 }
 
 /** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */

@@ -11,9 +11,12 @@
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import { isPromiseLogic } from '../../../machines/xstateInternals.js';
+import type { Migrations } from '../machineVersions.js';
+import type { Packed } from '../packing/pack.js';
+import type { Interrupter } from '../sandbox/interrupter.js';
 import { limits } from '../sandbox/limits.js';
 import { parseAddress } from '../state/instance.js';
+import { payloadMigrationsOf } from '../upgrades/payloadVersions.js';
 import { abortCodeOf } from './abortReason.js';
 import { activityDefinitionOf } from './activity.js';
 import {
@@ -24,6 +27,8 @@ import {
   type PendingActivity,
 } from './activityClaims.js';
 import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
+import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
+import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 import type { SettleCommand } from './systemCommand.js';
@@ -43,22 +48,18 @@ export interface RunnerOptions
   /** Whether this server is about to stop, and so starts no further attempt itself. */
   readonly isDraining: () => boolean;
   readonly memoryGuard?: FinisherGuard;
-}
-
-interface Lane {
-  readonly concurrency: number;
-  /** Whether the logic is a promise, which ends by itself and needs no events from its parent. */
-  readonly isPromise: boolean;
-  /** The activities that are waiting for a free concurrency slot, oldest first. */
-  readonly waiting: Set<Task>;
-  readonly active: Set<Task>;
-  /** The numbers of the activities that evaluated steps have claimed, oldest first. */
-  readonly reserved: Set<number>;
+  /** Returns the version of the machines from which `logicOf` takes the logic. */
+  readonly getCode?: () => Migrations;
+  readonly interrupter?: Interrupter | undefined;
 }
 
 interface Task {
   readonly number: number;
-  readonly lane: Lane;
+  lane: Lane<Task>;
+  key: ConcurrencyKey | undefined;
+  /** What the lane and the key derive from. */
+  source: string;
+  input: Packed | undefined;
   run?: ActivityRun;
   /** Set while the activity is left to workers: its attempt's token and start time. */
   remote?: { startMs: number; token?: number; isReported?: true } | undefined;
@@ -68,14 +69,19 @@ interface Task {
 
 const claimsPerCommandMax = 256;
 const inboxLengthMax = 1_000;
+/** The pause of a lane whose keys cannot all be computed at once, in ms. */
+const keyPauseMs = 100;
 
 export class ActivityRunner {
   readonly workers: WorkerDispatcher;
   readonly #options: RunnerOptions & RunOptions;
   readonly #outcomes: OutcomeBatcher;
-  readonly #lanes = new Map<string | AnyActorLogic, Lane>();
+  readonly #lanes = new Map<string | AnyActorLogic, Lane<Task>>();
   readonly #tasks = new Map<number, Task>();
   readonly #throttle: MemoryThrottle<Task>;
+  /** The lanes that pause before they compute further keys. */
+  readonly #keyPauses = new Map<Lane<Task>, Cancel>();
+  #code: Migrations | undefined;
   #isClaiming = false;
   #isStopped = false;
 
@@ -101,6 +107,7 @@ export class ActivityRunner {
     });
     this.workers = new WorkerDispatcher(options, {
       onWorkersChanged: () => this.#takeBackFromWorkers(),
+      keyOf: (number) => this.#tasks.get(number)?.key,
       interruptionsMaxOf: (pending) =>
         activityDefinitionOf(options.hasCode() && this.#logicOf(pending))?.interruptionsMax ??
         limits.interruptionsMax,
@@ -111,13 +118,16 @@ export class ActivityRunner {
 
   /** Aborts unneeded activities, and claims new ones. Called after each applied log entry. */
   reconcile(): void {
-    if (!this.#options.hasCode()) return;
+    if (!this.#options.hasCode() || this.#isStopped) return;
+    const hasNewCode = this.#followCode();
     const store = this.#options.getStore();
     const changedNumbers = store.activities.takeChanges();
-    if (changedNumbers === undefined || this.#isStopped) return;
-    for (const number of changedNumbers) {
+    if (changedNumbers === undefined && !hasNewCode) return;
+    const claimed: PendingActivity[] = [];
+    for (const number of changedNumbers ?? []) {
       const pending = findPendingActivity(store, number);
       const task = this.#tasks.get(number);
+      if (task && pending && isAdapted(task, pending)) this.#changeLane(task, pending);
       if (pending?.activity.claim?.worker !== undefined) {
         if (task?.run !== undefined) this.#remove(task);
         this.#leaveToWorkers(this.#tasks.get(number) ?? this.#add(pending), pending);
@@ -130,10 +140,69 @@ export class ActivityRunner {
         this.#remove(task);
       }
       if (pending === undefined) continue;
-      const { active, concurrency } = this.#add(pending).lane;
-      if (this.#isClaimed(pending) && active.size + 1 <= concurrency) this.start(pending);
+      this.#add(pending).lane.expireReservations(store.lastNumber);
+      if (this.#isClaimed(pending)) claimed.push(pending);
     }
+    for (const pending of claimed) this.start(pending);
     this.#proposeClaims();
+  }
+
+  /** After a switch of the code, old and new work must share the new lanes. */
+  #followCode(): boolean {
+    const code = this.#options.getCode?.();
+    if (code === this.#code) return false;
+    this.#code = code;
+    this.#lanes.clear();
+    for (const task of this.#tasks.values()) {
+      const pending = findPendingActivity(this.#options.getStore(), task.number);
+      if (pending !== undefined) this.#changeLane(task, pending);
+    }
+    return true;
+  }
+
+  /** Only an attempt in progress takes its slot along. Any other task must get a new one. */
+  #changeLane(task: Task, pending: PendingActivity): void {
+    const { source, input, claim } = pending.activity;
+    const isDelayed = !task.lane.active.has(task) && !task.lane.waiting.has(task);
+    task.lane.remove(task);
+    Object.assign(task, { lane: this.#laneOf(pending), source, input });
+    task.lane.add(task);
+    if (task.run !== undefined || claim?.worker !== undefined) return task.lane.activate(task);
+    // An attempt on a worker has just ended, and `reconcile` will replace its task.
+    if (task.remote?.token !== undefined && claim === undefined) return task.lane.activate(task);
+    this.#withdraw(task);
+    if (!isDelayed) task.lane.enqueue(task);
+  }
+
+  /** Computes the missing keys of a lane. It pauses after a timeout, and for a migration. */
+  #computeKeys(lane: Lane<Task>): void {
+    if (lane.unkeyed.size === 0 || this.#keyPauses.has(lane)) return;
+    const { interrupter, clock } = this.#options;
+    const tasks = this.#awaitsMigration(lane) ? [] : [...lane.unkeyed];
+    const limitMs = this.#code?.stepTimeoutMs ?? limits.stepTimeoutMs;
+    const keys = keysOf(lane.keyFunction!, tasks, interrupter, limitMs);
+    for (const [index, key] of keys.entries()) lane.setKey(tasks[index]!, key);
+    if (lane.unkeyed.size === 0) return;
+    const resume = (): void => {
+      this.#keyPauses.delete(lane);
+      this.#proposeClaims();
+    };
+    this.#keyPauses.set(lane, clock.schedule(keyPauseMs, resume));
+  }
+
+  /** Whether a deploy has yet to convert an input of the lane, or to rename a running activity. */
+  #awaitsMigration({ unkeyed }: Lane<Task>): boolean {
+    const store = this.#options.getStore();
+    if (store.upgradedFrom === 0) return false;
+    if ([...this.#lanes.values()].some((it) => !it.hasLogic && it.active.size > 0)) return true;
+    return [...unkeyed].some(({ number }) => {
+      const instance = findPendingActivity(store, number)?.instance;
+      if (instance === undefined || !store.isServed(instance.address)) return false;
+      const { machine } = parseAddress(instance.address);
+      return payloadMigrationsOf(this.#code, machine, instance.release).some(([, { actors }]) =>
+        Object.values(actors ?? {}).some((actor) => actor?.input),
+      );
+    });
   }
 
   /**
@@ -142,16 +211,15 @@ export class ActivityRunner {
    */
   reserve(invoked: InvokedActivity, term: number): boolean {
     const { leaderContext, hasCode, getStore } = this.#options;
-    if (term !== leaderContext.term || !hasCode() || this.#throttle.isActive) return false;
+    if (!hasCode()) return false;
+    const lane = this.#laneOf(invoked);
+    // This comes first, so that an endless key function times out in the step, and stores nothing.
+    const key = lane.keyFunction && keyOf(lane.keyFunction, invoked.activity);
+    if (term !== leaderContext.term || key instanceof Error || this.#throttle.isActive)
+      return false;
     if (this.#options.isDraining() || this.#needsWorker(invoked)) return false;
-    const { waiting, active, reserved, concurrency } = this.#laneOf(invoked);
-    for (const number of reserved) {
-      if (number > getStore().lastNumber) break;
-      reserved.delete(number);
-    }
-    if (waiting.size > 0 || active.size + reserved.size + 1 > concurrency) return false;
-    reserved.add(invoked.activity.number);
-    return true;
+    lane.expireReservations(getStore().lastNumber);
+    return lane.reserve(invoked.activity.number, key);
   }
 
   #needsWorker(invoked: InvokedActivity): boolean {
@@ -165,11 +233,15 @@ export class ActivityRunner {
   #leaveToWorkers(task: Task, pending: PendingActivity): void {
     const token = pending.activity.claim?.token;
     task.cancelDelay?.();
-    task.lane.waiting.delete(task);
-    task.lane.active.add(task);
+    task.lane.activate(task);
     if (task.remote === undefined || task.remote.token !== token)
       task.remote = { startMs: this.#options.clock.monotonicMs(), token };
     this.workers.add(pending);
+  }
+
+  #withdraw(task: Task): void {
+    if (task.remote) this.workers.remove(task.number);
+    task.remote = undefined;
   }
 
   /** Queues the activities again that have waited in vain for a worker. */
@@ -218,17 +290,20 @@ export class ActivityRunner {
     return claim?.term === this.#options.leaderContext.term && claim.worker === undefined;
   }
 
-  /** Starts an activity once this leader's claim on it has been applied. */
+  /** Starts an activity once this leader's claim on it has been applied, and it has a slot. */
   start(pending: PendingActivity): void {
     const task = this.#tasks.get(pending.activity.number) ?? this.#add(pending);
     if (task.run !== undefined || this.#isStopped) return;
+    if (isAdapted(task, pending)) this.#changeLane(task, pending);
+    const { lane } = task;
     task.cancelDelay?.();
-    task.lane.waiting.delete(task);
-    task.lane.active.add(task);
-    if (task.remote) this.workers.remove(task.number);
-    task.remote = undefined;
+    this.#withdraw(task);
+    this.#computeKeys(lane);
+    if (!lane.active.has(task) && !lane.hasRoomFor(task)) return lane.enqueue(task);
+    lane.activate(task);
     if (isClaimOutdated(this.#options.getStore(), pending)) return this.#claimAgain(task, pending);
-    task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending));
+    const refusal = task.key instanceof Error ? task.key : undefined;
+    task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending), refusal);
     for (const event of task.inbox?.splice(0) ?? []) task.run.send(event);
   }
 
@@ -242,7 +317,7 @@ export class ActivityRunner {
   #retry(task: Task): void {
     if (task.run !== undefined || task.remote || this.#tasks.get(task.number) !== task) return;
     task.cancelDelay?.();
-    task.lane.active.delete(task);
+    task.lane.release(task);
     this.#enqueueAfter(task, backoffMs('proposal'));
   }
 
@@ -271,32 +346,33 @@ export class ActivityRunner {
       task.cancelDelay?.();
       task.run?.stop('ACTIVITY_REASSIGNED', 'this server lost leadership');
     }
+    for (const cancel of this.#keyPauses.values()) cancel();
     this.#tasks.clear();
     this.#lanes.clear();
   }
 
   #add(pending: PendingActivity): Task {
-    const { number, notBeforeMs = 0 } = pending.activity;
-    const task: Task = { number, lane: this.#laneOf(pending) };
+    const { number, source, input, notBeforeMs = 0 } = pending.activity;
+    const task: Task = { number, lane: this.#laneOf(pending), key: undefined, source, input };
+    task.lane.add(task);
     this.#tasks.set(number, task);
     const { leaderContext, getLogTimeMs } = this.#options;
     const delayMs = notBeforeMs - Math.max(leaderContext.clock.wallMs(), getLogTimeMs());
     if (notBeforeMs > 0 && delayMs > 0) this.#enqueueAfter(task, Math.min(delayMs, 2 ** 31 - 1));
-    else task.lane.waiting.add(task);
+    else task.lane.enqueue(task);
     return task;
   }
 
   #enqueueAfter(task: Task, delayMs: number): void {
     task.cancelDelay = this.#options.leaderContext.clock.schedule(delayMs, () => {
-      task.lane.waiting.add(task);
+      if (!task.lane.active.has(task)) task.lane.enqueue(task);
       this.#proposeClaims();
     });
   }
 
   #remove(task: Task): void {
     this.#tasks.delete(task.number);
-    task.lane.waiting.delete(task);
-    task.lane.active.delete(task);
+    task.lane.remove(task);
     task.cancelDelay?.();
     if (task.run !== undefined) {
       const { instance, activity } = task.run.invoked;
@@ -309,23 +385,13 @@ export class ActivityRunner {
     return this.#options.logicOf(parseAddress(instance.address).machine, activity.source);
   }
 
-  #laneOf(pending: InvokedActivity): Lane {
+  #laneOf(pending: InvokedActivity): Lane<Task> {
     const logic = this.#logicOf(pending);
     const definition = activityDefinitionOf(logic);
     const { machine } = parseAddress(pending.instance.address);
     const key =
       definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
-    // Do not limit callback and observable actors, because they run until their state is exited.
-    const defaultConcurrency =
-      definition === undefined ? Number.POSITIVE_INFINITY : limits.activitiesAtOnceMax;
-    const concurrency = definition?.concurrency ?? defaultConcurrency;
-    const lane = this.#lanes.get(key) ?? {
-      concurrency,
-      isPromise: isPromiseLogic(logic),
-      waiting: new Set(),
-      active: new Set(),
-      reserved: new Set(),
-    };
+    const lane = this.#lanes.get(key) ?? new Lane<Task>(logic);
     this.#lanes.set(key, lane);
     return lane;
   }
@@ -334,18 +400,21 @@ export class ActivityRunner {
   #proposeClaims(): void {
     if (this.#isClaiming || this.#isStopped) return;
     const tasks: Task[] = [];
-    for (const { waiting, active, concurrency, isPromise } of this.#lanes.values()) {
-      const activeMax = Math.min(concurrency, active.size + claimsPerCommandMax);
-      for (const task of isPromise ? this.#throttle.startable(waiting) : waiting) {
-        if (active.size + 1 > activeMax) break;
+    for (const lane of this.#lanes.values()) {
+      const { waiting, active, isPromise } = lane;
+      this.#computeKeys(lane);
+      if (!waiting.hasReady || !lane.hasRoom) continue;
+      const activeMax = active.size + claimsPerCommandMax;
+      for (const task of isPromise ? this.#throttle.startable(waiting) : waiting.values()) {
+        if (active.size >= activeMax || !lane.hasRoom) break;
         const pending = findPendingActivity(this.#options.getStore(), task.number);
-        if (pending !== undefined && this.#needsWorker(pending) && !this.#isClaimed(pending)) {
+        const isOwn = !pending || this.#isClaimed(pending) || task.key instanceof Error;
+        if (!isOwn && this.#needsWorker(pending)) {
           this.#leaveToWorkers(task, pending);
           continue;
         }
         if (this.#options.isDraining()) break;
-        waiting.delete(task);
-        active.add(task);
+        lane.activate(task);
         if (pending !== undefined && this.#isClaimed(pending)) this.start(pending);
         else tasks.push(task);
       }
@@ -362,4 +431,10 @@ export class ActivityRunner {
       this.#proposeClaims();
     });
   }
+}
+
+/** Whether a deploy has changed an activity since its task got a lane. */
+function isAdapted({ source, input }: Task, { activity }: PendingActivity): boolean {
+  if (source !== activity.source) return true;
+  return input !== activity.input && JSON.stringify(input) !== JSON.stringify(activity.input);
 }

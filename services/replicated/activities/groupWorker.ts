@@ -22,6 +22,7 @@ import {
 interface CommandResult {
   readonly version?: number;
   readonly begun?: readonly number[];
+  readonly reports?: number;
 }
 
 /** The connection to a group. A callback gets undefined if its request has failed. */
@@ -54,6 +55,8 @@ export class GroupWorker {
   readonly #attempts = new Map<number, Attempt>();
   #heartbeat: Heartbeat;
   #version = 0;
+  /** The group's semantics, as far as its claims show them. */
+  #rules: number = capabilities.loggedResults;
   #cancelHeartbeat: Cancel | undefined;
   #cancelWatch: Cancel | undefined;
   #onDrained: (() => void) | undefined;
@@ -64,7 +67,14 @@ export class GroupWorker {
     const { worker, concurrency, leaseMs, releases, clock } = options;
     const [release, activities] = [releases.newest.version, activityNamesOf(releases)];
     const propose = (command: SystemCommand, done?: (isApplied: boolean) => void): void =>
-      this.#execute(command, (result) => done?.(result !== undefined));
+      this.#execute(command, (result) => {
+        // The watch of the claims tells the same, but later.
+        if (command.kind === 'report') {
+          const run = this.#attempts.get(command.number)?.run;
+          if (run?.token === command.token) run.confirm(result?.reports ?? 0);
+        }
+        done?.(result !== undefined);
+      });
     const outcomes = new OutcomeBatcher({ clock, propose });
     this.#options = options;
     const keys = [...options.logicByKey.keys()];
@@ -83,7 +93,7 @@ export class GroupWorker {
     };
     this.#runOptions = {
       ...options,
-      getRules: () => capabilities.loggedResults,
+      getRules: () => this.#rules,
       findActivity: (number) => this.#attempts.get(number)?.activity,
       propose: (command, done) =>
         command.kind === 'settle' ? outcomes.propose(command, done) : propose(command, done),
@@ -139,6 +149,7 @@ export class GroupWorker {
       this.#cancelWatch?.();
       this.#abortAll('its group was reset');
       this.#version = result.version;
+      this.#rules = capabilities.loggedResults;
       this.#watchClaims();
     });
   }
@@ -176,6 +187,7 @@ export class GroupWorker {
         continue;
       }
       abort(activity.number);
+      if (activity.claim!.isOffer) this.#rules = capabilities.workerOffers;
       const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
       this.#attempts.set(activity.number, attempt);
       if (!activity.claim!.isOffer) this.#run(attempt, activity);

@@ -4,6 +4,7 @@ import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { Activity } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { findPendingActivity } from './activityClaims.js';
+import type { FairQueue } from './fairQueue.js';
 
 /** See `../speculation/memoryGuard.ts`. */
 export interface FinisherGuard {
@@ -35,21 +36,22 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
   }
 
   /** Iterates over the waiting tasks that may start. The caller removes each one that it takes. */
-  startable(waiting: ReadonlySet<Task>): Iterable<Task> {
-    return waiting.size > 0 && this.isActive ? this.#admitted(waiting) : waiting;
+  startable(waiting: FairQueue<Task>): Iterable<Task> {
+    return waiting.size > 0 && this.isActive ? this.#admitted(waiting) : waiting.values();
   }
 
-  *#admitted(waiting: ReadonlySet<Task>): Generator<Task> {
+  *#admitted(waiting: FairQueue<Task>): Generator<Task> {
     const [guard, store] = [this.#host.guard!, this.#host.getStore()];
     this.#retryLater();
     const preferred = new Set(guard.preferred(waiting));
     for (const address of preferred) {
       for (const activity of store.get(address)?.activities ?? []) {
         const task = this.#host.tasks.get(activity.number);
-        if (task && waiting.has(task) && guard.admitAttempt(waiting, address, activity)) yield task;
+        if (task && waiting.isReady(task) && guard.admitAttempt(waiting, address, activity))
+          yield task;
       }
     }
-    for (const task of waiting) {
+    for (const task of waiting.values()) {
       const pending = findPendingActivity(store, task.number);
       if (pending !== undefined) {
         const { address } = pending.instance;

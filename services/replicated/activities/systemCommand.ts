@@ -170,7 +170,7 @@ export interface SettleCommand {
   readonly lastError?: ErrorDescription;
 }
 
-/** Carries what a running callback or observable has sent to its parent. */
+/** Carries what a running activity has sent to its parent. */
 export interface ReportCommand {
   readonly kind: 'report';
   readonly number: number;
@@ -180,7 +180,16 @@ export interface ReportCommand {
   readonly reports: readonly ActivityReport[];
 }
 
-export interface ActivityReport {
+export type ActivityReport = LogicReport | ProgressReport;
+
+/** A call of `sendBack` or `saveCheckpoint`; see `progress.ts`. It needs feature level 7. */
+export interface ProgressReport {
+  readonly kind: 'progress';
+  readonly event?: Packed;
+  readonly checkpoint?: Packed;
+}
+
+export interface LogicReport {
   /**
    * What `value` holds: an `event` for the parent, an observable's `snapshot`, or a `delivery`,
    * which is an event for an actor whose reference was in the activity's input.

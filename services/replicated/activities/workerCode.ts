@@ -15,6 +15,7 @@ export interface NeededCode {
   readonly release: number;
   /** Undefined below feature level 7. */
   readonly key: string | undefined;
+  readonly hasCheckpoint?: boolean;
 }
 
 export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): NeededCode {
@@ -23,6 +24,7 @@ export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): Ne
     name: logicNameOf(invoked.activity.source),
     release: store.release,
     key: supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined,
+    hasCheckpoint: invoked.activity.checkpoint !== undefined,
   };
 }
 
@@ -30,6 +32,8 @@ export function canRun({ activities, keys, release }: Heartbeat, needed: NeededC
   const { machine, name, key } = needed;
   if (release < needed.release || !Object.hasOwn(activities, machine)) return false;
   if (key && keys) return keys.includes(key);
+  // A worker of release 0.5.0 would start over.
+  if (needed.hasCheckpoint && !keys) return false;
   // A worker without keys does not tell which earlier versions it has.
   const hasVersion =
     release === needed.release || keys?.some((it) => it.startsWith(`${needed.release} `));

@@ -10,6 +10,7 @@ import {
   type InvokedActivity,
   type PendingActivity,
 } from './activityClaims.js';
+import { FairQueue } from './fairQueue.js';
 import type { SystemCommand } from './systemCommand.js';
 import { canRun, isResponsible, neededCodeOf } from './workerCode.js';
 import type { KnownWorker } from './workerFeed.js';
@@ -31,6 +32,8 @@ export interface DispatcherHost {
   /** Called when activities that wait may no longer have a responsible worker. */
   onWorkersChanged(): void;
   interruptionsMaxOf(pending: PendingActivity): number;
+  /** Returns the key by which an activity takes turns with others of its kind. */
+  keyOf?(number: number): unknown;
 }
 
 interface Candidate {
@@ -47,8 +50,8 @@ export class WorkerDispatcher {
   readonly #probations: Probations;
   /** The kind of each activity that waits for a worker or has one. */
   readonly #kinds = new Map<number, string>();
-  /** The activities that need a worker, by kind and oldest first. No queue is empty. */
-  readonly #waiting = new Map<string, Set<number>>();
+  /** The activities that need a worker, by kind. No queue is empty. */
+  readonly #waiting = new Map<string, FairQueue<number>>();
   /** The suspects that need a worker. They are in none of those queues. */
   readonly #suspects = new Set<number>();
   /** Since when each activity has been queued or on offer, oldest first. */
@@ -137,17 +140,20 @@ export class WorkerDispatcher {
       this.#probations.start(activity);
     } else if (!this.#waitingSinceMs.has(number))
       this.#waitingSinceMs.set(number, this.#options.leaderContext.clock.monotonicMs());
-    if (isHeld) this.#dequeue(number);
+    if (isHeld) this.#dequeue(number, true);
     else if (isSuspect(lossesOf(activity))) {
       this.#dequeue(number);
       this.#suspects.add(number);
-    } else this.#waiting.set(kind, (this.#waiting.get(kind) ?? new Set<number>()).add(number));
+    } else {
+      const queue = this.#waiting.get(kind) ?? new FairQueue<number>();
+      this.#waiting.set(kind, queue.add(number, this.#host.keyOf?.(number)));
+    }
   }
 
-  #dequeue(number: number): void {
+  #dequeue(number: number, endsTurn = false): void {
     const kind = this.#kinds.get(number)!;
     const queue = this.#waiting.get(kind);
-    if (queue?.delete(number) && queue.size === 0) this.#waiting.delete(kind);
+    if (queue?.delete(number, endsTurn) && queue.size === 0) this.#waiting.delete(kind);
     this.#suspects.delete(number);
   }
 

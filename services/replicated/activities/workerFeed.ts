@@ -1,5 +1,6 @@
 /** What every server does for workers: it notes their heartbeats, and serves their claims. */
 import type { Cancel } from '../../../actors/time/clock.js';
+import type { Activity } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type AbortCode, abortCodeOf } from './abortReason.js';
 import { findPendingActivity } from './activityClaims.js';
@@ -66,13 +67,9 @@ export class WorkerFeed {
       const { instance, activity } = findPendingActivity(store, number)!;
       const [{ token, reports = 0 }, before] = [activity.claim!, knownClaims.get(number)];
       if (before?.token === token && before.reports === reports) continue;
-      // After a migration, an attempt goes on with the input of its own version.
-      const { input } = activity.claim!;
-      changed.push({
-        address: instance.address,
-        activity: input === undefined ? activity : { ...activity, input },
-      });
-      length += JSON.stringify(activity).length;
+      const sent = before?.token === token ? withoutPayloads(activity) : withOwnInput(activity);
+      changed.push({ address: instance.address, activity: sent });
+      length += JSON.stringify(sent).length;
       if (length >= responseLengthMax) break;
     }
     const ended = [...knownClaims.keys()].filter((number) => !held.has(number));
@@ -119,4 +116,16 @@ export class WorkerFeed {
     this.#watches.delete(watch);
     watch.respond(changes);
   }
+}
+
+/** After a migration, an attempt goes on with the input of its own version. */
+function withOwnInput(activity: Activity): Activity {
+  const { input } = activity.claim!;
+  return input === undefined ? activity : { ...activity, input };
+}
+
+/** A running attempt needs only the count of its reports. */
+function withoutPayloads({ id, source, number, claim }: Activity): Activity {
+  const { input: _, ...rest } = claim!;
+  return { id, source, number, claim: rest };
 }

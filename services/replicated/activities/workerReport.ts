@@ -76,12 +76,20 @@ export class WorkerReport {
   /** Returns undefined while an attempt runs, and during the delay before a retry. */
   waitOf(pending: PendingActivity): ActivityWait | undefined {
     const { instance, activity } = pending;
-    const { claim, source, notBeforeMs = 0 } = activity;
+    const { claim, checkpoint, source, notBeforeMs = 0 } = activity;
     if (notBeforeMs > this.#nowMs) return undefined;
     if (claim !== undefined && (claim.worker === undefined || !this.#isLost(claim.worker)))
       return claim.isOffer && 'acceptance';
     const { layout, release } = instance;
-    const key = [kindOf(pending), source, layout, release, !claim, lossesOf(activity)].join();
+    const key = [
+      kindOf(pending),
+      source,
+      layout,
+      release,
+      !claim,
+      !checkpoint,
+      lossesOf(activity),
+    ].join();
     if (!this.#waitsByCase.has(key)) this.#waitsByCase.set(key, this.#inferWait(pending));
     return this.#waitsByCase.get(key);
   }

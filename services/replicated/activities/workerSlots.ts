@@ -62,7 +62,7 @@ export class WorkerSlots {
  * items, the caller takes slots and updates `lastTurns`, in which a higher number is more recent.
  */
 export function* inFairOrder(
-  waiting: ReadonlyMap<string, ReadonlySet<number>>,
+  waiting: ReadonlyMap<string, { values(): Iterator<number, undefined> }>,
   workers: readonly WorkerSlots[],
   lastTurns: ReadonlyMap<string, number> = new Map(),
 ): Generator<readonly [kind: string, number: number]> {

@@ -18,7 +18,9 @@ export interface HistoryOptions {
 /** For each machine, its options or `false`. A machine that is not named has the defaults. */
 export type HistoryByMachine = Readonly<Record<string, HistoryOptions | false | undefined>>;
 
-export interface RecordedStep extends Pick<HistoryEntry, 'activity' | 'attempt'> {
+export interface RecordedStep extends Pick<HistoryEntry, 'attempt'> {
+  /** Set for a failed attempt, and for progress that has left the state's value as it was. */
+  readonly activity?: string | undefined;
   readonly event?: Packed | undefined;
   /** The state after the step. Default: the stored state of the instance. */
   readonly state?: StateHead;
@@ -72,9 +74,9 @@ export class HistoryRecorder {
     const { entries = historyLimits.entriesDefault, payloads = true } = options;
     const state = step.state ?? headOf(store.get(address)!.text);
     const { histories } = store;
-    if (cause === 'attempt')
-      histories.set(address, withoutLastAttempt(histories.get(address) ?? '', step.activity!));
     const event = step.event ? eventJson(step.event, payloads) : undefined;
+    if (step.activity !== undefined)
+      histories.set(address, withoutRepeated(histories.get(address) ?? '', step.activity, event));
     const isPlain = step.activity === undefined && !step.isIgnored && step.error === undefined;
     const last = isPlain ? this.#last : undefined;
     const isSame =
@@ -130,14 +132,16 @@ function eventJson(packed: Packed, hasPayload: boolean): string {
 }
 
 /**
- * Removes an activity's entry from the failed attempts at the end of a history. Otherwise an
- * activity that retries for long would displace the steps that led to it.
+ * Removes an activity's failed attempt, or its event of the same type, from such entries at the end
+ * of a history. Otherwise long retries or a stream would displace the steps that led to them.
  */
-function withoutLastAttempt(lines: string, activity: string): string {
+function withoutRepeated(lines: string, activity: string, event: string | undefined): string {
   const entries = lines.split('\n');
-  const prefix = '{"cause":"attempt","activity":';
-  for (let index = entries.length - 2; entries[index]?.startsWith(prefix); index--) {
-    if (entries[index]!.startsWith(`${prefix}${JSON.stringify(activity)},`))
+  const type = event && (JSON.parse(event) as AdminEvent).type;
+  const repeatable = /^\{"cause":"\w+","activity":/u;
+  for (let index = entries.length - 2; repeatable.test(entries[index] ?? ''); index--) {
+    const entry = JSON.parse(entries[index]!) as HistoryEntry;
+    if (entry.activity === activity && entry.event?.type === type)
       return entries.toSpliced(index, 1).join('\n');
   }
   return lines;

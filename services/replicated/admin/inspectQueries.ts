@@ -189,6 +189,7 @@ function describeActivity(
     id,
     source,
     ...(input !== undefined && JSON.stringify(input).length <= payloadLengthMax && { input }),
+    ...(activity.checkpoint && { checkpoint: activity.checkpoint.value }),
     phase: isSuspended ? 'suspended' : phase,
     ...(waitsFor && !isSuspended && { waitsFor }),
     ...(claim?.worker !== undefined && !isSuspended && !claim.isOffer && { worker: claim.worker }),

@@ -1,5 +1,6 @@
 /** Applies the claims and outcomes of activities, and the events that side effects send. */
-import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { type AppliedEntry, CannotApply } from '../../../actors/applying/stateMachine.js';
+import { asError } from '../../../actors/raftError.js';
 import { invariant } from '../../../machines/invariant.js';
 import {
   assignActivity,
@@ -10,21 +11,33 @@ import {
   replaceActivity,
   resetInterruptions,
   scheduleRetry,
+  withCheckpoint,
   withClaim,
 } from '../activities/activityClaims.js';
 import type {
   ClaimCommand,
+  LogicReport,
+  ProgressReport,
   RelayCommand,
   ReportCommand,
   SettleCommand,
 } from '../activities/systemCommand.js';
 import type { AssignCommand, BeginCommand } from '../activities/workerProtocol.js';
 import { holdDelivery } from '../admin/pausing.js';
-import { unstorableResult } from '../failure.js';
+import { noActor, unstorableResult } from '../failure.js';
+import type { Packed } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
+import { seedOf } from '../sandbox/stepContext.js';
+import { type Checkpoint, checkpointOf } from '../state/instance.js';
 import { messageLimits } from '../state/outbox.js';
 import { activityDelivery, type Delivery, madeBy } from '../stepResult.js';
 import type { CoreParts } from './timers.js';
+
+/** No actor receives it, so its step leaves the state as it is. */
+const checkpointDelivery: Delivery = {
+  event: { type: 'xstate.replicated.checkpoint' },
+  to: noActor,
+};
 
 export class ActivityCommands {
   protected readonly parts: CoreParts;
@@ -110,30 +123,93 @@ export class ActivityCommands {
     }
   }
 
-  /** Applies the events that a running activity has sent, in order. Stops if the activity ends. */
-  report(command: ReportCommand): void {
-    const { context, steps } = this.parts;
-    const { store } = context;
+  /**
+   * Applies what a running activity has sent, in order. Stops if the activity ends. Returns the
+   * number of the attempt's reports so far, if it has applied any.
+   */
+  report(command: ReportCommand): { readonly reports?: number } {
+    const { store } = this.parts.context;
+    let reports = command.after;
     this.#adaptOwnerOf(command.number);
-    for (const [position, { kind, value }] of command.reports.entries()) {
+    for (const report of command.reports) {
       const pending = findClaimedActivity(store, command);
-      const reports = command.after + position;
-      if (pending === undefined || (pending.activity.claim!.reports ?? 0) !== reports) return;
-      if (store.isOverBudget) return;
-      const claim = { ...pending.activity.claim!, reports: reports + 1 };
-      const counted = replaceActivity(store, pending, { ...pending.activity, claim });
-      const { instance, activity } = counted;
-      steps.setCause(activity.trace);
-      const source = { number: instance.version, cause: 'activity' } as const;
-      const delivery =
-        kind === 'delivery'
-          ? (value as unknown as Delivery)
-          : activityDelivery(activity, kind, value);
-      if (steps.applyInternalEvent(instance, madeBy(claim.release, delivery), source)) continue;
-      // Take the count back, so that the leader proposes this report again.
-      replaceActivity(store, counted, pending.activity);
-      return;
+      if (pending === undefined || (pending.activity.claim!.reports ?? 0) !== reports) break;
+      if (store.isOverBudget) break;
+      this.parts.steps.setCause(pending.activity.trace);
+      const isApplied =
+        report.kind === 'progress'
+          ? this.applyProgress(pending, report, reports + 1)
+          : this.applyReport(pending, report, reports + 1);
+      if (!isApplied) break;
+      reports++;
     }
+    return reports > command.after ? { reports } : {};
+  }
+
+  protected applyReport(
+    pending: PendingActivity,
+    { kind, value }: LogicReport,
+    reports: number,
+  ): boolean {
+    const { context, steps } = this.parts;
+    const claim = { ...pending.activity.claim!, reports };
+    const counted = replaceActivity(context.store, pending, { ...pending.activity, claim });
+    const { instance, activity } = counted;
+    const source = { number: instance.version, cause: 'activity' } as const;
+    const delivery =
+      kind === 'delivery'
+        ? (value as unknown as Delivery)
+        : activityDelivery(activity, kind, value);
+    if (steps.applyInternalEvent(instance, madeBy(claim.release, delivery), source)) return true;
+    // Take the count back, so that the leader proposes this report again.
+    replaceActivity(context.store, counted, pending.activity);
+    return false;
+  }
+
+  /**
+   * The step of the event starts from the instance with the new checkpoint. So it stores both or
+   * neither, and the limit on memory sees both. If the machine throws, `retry` delivers the event.
+   */
+  protected applyProgress(
+    pending: PendingActivity,
+    { event, checkpoint }: ProgressReport,
+    reports: number,
+  ): boolean {
+    const { steps, writer } = this.parts;
+    const { instance, activity: before } = pending;
+    const claim = { ...before.claim!, reports };
+    const source = { number: instance.version, cause: 'activity', sender: before.source } as const;
+    const seed = seedOf(-instance.version, instance.address) >>> 0;
+    try {
+      const saved = checkpoint === undefined ? undefined : this.#convert(pending, checkpoint, seed);
+      const activity = saved ? withCheckpoint({ ...before, claim }, saved) : { ...before, claim };
+      const activities = instance.activities.map((other) => (other === before ? activity : other));
+      const next = { ...instance, activities };
+      if (event !== undefined) {
+        const delivery = madeBy(claim.release, activityDelivery(activity, 'event', event));
+        return steps.applyInternalEvent(next, delivery, source);
+      }
+      // The leader decides in a step whether the memory has room.
+      if (saved && saved.length > (before.checkpoint?.length ?? 0))
+        steps.draft(next, checkpointDelivery, seed);
+      writer.update(next);
+      return true;
+    } catch (thrown) {
+      if (thrown instanceof CannotApply) throw thrown;
+      // The report waits, or the instance fails and keeps its previous checkpoint.
+      steps.applyInternalEvent(instance, checkpointDelivery, { ...source, error: asError(thrown) });
+      return false;
+    }
+  }
+
+  /** Converts the checkpoint of an attempt that has outlived its version. */
+  #convert({ instance, activity }: PendingActivity, value: Packed, seed: number): Checkpoint {
+    if (activity.claim!.release === undefined) return checkpointOf(value);
+    const { context, steps } = this.parts;
+    const [{ address }, { event }, { lastNumber }] = [instance, checkpointDelivery, context.store];
+    return steps.run({ address, event, seed, base: undefined, lastNumber }, () =>
+      context.code.convertCheckpoint(instance, activity, value, seed),
+    );
   }
 
   /** Applies an event that a plain function action sent, if this group still runs the instance. */

@@ -15,6 +15,7 @@ import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import type { Activity, Instance } from '../state/instance.js';
+import { labelOfInstance } from '../state/instanceIndex.js';
 import { workOf } from '../state/instanceStore.js';
 import type { Delivery, Draft, DraftBase } from '../stepResult.js';
 import { Backpressure, type MachineStep, type Step, StepTimeout } from '../stepRunner.js';
@@ -31,6 +32,8 @@ interface EventSource {
   readonly number: number;
   readonly activity?: Activity;
   readonly cause: HistoryCause;
+  /** The name of the activity whose progress the event is. */
+  readonly sender?: string;
   /** Fails the instance instead of running the step. `retry` then delivers the event. */
   readonly error?: Error | undefined;
 }
@@ -120,7 +123,14 @@ export class InstanceSteps {
       if (!draft.isChanged) writer.update(instance);
       writer.store(draft);
       writer.trace(address, cause, event, draft);
-      writer.record(address, cause, { event, state: draft.state });
+      const { sender } = source;
+      const isProgress =
+        sender !== undefined && labelOfInstance(draft) === labelOfInstance(instance);
+      writer.record(address, cause, {
+        event,
+        state: draft.state,
+        activity: isProgress ? sender : undefined,
+      });
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
       if (thrown instanceof StepTimeout) this.chargeTimeout();

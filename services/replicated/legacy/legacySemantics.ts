@@ -5,9 +5,11 @@ import { asError } from '../../../actors/raftError.js';
 import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import { type PendingActivity, scheduleRetry, withClaim } from '../activities/activityClaims.js';
 import type {
+  LogicReport,
   OperatorCommand,
   RelayCommand,
   RepairCommand,
+  ReportCommand,
   SettleCommand,
 } from '../activities/systemCommand.js';
 import type { RecordedStep } from '../admin/historyRecorder.js';
@@ -200,6 +202,20 @@ class LegacyActivities extends ActivityCommands {
     const claimed = withClaim(store, pending, entry, wasLost && store.isBounded);
     return store.hasActorSystems ? claimed : { ...pending.activity, claim: claimed.claim! };
   };
+
+  override report(command: ReportCommand): object {
+    super.report(command);
+    return {};
+  }
+
+  /** No attempt sends progress below feature level 7, where a server may not know that kind. */
+  protected override applyProgress(
+    pending: PendingActivity,
+    report: object,
+    reports: number,
+  ): boolean {
+    return this.applyReport(pending, report as LogicReport, reports);
+  }
 
   override relay(command: RelayCommand, index: number): void {
     super.relay({ ...command, release: undefined }, index);

@@ -6,6 +6,8 @@ export const limits = {
   stateLengthMax: 1_024 * 1_024,
   timersPerInstanceMax: 256,
   activitiesPerInstanceMax: 256,
+  /** In bytes of JSON. An upgrade must fit all checkpoints of an instance into one result. */
+  checkpointBytesMax: 32 * 1_024,
   /** The default for how many calls of one machine's activity the leader runs concurrently. */
   activitiesAtOnceMax: 256,
   /** The default for how many attempts of an activity may be interrupted by a lost leader. */

@@ -61,7 +61,11 @@ export interface Activity {
     /** After a migration of payloads: the version that runs the attempt, and its input there. */
     readonly release?: number;
     readonly input?: Packed;
+    /** Set by its first checkpoint: what the attempt began with, if earlier ones were lost. */
+    readonly began?: { readonly digest: string; readonly interruptions: number };
   };
+  /** What an attempt has saved for the next one; see `../activities/progress.ts`. */
+  readonly checkpoint?: Checkpoint;
   /** The `traceparent` of the call that has caused the activity; see `../tracing.ts`. */
   readonly trace?: string;
   /** The activity's idempotency key. Both `uid` and `attempt` are absent until it first runs. */
@@ -77,6 +81,18 @@ export interface Activity {
   readonly interruptions?: number;
   /** The digest of a long `input`; see {@link payloadDigestOf}. */
   readonly payloadDigest?: string;
+}
+
+export interface Checkpoint {
+  readonly value: Packed;
+  /** The length and the digest of the value's JSON. They stand for it in the instance's digest. */
+  readonly length: number;
+  readonly digest: string;
+}
+
+export function checkpointOf(value: Packed): Checkpoint {
+  const json = JSON.stringify(value);
+  return { value, length: json.length, digest: formatDigest(digestOf(json, '')) };
 }
 
 /** The data that `retry` needs to resume a failed instance. */
@@ -237,13 +253,26 @@ export function payloadDigestOf(payload: Packed | undefined): Pick<Timer, 'paylo
 }
 
 function withoutLongPayloads<T extends Pick<Instance, 'timers' | 'activities'>>(holder: T): T {
-  const { timers, activities } = holder;
-  if (!timers.some(hasLongPayload) && !activities.some(hasLongPayload)) return holder;
+  const { timers } = holder;
+  const activities = holder.activities.some(hasCheckpoint)
+    ? holder.activities.map(withoutCheckpointValue)
+    : holder.activities;
+  const isShort = !timers.some(hasLongPayload) && !activities.some(hasLongPayload);
+  if (isShort && activities === holder.activities) return holder;
   return {
     ...holder,
     timers: timers.map((timer) => (hasLongPayload(timer) ? { ...timer, event: null } : timer)),
     activities: activities.map((item) => (hasLongPayload(item) ? { ...item, input: null } : item)),
   };
+}
+
+export function hasCheckpoint({ checkpoint }: Activity): boolean {
+  return checkpoint !== undefined;
+}
+
+function withoutCheckpointValue(activity: Activity): Activity {
+  const { checkpoint } = activity;
+  return checkpoint ? { ...activity, checkpoint: { ...checkpoint, value: null } } : activity;
 }
 
 function hasLongPayload({ payloadDigest }: Timer | Activity): boolean {

@@ -10,6 +10,8 @@ export const bytesPerCharacter = 2;
 
 /** The memory of an instance's objects and index entries, and that of a timer or an activity. */
 const [instanceOverheadBytes, itemBytes] = [340, 380];
+/** The memory of a checkpoint besides its value. */
+const checkpointBytes = 100;
 
 /** The memory of a child's link to its parent, without the address. */
 const linkBytes = 140;
@@ -64,7 +66,9 @@ export function inboxBytesOf(pause: Instance['pause']): number {
 
 function itemBytesOf(item: Timer | Activity): number {
   // Only a long payload has a digest.
-  return itemBytes + (item.payloadDigest === undefined ? 0 : jsonBytesOf(item));
+  if (item.payloadDigest !== undefined) return itemBytes + jsonBytesOf(item);
+  const { checkpoint } = item as Activity;
+  return itemBytes + (checkpoint ? checkpointBytes + bytesPerCharacter * checkpoint.length : 0);
 }
 
 function jsonBytesOf(value: object): number {

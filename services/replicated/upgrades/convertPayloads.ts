@@ -21,14 +21,21 @@ import type { PackedActor } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
-import { type Activity, parseAddress, payloadDigestOf, type Timer } from '../state/instance.js';
+import {
+  type Activity,
+  type Checkpoint,
+  checkpointOf,
+  parseAddress,
+  payloadDigestOf,
+  type Timer,
+} from '../state/instance.js';
 import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
 import { ownField, payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
 type Fields = Readonly<Record<string, Packed>>;
 
-type Part = 'input' | 'output' | 'error';
+type Part = 'input' | 'output' | 'error' | 'checkpoint';
 
 /** Returns a version's function for a payload, if that version has changed it. */
 type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | undefined;
@@ -97,19 +104,30 @@ export class PayloadConverter {
    */
   activity(activity: Activity, from: number, child: PackedActor): Activity {
     if (activity.claim !== undefined)
-      this.#assertNotRenamed(child, ['output', 'error'], activity.claim.release ?? from);
+      this.#assertNotRenamed(
+        child,
+        ['output', 'error', 'checkpoint'],
+        activity.claim.release ?? from,
+      );
     if (payloadMigrationsOf(this.#release, this.#machine, from).length === 0) return activity;
     const { claim, payloadDigest: _, ...rest } = activity;
     const { input: oldInput = pack(undefined, 'input') } = activity;
     const { input } = this.#withPart({ input: oldInput }, 'input', from, child);
     const isChanged = input !== oldInput;
-    const converted = { ...rest, ...(isChanged && { input }), ...payloadDigestOf(input) };
+    const saved = rest.checkpoint && {
+      checkpoint: this.checkpoint(rest.checkpoint.value, from, child),
+    };
+    const converted = { ...rest, ...(isChanged && { input }), ...saved, ...payloadDigestOf(input) };
     const logic = this.#release.machines.get(this.#machine)!.activityLogic(activity.source);
     if (claim === undefined || !isPromiseLogic(logic)) return converted;
     return {
       ...converted,
       claim: { release: from, ...(isChanged && { input: oldInput }), ...claim },
     };
+  }
+
+  checkpoint(checkpoint: Packed, from: number, child: PackedActor | undefined): Checkpoint {
+    return checkpointOf(this.#withPart({ checkpoint }, 'checkpoint', from, child)['checkpoint']!);
   }
 
   #plainEvent(event: Packed, from: number, machine: string): Packed {

@@ -17,7 +17,7 @@ import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
 import { payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
-const parts = ['input', 'output', 'error'] as const;
+const parts = ['input', 'output', 'error', 'checkpoint'] as const;
 
 type Part = (typeof parts)[number];
 
@@ -103,9 +103,11 @@ export function assertKeepsConversions(
     check.event(JSON.parse(message.event), message.release ?? own);
   for (const { event, from = own } of failure ? [failure, ...failure.timers] : timers)
     check.event(event, from);
-  for (const { claim } of (failure ?? instance).activities) {
+  for (const { claim, checkpoint } of (failure ?? instance).activities) {
     check.actor('input', own);
+    if (checkpoint !== undefined) check.actor('checkpoint', own);
     if (claim === undefined || failure !== undefined) continue;
-    for (const part of ['output', 'error'] as const) check.actor(part, claim.release ?? own);
+    for (const part of ['output', 'error', 'checkpoint'] as const)
+      check.actor(part, claim.release ?? own);
   }
 }

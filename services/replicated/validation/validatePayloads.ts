@@ -19,7 +19,9 @@ export function validatePayloads(
       else if (kind === 'events') entriesOf(value, kindPath).forEach(assertEventFunction);
       else {
         for (const [, parts, actorPath] of entriesOf(value, kindPath, childNames(machines[name]!)))
-          entriesOf(parts, actorPath, ['input', 'output', 'error']).forEach(assertFunction);
+          entriesOf(parts, actorPath, ['input', 'output', 'error', 'checkpoint']).forEach(
+            assertFunction,
+          );
       }
     }
   }

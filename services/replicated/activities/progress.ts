@@ -1,0 +1,48 @@
+/**
+ * Progress: the events that an `activity()` sends back, and the checkpoint for its next attempt.
+ *
+ * Each call is one report (`activityRun.ts`), so it is ordered and fenced by the attempt's token.
+ *
+ * Invariants:
+ * - The event and the checkpoint of one report are stored in one change of the instance.
+ * - A stored checkpoint has the version of its instance, even if older code has saved it.
+ */
+import type { AnyEventObject } from 'xstate';
+import type { ProgressCall } from './activity.js';
+
+/** The arguments of one call. A `checkpoint` that is present may be undefined. */
+export interface Progress {
+  readonly event?: AnyEventObject;
+  readonly checkpoint?: unknown;
+}
+
+/** Returns the functions of a call. `read` returns their arguments, or throws for wrong ones. */
+export function progressFunctions(
+  report: (read: () => Progress) => Promise<void>,
+): Pick<ProgressCall, 'sendBack' | 'saveCheckpoint'> {
+  const send = (read: () => Progress): Promise<void> => {
+    const stored = report(read);
+    // The caller need not await it.
+    stored.catch(() => {});
+    return stored;
+  };
+  return {
+    sendBack: (event, options = {}) => send(() => progressOf(event, options)),
+    saveCheckpoint: (checkpoint) => send(() => ({ checkpoint })),
+  };
+}
+
+function progressOf(event: AnyEventObject, options: object): Progress {
+  const type: unknown = Object(event).type;
+  if (typeof type !== 'string')
+    throw new TypeError("sendBack needs an event with a type, such as { type: 'progress' }");
+  if (type.startsWith('xstate.')) throw new TypeError(`sendBack: the type ${type} is reserved`);
+  if (Object(options) !== options || Object.keys(options).some((name) => name !== 'checkpoint'))
+    throw new TypeError('the second argument of sendBack must be { checkpoint }');
+  return { event, ...options };
+}
+
+/** Returns the error for progress that comes after the end of its attempt. */
+export function endedError(signal: AbortSignal): unknown {
+  return signal.reason ?? new Error('the attempt has ended, so it cannot report progress');
+}
