@@ -94,7 +94,7 @@ export async function showActorHistory(name: InstanceName, options: AdminOptions
   const rows = history.entries.map((entry) => [
     timeText(entry.atMs),
     entry.cause,
-    entry.activity ?? (entry.event === undefined ? '' : shorten(eventText(entry.event))),
+    entry.event === undefined ? (entry.activity ?? '') : shorten(eventText(entry.event)),
     stateText(entry.value),
     noteOf(entry),
   ]);
@@ -151,7 +151,9 @@ function activityLines(activity: ActivityDescription): string[] {
   return [
     `${source}: ${phase}${place}, attempt ${attempt}${next}`,
     ...(waitsFor === undefined ? [] : [`  waits for ${waitTexts[waitsFor]}`]),
-    ...('checkpoint' in activity ? [`  checkpoint ${JSON.stringify(activity.checkpoint)}`] : []),
+    ...('checkpoint' in activity
+      ? [`  checkpoint ${shorten(JSON.stringify(activity.checkpoint))}`]
+      : []),
     ...errors.map((line) => `  ${line}`),
   ];
 }

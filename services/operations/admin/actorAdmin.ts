@@ -189,7 +189,7 @@ export interface HistoryEntry {
   readonly isIgnored?: true;
   /** Set if the step or the attempt threw. The step then had no effect. */
   readonly error?: string;
-  /** For the cause `attempt`: the activity, and the number of its latest failed attempt. */
+  /** The activity that has sent progress or has failed, and the number of its failed attempt. */
   readonly activity?: string;
   readonly attempt?: number;
 }

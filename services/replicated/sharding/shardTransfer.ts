@@ -23,7 +23,7 @@ import type { ShardArrival } from '../changes/changeRing.js';
 import { isExtended } from '../messages/links.js';
 import { type Stored, toStored } from '../state/commandCodec.js';
 import { Receipts } from '../state/ids/receipts.js';
-import type { Activity, Instance, Timer } from '../state/instance.js';
+import { type Activity, hasCheckpoint, type Instance, type Timer } from '../state/instance.js';
 import { bytesPerCharacter, roughBytesOf } from '../state/instanceBytes.js';
 import { earlierReleaseReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -155,8 +155,11 @@ function hasNewerData(store: InstanceStore, { first, last }: Shards): boolean {
   // The charts tell of parents, whose states would be costly to read.
   if (supports(store.rules, 'instanceLinks') && store.charts?.hasLinks === true) return true;
   for (let shard = first; shard <= last; shard++) {
-    for (const { parent, pause } of store.table.instancesOfShard(shard))
+    for (const instance of store.table.instancesOfShard(shard)) {
+      const { parent, pause, failure } = instance;
       if (parent !== undefined || pause?.inbox.some(isExtended) === true) return true;
+      if ((failure ?? instance).activities.some(hasCheckpoint)) return true;
+    }
   }
   return store.outbox.messages((from) => first <= from && from <= last).some(isExtended);
 }

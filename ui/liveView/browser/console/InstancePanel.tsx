@@ -118,9 +118,12 @@ function PendingWork(instance: InstanceDescription): JSX.Element {
   const { activities, timers, parent, children, messages } = instance;
   const lists: Readonly<Record<string, readonly Row[]>> = {
     Activities: activities.map(
-      ({ source, phase, attempt, nextRetryAtMs, lastError, worker, waitsFor }) => [
+      ({ source, phase, attempt, nextRetryAtMs, lastError, worker, waitsFor, checkpoint }) => [
         source,
         `${phase}${worker === undefined ? '' : ` on ${worker}`}, attempt ${attempt}` +
+          (checkpoint === undefined
+            ? ''
+            : `, checkpoint ${JSON.stringify(checkpoint).slice(0, 100)}`) +
           (waitsFor === undefined ? '' : `, for ${waitTexts[waitsFor]}`) +
           (nextRetryAtMs === undefined ? '' : `, next at ${timeText(nextRetryAtMs)}`) +
           (lastError === undefined ? '' : `: ${lastError.message}`),
