@@ -236,8 +236,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
       const remedy = 'which this server does not replicate; add the machine';
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }
-    // Without a reason or a long payload, the stored header is the one that the digest covers.
-    const isHashed = fields.failure === undefined && !header.includes('"payloadDigest"');
+    // The digest covers the stored header, unless that has a reason, long payload or checkpoint.
+    const isHashed = fields.failure === undefined && !/"(?:payloadDigest|checkpoint)"/u.test(header);
     this.#store.put(createInstance(fields, isHashed ? header : undefined));
   }
 
