@@ -88,6 +88,44 @@ describe('the search of replicated actors', () => {
     expect(hasChangedWorker).toBe(true);
   });
 
+  it.each([0, 2])('resumes a stream from its checkpoint, with %i workers and moves', (workers) => {
+    const stream = activity(unreachable, {
+      retry: { attempts: Infinity, delayMs: 50, factor: 1 },
+      concurrency: { key: () => 'tenant', limit: 2 },
+      interruptionsMax: Infinity,
+    });
+    const agent = setup({ actors: { stream } }).createMachine({
+      context: { text: '' },
+      initial: 'writing',
+      on: { token: { actions: assign({ text: ({ context, event }) => context.text + event.n }) } },
+      states: { writing: { invoke: { src: 'stream', onDone: 'done' } }, done: {} },
+    });
+    const steps = [1, 2, 3, 4].map((n) => ({ event: { type: 'token', n }, checkpoint: n }));
+    let hasResumed = false;
+    const agents = replicate({ order: agent });
+    assertActorLaws({
+      machines: agents,
+      command,
+      workers,
+      groups: 2,
+      runs: 3,
+      activities: {
+        stream: {
+          progress: ({ checkpoint = 0 }) => fc.constant(steps.slice(checkpoint)),
+          delayMs: fc.constant(500),
+        },
+      },
+      eventually: {
+        exact: ({ instances, attempts }) => {
+          hasResumed ||= attempts.some(({ checkpoint }) => checkpoint > 0);
+          return instances.every(({ snapshot }) => snapshot.context.text === '1234');
+        },
+      },
+      onWarning() {},
+    });
+    expect(hasResumed).toBe(true);
+  });
+
   it('reaches the states behind outputs, errors and timeouts, and names the others', () => {
     const { unreached, warnings } = assertActorLaws({
       ...search,

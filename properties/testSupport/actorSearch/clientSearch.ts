@@ -17,6 +17,7 @@
  * - `deployPrograms.ts`: edits of charts that fit or do not, with and without a version.
  * - `webPrograms.ts`: browsers on an unreliable network, and the access rules.
  * - `leasePrograms.ts`: holders of locks, items and jobs that work long or are cut off.
+ * - `../patternSearch/progressPrograms.ts`: streams with checkpoints, and limits for each key.
  * - `inputPrograms.ts`: invalid options, commands and snapshots.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
@@ -27,6 +28,7 @@ import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
+import { streamScenario, tenantScenario } from '../patternSearch/progressPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { leadChecked } from '../runs/formerLeaders.js';
 import { assertNothingLingers } from '../runs/nodeLeftovers.js';
@@ -73,6 +75,8 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   memoryScenario,
   workerScenario,
   idScenario,
+  streamScenario,
+  tenantScenario,
   // These have the most variants.
   chartScenario,
   accountScenario,

@@ -3,6 +3,7 @@
 import { actorLawNames } from '../actorSearch/actorLaws.js';
 import { hazardLawName } from '../actorSearch/hazards.js';
 import { repairLawName } from '../actorSearch/repairs.js';
+import { progressLaws } from '../patternSearch/progressPrograms.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -439,6 +440,30 @@ const interfaceMutants: readonly Mutant[] = [
       'activity.claim !== undefined && !isHandedOver',
       'activity.claim !== undefined',
     ],
+  ),
+  mutant(
+    'event-drops-checkpoint',
+    'The event of an activity is stored without its checkpoint.',
+    [progressLaws.exact],
+    ['applying/activityCommands.ts', 'saved ? withCheckpoint', 'saved && !event ? withCheckpoint'],
+  ),
+  mutant(
+    'checkpoint-stays-old',
+    'A checkpoint is not converted if its attempt has outlived a deploy.',
+    [progressLaws.exact],
+    ['applying/activityCommands.ts', 'activity.claim!.release === undefined', 'true'],
+  ),
+  mutant(
+    'key-forgets-workers',
+    'A new leader does not count the attempts of workers towards their keys.',
+    [progressLaws.limit],
+    ['activities/lane.ts', 'if (wasActive) this.activate(task);', 'if (wasActive) return;'],
+  ),
+  mutant(
+    'key-keeps-its-turn',
+    'A key keeps its turn until it has no more work.',
+    [progressLaws.turns],
+    ['activities/fairQueue.ts', 'endsTurn || queue.size === 0', 'queue.size === 0'],
   ),
   mutant(
     'read-invents-values',

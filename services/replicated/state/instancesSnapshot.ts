@@ -237,7 +237,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }
     // The digest covers the stored header, unless that has a reason, long payload or checkpoint.
-    const isHashed = fields.failure === undefined && !/"(?:payloadDigest|checkpoint)"/u.test(header);
+    const isHashed =
+      fields.failure === undefined && !/"(?:payloadDigest|checkpoint)"/u.test(header);
     this.#store.put(createInstance(fields, isHashed ? header : undefined));
   }
 

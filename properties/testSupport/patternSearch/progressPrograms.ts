@@ -1,0 +1,209 @@
+/**
+ * Scenarios of the search `clients`: activities that stream tokens with checkpoints, and activities
+ * with a limit for each tenant. Both run on leaders or workers, and through a deploy of version 2,
+ * which changes the form of inputs and checkpoints.
+ */
+import { assign, createMachine } from 'xstate';
+import { activity, type ProgressCall } from '../../../services/replicated/activities/activity.js';
+import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
+import {
+  interrupterOption,
+  type MachinesByName,
+  replicate,
+} from '../../../services/replicated/replicate.js';
+import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  restart,
+  until,
+  Violated,
+  type World,
+} from '../actorSearch/clientWorld.js';
+import { SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
+import type { Dice } from '../runs/dice.js';
+
+export const progressLaws = {
+  exact: 'Streams Resume Exactly',
+  limit: 'Keys Keep Their Limit',
+  turns: 'Keys Take Turns',
+} as const;
+
+const serverIds = ['s1', 's2', 's3'];
+
+/** Only its own version can read a payload. */
+const wrap = (version: number, value: unknown): object => ({ [`v${version}`]: value });
+const unwrap = (version: number, payload: any): any => payload[`v${version}`];
+
+function machinesOf(work: object, version: number, onToken = (): void => {}) {
+  const append = assign(({ context, event }: any) => {
+    onToken();
+    return { tokens: [...context.tokens, event.n] };
+  });
+  const invoke = {
+    src: 'work',
+    input: ({ context }: any) => wrap(version, context.job),
+    onDone: 'done',
+    onError: { target: 'failed', actions: assign({ code: ({ event }: any) => event.error.code }) },
+  };
+  const job = createMachine(
+    {
+      context: ({ input }: any) => ({ job: input, tokens: [] }),
+      initial: 'working',
+      states: { working: { invoke, on: { token: { actions: append } } }, done: {}, failed: {} },
+    } as never,
+    { actors: { work } } as never,
+  );
+  const convert = (old: unknown): object => wrap(2, unwrap(1, old));
+  const migratePayloads = { job: { actors: { work: { input: convert, checkpoint: convert } } } };
+  return replicate<MachinesByName>({ job }, {
+    [interrupterOption]: () => new SimulatedInterrupter(),
+    traps: false,
+    ...(version === 2 && { version, migratePayloads }),
+  } as object);
+}
+
+type Machines = ReturnType<typeof machinesOf>;
+
+/** Starts a worker. Returns the function that cuts it off, after which its attempts still run. */
+async function spawn({ connection }: World, machines: Machines, options: object) {
+  let isCut = false;
+  const execute: ActorConnection['execute'] = (command) =>
+    isCut ? new Promise(() => {}) : connection.execute(command);
+  await startWorker(machines, { ...connection, execute }, { ...options, log: () => {} }).ready;
+  return (): void => void (isCut = true);
+}
+
+export function streamScenario(dice: Dice): ClientScenario {
+  const [count, hasWorkers, isDeployed] = [dice.between(10, 40), dice.oneIn(2), dice.oneIn(3)];
+  /** For each job, the highest checkpoint whose promise has resolved, and that attempt's token. */
+  const confirmed = new Map<string, { readonly next: number; readonly token: number }>();
+  let world: World;
+  let deployed = 1;
+  const stream = async (version: number, call: ProgressCall): Promise<void> => {
+    const { checkpoint, sendBack, saveCheckpoint, token } = call;
+    const key = unwrap(version, call.input);
+    const first = checkpoint === undefined ? 0 : unwrap(version, checkpoint);
+    const known = confirmed.get(key);
+    if (known !== undefined && known.token < token && !(first >= known.next))
+      world.fail(new Violated(progressLaws.exact, `${key} resumes at ${first}, not ${known.next}`));
+    for (let n = first; n < count; n++) {
+      const next = wrap(version, n + 1);
+      const stored =
+        n % 5 === 4 ? saveCheckpoint(next) : sendBack({ type: 'token', n }, { checkpoint: next });
+      if (dice.oneIn(2)) await stored.then(() => confirmed.set(key, { next: n + 1, token }));
+      if (dice.oneIn(2)) await world.sleep(dice.between(1, 200));
+      if (dice.oneIn(15)) throw new Error('the stream broke');
+    }
+  };
+  const options = {
+    retry: { attempts: Infinity, delayMs: 10, factor: 1 },
+    timeoutMs: dice.pick([undefined, 300]),
+    interruptionsMax: Infinity,
+  };
+  const throwSometimes = (): void => check(!dice.oneIn(40), 'the machine has a bad day');
+  const codeOf = (version: number): Machines =>
+    machinesOf(
+      activity((call) => stream(version, call), options),
+      version,
+      throwSometimes,
+    );
+  const runJob = async (key: string): Promise<void> => {
+    const logic = codeOf(1).actor(world.connection, 'job', key);
+    const [admin, name] = [actorAdmin(world.connection), { machine: 'job', key }];
+    await logic.start({ input: key });
+    const isDone = async (): Promise<boolean> => {
+      const { condition, value } = (await admin.describe(name))!;
+      if (condition === 'failed') await admin.retry(name).catch(() => {});
+      else if (dice.oneIn(12)) await admin.pause(name).then(() => admin.resume(name));
+      return value === 'done';
+    };
+    await until(world, isDone, 'a stream ends');
+    const expected = Array.from({ length: count }, (_, n) => n).filter((n) => n % 5 !== 4);
+    checkEqual('the tokens', Object((await admin.describe(name))!.context).tokens, expected);
+  };
+  const disturb = async (): Promise<void> => {
+    const workerOptions = { leaseMs: 600 };
+    const cut = hasWorkers && (await spawn(world, codeOf(1), workerOptions));
+    await world.sleep(dice.between(200, 900));
+    if (isDeployed) {
+      deployed = 2;
+      await restart(world, serverIds);
+    }
+    if (!cut) return;
+    await spawn(world, codeOf(deployed), workerOptions);
+    await world.sleep(dice.between(0, 600));
+    cut();
+  };
+  const run = async (given: World): Promise<void> => {
+    world = given;
+    await Promise.all([disturb(), runJob('a'), runJob('b')]);
+  };
+  return {
+    stateMachine: (id) => codeOf(deployed)(id),
+    servers: isDeployed ? 3 : undefined,
+    programs: { [progressLaws.exact]: run },
+  };
+}
+
+export function tenantScenario(dice: Dice): ClientScenario {
+  const [limit, total] = [dice.pick([1, 2, 2, Infinity]), dice.pick([3, undefined])];
+  const [workerSlots, isDeployed] = [dice.pick([0, 2, 64]), dice.oneIn(3)];
+  const backlog = 14;
+  const running = new Set<{ tenant: string; place: unknown; signal: AbortSignal }>();
+  const started: string[] = [];
+  let world: World;
+  let deployed = 1;
+  /** A deposed leader's attempts may overlap the next ones, so each is a place of its own. */
+  const codeOf = (version: number, place: unknown): Machines => {
+    const key = (input: unknown): string => unwrap(version, input);
+    const work = async ({ input, signal }: ProgressCall): Promise<void> => {
+      const attempt = { tenant: key(input), place, signal };
+      started.push(attempt.tenant);
+      const all = [...running.add(attempt)].filter(
+        (it) => it.place === place && !it.signal.aborted,
+      );
+      const own = all.filter(({ tenant }) => tenant === attempt.tenant);
+      if (own.length > limit || all.length > (total ?? Infinity))
+        world.fail(new Violated(progressLaws.limit, all.map(({ tenant }) => tenant).join()));
+      await world.sleep(dice.pick([100, 150, 200, 1_200]));
+      running.delete(attempt);
+    };
+    const options = { concurrency: { key, limit, total }, interruptionsMax: Infinity };
+    return machinesOf(activity(work, options), version);
+  };
+  const run = async (given: World): Promise<void> => {
+    world = given;
+    const [client, admin] = [codeOf(1, 'client'), actorAdmin(world.connection)];
+    const start = (key: string, input: unknown) =>
+      client.actor(world.connection, 'job', key).start({ input });
+    const addWorker = async (): Promise<unknown> =>
+      workerSlots > 0 && spawn(world, codeOf(deployed, 'workers'), { concurrency: workerSlots });
+    await addWorker();
+    const keys = Array.from({ length: backlog }, (_, n) => `big${n}`);
+    await Promise.all(keys.map((key) => start(key, 'big')));
+    await Promise.all([start('small', 'small'), start('odd', 7)]);
+    await until(world, () => started.includes('small'), 'the single job starts');
+    const slots = Math.min(limit, total ?? Infinity, workerSlots || Infinity);
+    // The backlog has one more turn in the lane, and one at the workers.
+    if (!world.hasFaults) check(started.indexOf('small') <= slots + 3, 'the order is', started);
+    if (isDeployed) {
+      deployed = 2;
+      await restart(world, serverIds);
+      await addWorker();
+    }
+    for (const key of [...keys, 'small', 'odd']) {
+      const describe = async () => (await admin.describe({ machine: 'job', key }))!;
+      await until(world, async () => (await describe()).value !== 'working', `${key} ends`);
+      const { code } = Object((await describe()).context);
+      checkEqual(`the error of ${key}`, code, key === 'odd' ? 'ACTIVITY_KEY' : undefined);
+    }
+  };
+  return {
+    stateMachine: (id) => codeOf(deployed, {})(id),
+    servers: isDeployed ? 3 : undefined,
+    programs: { [progressLaws.turns]: run },
+  };
+}
