@@ -143,6 +143,7 @@ export {
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
 export type { HistoryOptions } from './services/replicated/admin/historyRecorder.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
+export type { EventOptions } from './services/replicated/client/eventOptions.js';
 export type {
   CompactedEvent,
   ExecuteOptions,
@@ -154,6 +155,7 @@ export type {
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
 export { instance } from './services/replicated/messages/instanceLogic.js';
+export { reply, type WithReply } from './services/replicated/messages/reply.js';
 export {
   type MessageOptions,
   sendToInstance,

@@ -319,6 +319,7 @@ describe('time, randomness and I/O', () => {
     'actors/xstateVersion.ts',
     'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
+    'services/replicated/listing/listWarnings.ts',
     'services/replicated/packing/platformBuffer.ts',
     'services/replicated/legacy/nondeterminismGuards.ts',
     'services/replicated/sandbox/sandbox.ts',

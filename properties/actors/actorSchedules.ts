@@ -1,17 +1,31 @@
 /** Generates the schedules of a search of replicated actors. */
+
 import * as fc from 'fast-check';
 import { type MachineRelease, storedNameOf } from '../../services/replicated/machineVersions.js';
 import { pack } from '../../services/replicated/packing/pack.js';
-import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
+import type {
+  ActorCommand,
+  MachinesByName,
+  Replicated,
+} from '../../services/replicated/replicate.js';
+import { toStored } from '../../services/replicated/state/commandCodec.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { ActivityFault, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';
 import { operatorLoad } from '../shards/machineWorkload.js';
 
+/** An event of a simulated client. */
+export type SearchCommand<Ms extends MachinesByName> = ActorCommand<Ms> & {
+  /** Calls `start` with these options before the event. */
+  readonly start?: { readonly input?: unknown } | undefined;
+  /** The option `create` of `execute`. */
+  readonly create?: boolean | undefined;
+};
+
 export interface ActorScheduleOptions {
   readonly machines: Replicated<any>;
   readonly release: MachineRelease;
-  readonly command: fc.Arbitrary<ActorCommand<any>>;
+  readonly command: fc.Arbitrary<SearchCommand<any>>;
   readonly activityNames: readonly string[];
   readonly groupCount: number;
   readonly servers: readonly number[] | undefined;
@@ -60,17 +74,10 @@ export function actorSchedules(
   const outages = activityFaults(options.activityNames, [30, 100, 400, activityFaultMsMax]);
   return fc.tuple(cluster, requests, outages).map(([drawnFaults, drawnRequests, faultsAt]) => {
     const { schedule, timeOf } = drawnFaults;
-    const events = drawnRequests.map(({ time, client, command: { machine, key, event } }) => ({
+    const events = drawnRequests.map(({ time, client, command: drawn }) => ({
       at: timeOf(time),
       client,
-      command: [
-        {
-          machine: storedNameOf(release, machine),
-          key,
-          event: pack(event, 'event'),
-          release: release.version,
-        },
-      ],
+      command: [encodeCommand(drawn, release)],
     }));
     return {
       ...schedule,
@@ -82,4 +89,13 @@ export function actorSchedules(
       load: [...operatorLoad(drawnFaults), ...events].sort((a, b) => a.at - b.at),
     };
   });
+}
+
+function encodeCommand(command: SearchCommand<any>, release: MachineRelease): object {
+  const { key, start, create } = command;
+  const [machine, event] = [storedNameOf(release, command.machine), pack(command.event, 'event')];
+  if (!start && create !== false) return { machine, key, event, release: release.version };
+  const input = start?.input === undefined ? {} : { input: pack(start.input, 'input') };
+  const fields = { events: [event], start: start ? input : false, release: release.version };
+  return toStored({ kind: 'send', machine, key, ...fields });
 }

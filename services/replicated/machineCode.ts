@@ -1,12 +1,14 @@
 /** This server's code for the version of the machines that its log uses. */
+
 import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceDraft.js';
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import type { MachineRelease, Releases } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
 import { parseState } from './packing/packedState.js';
+import { Rejection } from './rejection.js';
 import type { StepContext } from './sandbox/stepContext.js';
-import type { Activity, Checkpoint, Instance } from './state/instance.js';
+import { type Activity, type Checkpoint, type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Draft } from './stepResult.js';
 import type { MachineStep } from './stepRunner.js';
@@ -32,6 +34,8 @@ export class MachineCode {
 
   /** Runs a machine. A server that has the step's logged result does not call this. */
   readonly compute = (step: MachineStep): Draft => {
+    if (step.isImplicit && this.release().explicitMachines?.has(parseAddress(step.address).machine))
+      throw this.missingError(step.address);
     const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
     const options = this.draftOptions(seed, lastNumber);
     return delivery === undefined
@@ -91,6 +95,11 @@ export class MachineCode {
       from,
       child,
     );
+  }
+
+  protected missingError(address: string): Error {
+    const problem = `${address} does not exist, and its machine has create: false`;
+    return new Rejection('missing', `${problem}; call start() first`);
   }
 
   protected withCurrentPayload(step: MachineStep): MachineStep {

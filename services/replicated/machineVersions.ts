@@ -102,6 +102,8 @@ export interface MachineRelease extends Migrations {
   readonly earlier?: MachineRelease | undefined;
   /** The indexed fields of the contexts, by the stored name of their machine. */
   readonly indexes?: ReadonlyMap<string, readonly string[]>;
+  /** The stored names of the machines whose instances no event or message creates. */
+  readonly explicitMachines?: ReadonlySet<string> | undefined;
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */

@@ -56,6 +56,7 @@ import { HostedMachine } from './evaluation/hostedMachine.js';
 import { Instances } from './instances.js';
 import { NotDeterministic } from './legacy/nondeterminismGuards.js';
 import type { InstanceCounts } from './listing/listInstances.js';
+import { warnOnce } from './listing/listWarnings.js';
 import type { InstanceFilter } from './listing/scanInstances.js';
 import {
   type MachineRelease,
@@ -74,6 +75,7 @@ import { systemInterrupter } from './sandbox/nodeInterrupter.js';
 import { now } from './sandbox/stepContext.js';
 import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
+import { fieldProblemOf } from './state/fieldIndex.js';
 import { idKeptMsDefault } from './state/ids/idExpiry.js';
 import { receiptLimits } from './state/ids/receipts.js';
 import { parseAddress } from './state/instance.js';
@@ -108,6 +110,12 @@ type FieldPath<M extends AnyStateMachine> =
 export interface ReplicateOptions<Ms extends MachinesByName> {
   /** For each machine, a function that supplies input if `start` gave none. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
+  /**
+   * For each machine, whether an event or a message creates an instance that does not exist. With
+   * `false`, it is rejected with the reason `missing`, and only `start` or a parent that invokes
+   * the instance creates it. This may change without a new `version`. Default: true.
+   */
+  readonly create?: { readonly [K in keyof Ms]?: boolean };
   /**
    * For each machine, up to 8 fields of its context by which `list` and `count` find instances
    * without a scan. A nested field has a dotted path. This may change without a new `version`.
@@ -415,6 +423,7 @@ function createRelease<Ms extends MachinesByName>(
   const finalKeptMs = retentionOf(options.finalKeptMs, Object.keys(machines), storedNames);
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
+  const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
   const hosted = new Map<string, HostedMachine>();
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine, effects);
@@ -430,12 +439,12 @@ function createRelease<Ms extends MachinesByName>(
       storedNames,
     });
     hosted.set(storedName, hostedMachine);
-    return dryRun(hostedMachine, machine.id);
+    return dryRun(hostedMachine, machine.id, indexes.get(storedName));
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
-  const stepOptions = { migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
-  const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
+  const explicitMachines = explicitMachinesOf(options.create, Object.keys(machines), storedNames);
+  const stepOptions = { explicitMachines, migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
   return { version, machines: hosted, indexes, storedNames, earlier, autoUpgrade, ...stepOptions };
 }
 
@@ -456,6 +465,24 @@ function retentionOf(
     byStoredName.set(storedNames.get(name) ?? name, ms);
   }
   return (address) => byStoredName.get(parseAddress(address).machine) ?? finalKeptMsDefault;
+}
+
+/** Validates the option `create`. */
+function explicitMachinesOf(
+  option: ReplicateOptions<MachinesByName>['create'],
+  names: readonly string[],
+  storedNames: ReadonlyMap<string, string>,
+): MachineRelease['explicitMachines'] {
+  if (option === undefined) return undefined;
+  if (typeof option !== 'object' || option === null || Array.isArray(option))
+    throw new RangeError(`create must name machines, as in { ${names[0]}: false }`);
+  const explicit = new Set<string>();
+  for (const [name, creates = true] of Object.entries(option)) {
+    if (!names.includes(name)) throw new RangeError(`create: there is no machine ${name}`);
+    if (typeof creates !== 'boolean') throw new RangeError(`create.${name} must be true or false`);
+    if (!creates) explicit.add(storedNames.get(name) ?? name);
+  }
+  return explicit;
 }
 
 const indexedFieldsMax = 8;
@@ -512,9 +539,13 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 export const interrupterOption = Symbol('how steps are interrupted');
 
 /** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
-function dryRun(hosted: HostedMachine, rootId: string): Finding[] {
+function dryRun(hosted: HostedMachine, rootId: string, indexed: readonly string[] = []): Finding[] {
   try {
-    hosted.begin('a key', { at: now(), seed: 0, runsOnce: true });
+    const { state } = hosted.begin('a key', { at: now(), seed: 0, runsOnce: true });
+    for (const path of indexed) {
+      const problem = fieldProblemOf(hosted.name, state.context, path);
+      if (problem !== undefined) warnOnce(problem);
+    }
   } catch (error) {
     // Ignore other errors: they may come from the dummy key, or from input that is missing here.
     if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];

@@ -3,9 +3,9 @@ import { type Envelope, withEnvelope } from '../../actors/client/envelope.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ActorConnection } from './changes/followChanges.js';
-import { reasonOfText } from './legacy/rejectionTexts.js';
+import { reasonOfText, rejectionTextOf } from './legacy/rejectionTexts.js';
 import { decodeRejection, isRejected } from './rejectionCodec.js';
-import { instanceEndedMessage } from './state/instanceCommand.js';
+import { instanceEndedMessage, level7MissingMessage } from './state/instanceCommand.js';
 
 export { rejectionTextOf } from './legacy/rejectionTexts.js';
 
@@ -48,6 +48,14 @@ export function isUnsupported(error: unknown): boolean {
   // A custom connection may pass on only the message of an error.
   const { message, reason = reasonOfText(String(message)) } = Object(error) as Partial<RaftError>;
   return reason === 'unsupported';
+}
+
+/** If a command has failed, without effect, for lack of feature level 7, returns why. */
+export function level7ProblemOf(error: unknown, command: object): string | undefined {
+  const forbidsCreation = 'start' in command && command.start === false;
+  return forbidsCreation && rejectionTextOf(error, 'noCreateOption') !== undefined
+    ? level7MissingMessage('create: false')
+    : rejectionTextOf(error, 'noLevel7');
 }
 
 /** Returns the error for an event that is not sent, because its instance has ended. */

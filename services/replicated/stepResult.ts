@@ -18,6 +18,8 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry'> {
   readonly fallbacks?: readonly number[] | undefined;
   /** The version of the machines that has made the event. Default: that of the instance. */
   readonly from?: number | undefined;
+  /** Set for a client's event, whose step may reply. A call `withId` stores that reply. */
+  readonly call?: 'plain' | 'withId';
 }
 
 /** Adds the version that has made a delivery's event, if that is known. */
@@ -40,6 +42,8 @@ export interface StepResult {
   /** Whether the event triggered a transition in the receiving actor. */
   readonly handled: boolean;
   readonly emitted: readonly EventObject[];
+  /** The packed reply to a call, as JSON. It does not count as a change. */
+  readonly replyJson?: string | undefined;
   /** The requests to set or cancel timers that the step made, in order. */
   readonly timers: readonly TimerCommand[];
   readonly keptActivities: readonly Activity[];
@@ -62,6 +66,7 @@ export interface Draft extends DraftBase {
   readonly isChanged: boolean;
   /** Whether the event triggered a transition in the receiving actor, even a targetless one. */
   readonly handled: boolean;
+  readonly replyJson?: string | undefined;
   /** The events that the root actor emitted, and the messages sent to other instances. */
   readonly emitted: readonly EventObject[];
   readonly effects: readonly LeaderAction[];

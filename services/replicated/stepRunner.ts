@@ -27,6 +27,8 @@ export interface MachineStep extends Step {
   readonly delivery: Delivery | undefined;
   /** The input of a new instance. Default: what the option `input` gives. */
   readonly input: { readonly value: unknown; readonly from: number } | undefined;
+  /** Set if an event or a message creates the instance, which its machine may forbid. */
+  readonly isImplicit?: boolean;
 }
 
 export interface StepRunner {

@@ -54,12 +54,13 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
     topics: [
       topic(
         'replicate',
-        'ReplicateOptions HistoryOptions ExecuteOptions ListOptions',
+        'ReplicateOptions HistoryOptions ExecuteOptions EventOptions ListOptions',
         'Replicated ReplicatedLogic',
       ),
       topic('instance', '', ''),
       topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall ProgressCall'),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
+      topic('reply', '', 'WithReply'),
       topic('replicateStrict', '', 'typedSendToInstance'),
       topic('actorAdmin', '', 'ActorAdmin'),
       topic('createCluster', 'ClusterOptions', 'Cluster'),

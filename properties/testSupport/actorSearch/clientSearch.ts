@@ -19,6 +19,7 @@
  * - `leasePrograms.ts`: holders of locks, items and jobs that work long or are cut off.
  * - `../patternSearch/progressPrograms.ts`: streams with checkpoints, and limits for each key.
  * - `inputPrograms.ts`: invalid options, commands and snapshots.
+ * - `../patternSearch/replyPrograms.ts`: replies, and calls that must not create their instance.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
@@ -29,6 +30,7 @@ import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js'
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
 import { streamScenario, tenantScenario } from '../patternSearch/progressPrograms.js';
+import { replyScenario } from '../patternSearch/replyPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { leadChecked } from '../runs/formerLeaders.js';
 import { assertNothingLingers } from '../runs/nodeLeftovers.js';
@@ -86,6 +88,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   chartScenario,
   deployScenario,
   memoryScenario,
+  replyScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {

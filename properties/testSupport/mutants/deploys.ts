@@ -103,7 +103,7 @@ export const deployMutants: readonly Mutant[] = [
     'event-not-converted',
     "An older client's event is not converted.",
     [version],
-    ['applying/clientEvents.ts', '{ event, from }', '{ event }'],
+    ['applying/clientEvents.ts', '{ event, from, call }', '{ event, call }'],
   ),
   mutant(
     'start-input-not-converted',

@@ -185,6 +185,30 @@ const interfaceMutants: readonly Mutant[] = [
     ['applying/clientEvents.ts', 'duplicate: true };', 'index, duplicate: true };'],
   ),
   mutant(
+    'id-forgets-reply',
+    'A repeated id gets no reply.',
+    ['Replies Reach Their Callers'],
+    ['state/ids/receiptRecord.ts', ' && sizeOf(it) === 1', ''],
+  ),
+  mutant(
+    'reply-not-logged',
+    'The log lacks the reply of a step that changes its instance.',
+    ['Replies Reach Their Callers'],
+    ['results/loggedStep.ts', 'if (replyJson !== undefined)', 'if (false)'],
+  ),
+  mutant(
+    'call-ignores-create',
+    'A call with `create: false` creates its instance.',
+    ['Only Allowed Calls Create Instances'],
+    ['applying/clientEvents.ts', 'start === false &&', 'false &&'],
+  ),
+  mutant(
+    'machine-ignores-create',
+    'An event creates an instance of a machine with `create: false`.',
+    ['Only Allowed Calls Create Instances'],
+    ['machineCode.ts', 'step.isImplicit &&', 'false &&'],
+  ),
+  mutant(
     'ids-expire-early',
     'Ids always expire after the shortest retention.',
     ['Ids Last for Their Retention'],

@@ -1,4 +1,5 @@
 /** The options and administrative commands of replicated actors. */
+
 import { expect, it } from 'vitest';
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../../actors/server.js';
@@ -10,6 +11,7 @@ import type {
   RetryOptions,
 } from '../../../services/replicated/activities/activity.js';
 import type { HistoryOptions } from '../../../services/replicated/admin/historyRecorder.js';
+import type { EventOptions } from '../../../services/replicated/client/eventOptions.js';
 import type { ExecuteOptions } from '../../../services/replicated/client/replicatedLogic.js';
 import type { AcquireOptions } from '../../../services/replicated/recipes/acquire.js';
 import type { RunCronOptions } from '../../../services/replicated/recipes/runCron.js';
@@ -28,6 +30,7 @@ import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
 import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
 import { drawWebPlan } from '../actorSearch/webPrograms.js';
 import { drawEditions } from '../deploySearch/editions.js';
+import { drawReplyPlan } from '../patternSearch/replyPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
 
@@ -52,6 +55,7 @@ const label = notDrawn('It is only a name for people.');
 
 const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   input: account((it) => it.hasInput),
+  create: drawnBy(drawReplyPlan)((it) => it.creates),
   indexes: account((it) => it.indexes),
   migratePayloads: editions((it) => it.at(-1)!.version > 1),
   storedAs: account((it) => it.storedAs),
@@ -94,10 +98,15 @@ const workers: CoverageTable<ActivityWorkerOptions> = {
 };
 
 /** `serverOptions.test.ts` has the options that all calls and reads share. */
-type Calls = Omit<ExecuteOptions & ListOptions & AdminFilter, keyof (CallOptions & ReadOptions)>;
+type Calls = Omit<
+  ExecuteOptions & EventOptions & ListOptions & AdminFilter,
+  keyof (CallOptions & ReadOptions)
+>;
 
 const calls: CoverageTable<Calls & Record<'dryRun' | 'where', unknown>> = {
   id: round((it) => it.id),
+  create: drawnBy(drawReplyPlan)((it) => it.calls[0]!.create),
+  snapshot: drawnBy(drawReplyPlan)((it) => it.calls[0]!.snapshot),
   prefix: round((it) => it.filter.prefix),
   state: round((it) => it.filter.state),
   status: round((it) => it.filter.status),

@@ -14,7 +14,12 @@ import { Rejection } from '../rejection.js';
 import { fromStored } from '../state/commandCodec.js';
 import type { ExpireIdsCommand } from '../state/ids/receipts.js';
 import { isCount } from '../state/instance.js';
-import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
+import {
+  type BatchCommand,
+  commandLimits,
+  invalidStartReason,
+  type SendCommand,
+} from '../state/instanceCommand.js';
 import {
   isNumberedMessage,
   isWatermark,
@@ -297,8 +302,9 @@ function validateSend(command: SendCommand): SendCommand {
   if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > idLengthMax)) {
     throw new Rejection('invalid', `an id must be a string of 1 to ${idLengthMax} characters`);
   }
-  if (start === undefined || (typeof start === 'object' && start !== null)) return command;
-  throw new Rejection('invalid', 'start must be an object');
+  if (start === undefined || start === false || (typeof start === 'object' && start !== null))
+    return command;
+  throw new Rejection('invalid', invalidStartReason);
 }
 
 /** Assigns activities to the leader that proposed the entry, which then runs them. */

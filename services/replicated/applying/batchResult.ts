@@ -25,9 +25,10 @@ export class BatchResultBuilder {
   }
 
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
-  addChange({ text, handled }: Draft, { version, release }: StoreCounters): void {
+  addChange({ text, handled, replyJson }: Draft, { version, release }: StoreCounters): void {
     const end = release > 1 ? `,"release":${release}}` : '}';
-    const view = `,"version":${version}${snapshotJson(text)}`;
+    const reply = replyJson === undefined ? '' : `,"replyJson":${JSON.stringify(replyJson)}`;
+    const view = `,"version":${version}${snapshotJson(text)}${reply}`;
     this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${end}`);
   }
 

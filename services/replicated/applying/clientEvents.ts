@@ -29,7 +29,7 @@ import {
   unpackEvent,
 } from '../state/instanceCommand.js';
 import { resultStateOf } from '../state/stateText.js';
-import type { Draft } from '../stepResult.js';
+import type { Delivery, Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import { versionOfSender } from '../upgrades/payloadVersions.js';
 import { BatchResultBuilder } from './batchResult.js';
@@ -49,8 +49,11 @@ export class ClientEvents {
     unpackEvent(command);
     this.assertVersion(command);
     timers.fireBeforeEvent(address);
-    const delivery = { event: command.event as never, from: versionOfSender(command) };
-    return steps.applyEvent(address, delivery, seedOf(index, address));
+    const from = versionOfSender(command);
+    const delivery: Delivery = { event: command.event as never, from, call: 'plain' };
+    const draft = steps.applyEvent(address, delivery, seedOf(index, address));
+    this.#chargeReply(draft);
+    return draft;
   }
 
   /** Returns the reply to `send`. */
@@ -59,6 +62,7 @@ export class ClientEvents {
     const { version, snapshot, release } = this.viewAfter(draft);
     const at = this.parts.context.logTimeMs;
     const result = { index, version, snapshot, at, handled: draft.handled };
+    if (draft.replyJson !== undefined) Object.assign(result, { replyJson: draft.replyJson });
     return release === undefined ? result : { ...result, release };
   }
 
@@ -73,7 +77,9 @@ export class ClientEvents {
         const send = this.batchedSendOf(command);
         if (send !== undefined) {
           const result = this.sendAll(send, index, logTimeMs, true);
-          const text = store.get(addressOf(send.machine, send.key))?.text;
+          const text = this.omitsState(send)
+            ? undefined
+            : store.get(addressOf(send.machine, send.key))?.text;
           batch?.add(result, result.snapshot === undefined ? text : undefined);
           length += text?.length ?? 0;
           continue;
@@ -92,9 +98,9 @@ export class ClientEvents {
 
   /**
    * Applies a list of events to one instance, unless the command's id marks it as a duplicate. No
-   * event has an effect if it throws. With `omitsState`, the result may leave out the stored state.
+   * event has an effect if it throws. With `isBatched`, the result may leave out the stored state.
    */
-  sendAll(command: SendCommand, index: number, logTimeMs: number, omitsState = false): SendResult {
+  sendAll(command: SendCommand, index: number, logTimeMs: number, isBatched = false): SendResult {
     const address = this.#prepare(command, logTimeMs);
     const { context, steps } = this.parts;
     const { store } = context;
@@ -104,16 +110,17 @@ export class ClientEvents {
     const obstacle = this.#fireTimers(command, address, receipt);
     if (receipt !== undefined && receipt.isPartial !== true) {
       const { address: _, id: _id, unknownType: _type, ...originalResult } = receipt;
-      return { ...originalResult, ...this.#currentView(address), duplicate: true };
+      for (const outcome of receipt.outcomes) if ('handled' in outcome) this.#chargeReply(outcome);
+      return { ...originalResult, ...this.#currentView(command, address), duplicate: true };
     }
     const outcomes: EventOutcome[] = [...(receipt?.outcomes ?? [])];
     if (receipt !== undefined && obstacle !== undefined) {
       while (outcomes.length < events.length) outcomes.push(this.rejectionOf(obstacle));
-      return { index, outcomes, ...this.#currentView(address) };
+      return { index, outcomes, ...this.#currentView(command, address) };
     }
     if (id !== undefined) this.receipts.reserve(logTimeMs);
     const isCreated =
-      start !== undefined && receipt === undefined && store.get(address) === undefined;
+      typeof start === 'object' && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
       const input =
         start.input === undefined
@@ -121,14 +128,28 @@ export class ClientEvents {
           : { value: unpack(copyPacked(start.input), 'input'), from };
       steps.start(address, input, seedOf(index, address));
     }
+    const call = id === undefined ? 'plain' : 'withId';
     let draft: Draft | undefined;
     for (const [position, event] of events.entries()) {
       if (position < outcomes.length) continue;
       if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
-        draft = steps.applyEvent(address, { event, from }, seedOf(index, `${position} ${address}`));
-        outcomes.push({ handled: draft.handled });
+        if (start === false && store.get(address) === undefined)
+          throw new Rejection(
+            'missing',
+            `${address} does not exist, and the call has create: false`,
+          );
+        draft = steps.applyEvent(
+          address,
+          { event, from, call },
+          seedOf(index, `${position} ${address}`),
+        );
+        const { handled, replyJson } = draft;
+        this.#chargeReply(draft);
+        // Only `actor.send` sends several events at once, and it has no use for replies.
+        const hasReply = replyJson !== undefined && events.length === 1;
+        outcomes.push(hasReply ? { handled, replyJson } : { handled });
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
         // Store no receipt for a lone event that must wait, so that its sender can resend the id.
@@ -139,16 +160,17 @@ export class ClientEvents {
     const created = isCreated || receipt?.created === true ? { created: true as const } : {};
     if (id !== undefined) {
       const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
-      const unknownType = isIgnored ? this.unknownTypeOf(command) : undefined;
+      const unknownType =
+        isIgnored && draft?.replyJson === undefined ? this.unknownTypeOf(command) : undefined;
       const mark = unknownType !== undefined && { unknownType };
       this.#remember({ address, id, at: logTimeMs, index, outcomes, ...created, ...mark }, receipt);
     }
-    const instance = omitsState || !this.needsReplies ? store.get(address) : undefined;
+    const instance = isBatched || !this.needsReplies ? store.get(address) : undefined;
     if (instance !== undefined && instance.reason === undefined) {
       const { version } = instance;
       return { index, outcomes, at: logTimeMs, version, ...created, ...context.tagOf(instance) };
     }
-    return { index, outcomes, ...created, ...this.#currentView(address, draft) };
+    return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
   }
 
   /** Tells the client that it may put such commands into a batch. */
@@ -171,6 +193,15 @@ export class ClientEvents {
 
   protected get needsReplies(): boolean {
     return !this.parts.context.store.isSpeculative;
+  }
+
+  protected omitsState(command: SendCommand): boolean {
+    return command.omitsState === true;
+  }
+
+  /** Replies count against the entry's budget, which so bounds the result of a batch. */
+  #chargeReply({ replyJson }: Pick<Draft, 'replyJson'>): void {
+    if (replyJson !== undefined) this.parts.context.store.work += replyJson.length;
   }
 
   /** Throws if the payloads have a meaning that the active version does not know yet. */
@@ -261,11 +292,14 @@ export class ClientEvents {
 
   /** `draft` is that of a recent step. If it is still current, the state need not be parsed. */
   #currentView(
+    command: SendCommand,
     address: string,
     draft?: Draft,
   ): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
     const { context } = this.parts;
     const instance = context.store.get(address);
+    if (this.omitsState(command))
+      return { at: context.logTimeMs, version: (instance ?? context.store).version };
     const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
     const { version, state } = isCurrent
       ? { version: instance.version, state: wholeStateOf(draft) }

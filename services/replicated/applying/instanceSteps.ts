@@ -82,7 +82,8 @@ export class InstanceSteps {
     const instance = store.get(address);
     let draft: Draft;
     try {
-      const initial = instance === undefined ? this.#begin(address, undefined, seed) : undefined;
+      const initial =
+        instance === undefined ? this.#begin(address, undefined, seed, true) : undefined;
       // If the initial state is already final, the event is not delivered.
       if (initial && initial.state.status !== 'active') draft = { ...initial, handled: false };
       else {
@@ -97,6 +98,7 @@ export class InstanceSteps {
       }
       writer.store(draft);
     } catch (thrown) {
+      if (thrown instanceof Rejection && thrown.reason === 'missing') throw thrown;
       if (instance === undefined || statusAndValueOf(instance).status === 'active')
         writer.recordRejection(address, cause, event, thrown);
       throw thrown;
@@ -197,7 +199,7 @@ export class InstanceSteps {
     };
   }
 
-  #begin(address: string, input: MachineStep['input'], seed: number): Draft {
+  #begin(address: string, input: MachineStep['input'], seed: number, isImplicit = false): Draft {
     const { instanceCount, release, lastNumber } = this.context.store;
     if (instanceCount >= limits.instancesMax)
       throw new Rejection('overloaded', `the limit of ${limits.instancesMax} instances is reached`);
@@ -210,6 +212,7 @@ export class InstanceSteps {
       lastNumber,
       delivery: undefined,
       input,
+      isImplicit,
     };
     try {
       return this.run(step, this.context.code.compute);

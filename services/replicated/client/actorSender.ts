@@ -8,7 +8,10 @@ import { activeTrace } from '../tracing.js';
 import { eventAsSent } from './proxyLogic.js';
 import { type Queued, SendQueue } from './sendQueue.js';
 
-export type EventBatch = Pick<SendCommand, 'events' | 'start' | 'isDivisible' | 'trace'>;
+export type EventBatch = Pick<
+  SendCommand,
+  'events' | 'start' | 'omitsState' | 'isDivisible' | 'trace'
+>;
 
 export interface ActorSenderOptions {
   readonly address: string;

@@ -1,4 +1,5 @@
 /** `actor`, `list` and `count`, for a client with the machines' code or with only their names. */
+
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { copyValue } from '../../../actors/client/copyValue.js';
 import { Deadline } from '../../../actors/client/deadline.js';
@@ -12,6 +13,7 @@ import {
   type ListedState,
   listInstances,
 } from '../listing/listInstances.js';
+import { checkListOptions } from '../listing/listWarnings.js';
 import { type InstanceFilter, listLimitMax, validateFilter } from '../listing/scanInstances.js';
 import {
   type Migrations,
@@ -87,6 +89,7 @@ export class MachineAccess {
   }
 
   async list(connection: ActorConnection, options: PageOptions = {}) {
+    checkListOptions('list', options);
     const { limit = 100, cursor: after, ...rest } = options;
     if (!Number.isInteger(limit) || limit < 1 || limit > listLimitMax)
       throw new RangeError(`limit: ${limit} is not an integer from 1 to ${listLimitMax}`);
@@ -117,6 +120,7 @@ export class MachineAccess {
   }
 
   async count(connection: ActorConnection, options: PageOptions = {}): Promise<InstanceCounts> {
+    checkListOptions('count', options);
     const [filter, readOptions] = this.#toStoredFilter(options);
     const counts = await countInstances(connection, filter, readOptions);
     const byMachine = Object.entries(counts.byMachine).map(

@@ -46,9 +46,10 @@ import {
 import type { InstanceUpdate, Unsubscribe } from '../changes/watchable.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type Migrations, migrateState, migrationsFrom } from '../machineVersions.js';
+import type { ReplyTo } from '../messages/reply.js';
 import { withBarePaths } from '../packing/barePaths.js';
 import { withBufferPaths } from '../packing/bufferPaths.js';
-import { copyPacked, type Packed, pack } from '../packing/pack.js';
+import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
 import {
   type PackedState,
   packError,
@@ -60,7 +61,13 @@ import {
 import { decodeRejection } from '../rejectionCodec.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
-import { endedError, isUnsupported, rejectionTextOf, sendRequest } from '../sendRequest.js';
+import {
+  endedError,
+  isUnsupported,
+  level7ProblemOf,
+  rejectionTextOf,
+  sendRequest,
+} from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
 import type { InstanceView } from '../state/instanceCommand.js';
@@ -78,6 +85,12 @@ import { ActorSender, type EventBatch } from './actorSender.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
 import { withClusterTime } from './clusterTime.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
+import {
+  assertStartOptions,
+  type EventOptions,
+  eventFieldsOf,
+  type NoSnapshot,
+} from './eventOptions.js';
 import {
   type ActorSelf,
   failureUpdate,
@@ -97,12 +110,14 @@ export interface ExecuteOptions extends CallOptions {
   readonly id?: string | undefined;
 }
 
-export interface ExecuteResult<M extends AnyStateMachine, S = SnapshotFrom<M>> {
+export interface ExecuteResult<M extends AnyStateMachine, S = SnapshotFrom<M>, Reply = any> {
   /** The log index of the event. */
   readonly index: number;
   readonly snapshot: S;
   /** Whether the event triggered a transition. Can be undefined during an upgrade. */
   readonly handled: boolean | undefined;
+  /** The value of the action `reply`. Absent if the step has given none. */
+  readonly reply?: Reply;
 }
 
 export interface StartResult<M extends AnyStateMachine, S = SnapshotFrom<M>> {
@@ -136,7 +151,10 @@ export interface ReplicatedLogic<
    * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
    * RAFT_APPLY_THREW if the machine throws or the instance is final.
    */
-  execute(event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M, S>>;
+  execute<Type extends string, HasSnapshot extends boolean = true>(
+    event: EventFromLogic<M> & { readonly type: Type },
+    options?: ExecuteOptions & EventOptions<HasSnapshot>,
+  ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
@@ -185,7 +203,7 @@ export function replicatedLogic<M extends AnyStateMachine>(
 }
 
 /**
- * How long a command waits for feature level 4, and how often it is retried meanwhile, in ms. A new
+ * How long a command waits for the feature level that it needs, in ms. A new
  * cluster reaches that level when its last server has connected.
  */
 const featureLevelWaitMs = 5_000;
@@ -262,27 +280,27 @@ class InstanceProxy {
   }
 
   async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
+    assertStartOptions(options);
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);
     const { index, created = false } = result;
     return { index, snapshot: this.#snapshotAfter(result), created };
   }
 
-  async #execute(event: EventObject, options?: ExecuteOptions) {
+  async #execute(event: EventObject, options?: ExecuteOptions & EventOptions) {
     const packed = copyPacked(pack(event, 'event'));
-    if (options?.id === undefined) {
+    const fields = eventFieldsOf(options);
+    if (options?.id === undefined && fields === undefined) {
       const result = await this.#executeEvent(packed, options);
-      return {
-        index: result.index,
-        snapshot: this.#snapshotAfter(result),
-        handled: result.handled,
-      };
+      const { index, handled } = result;
+      return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
-    const result = await this.#executeSend({ events: [packed] }, options);
+    const result = await this.#executeSend({ events: [packed], ...fields }, options!);
     // `outcomes` is empty if this idempotency key was first used for a `start` call.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw decodeRejection(outcome);
-    return { index: result.index, snapshot: this.#snapshotAfter(result), ...outcome };
+    const state = fields?.omitsState ? undefined : { snapshot: this.#snapshotAfter(result) };
+    return withReply({ index: result.index, ...state, handled: outcome.handled }, outcome);
   }
 
   #snapshotAfter(result: InstanceResult | SendResult): AnyMachineSnapshot {
@@ -388,15 +406,16 @@ class InstanceProxy {
       try {
         return await this.#submit<R>(command, next);
       } catch (cause) {
-        if (!isUnsupported(cause)) throw cause;
+        const problem = level7ProblemOf(cause, command);
+        if (problem === undefined && !isUnsupported(cause)) throw cause;
         const remainingMs = Math.max(0, endMs - this.#clock.monotonicMs());
         // An attempt that the deadline cuts short would have an unknown outcome.
         const isLast = remainingMs < 2 * backoffMs('proposal');
         await sleep(this.#clock, isLast ? remainingMs : backoffMs('proposal'));
         if (!isLast) continue;
         // Explain the error if the cluster lacks the `send` command. Other errors are clear.
-        if (rejectionTextOf(cause, 'noSendCommand') === undefined) throw cause;
-        const reason = `input and ids need feature level 4: ${level4MissingReason}`;
+        if ((problem ?? rejectionTextOf(cause, 'noSendCommand')) === undefined) throw cause;
+        const reason = problem ?? `input and ids need feature level 4: ${level4MissingReason}`;
         const error = new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
         throw Object.assign(error, { origin: 'library', reason: 'unsupported' });
       }
@@ -537,6 +556,11 @@ class InstanceProxy {
       throw new RaftError('RAFT_VERSION', 'done', message, { cause });
     }
   }
+}
+
+function withReply(result: object, { replyJson }: Pick<InstanceResult, 'replyJson'>): object {
+  if (replyJson === undefined) return result;
+  return { ...result, reply: unpack(JSON.parse(replyJson), 'reply') };
 }
 
 /** Returns the error for the events that an actor has not sent when it fails with `cause`. */

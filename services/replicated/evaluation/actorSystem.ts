@@ -15,6 +15,7 @@
  * An error in a child goes to its parent, as in XState. The whole step is rejected if an error
  * reaches the root, a value cannot be serialized, or a limit is exceeded.
  */
+
 import {
   type AnyActorLogic,
   type AnyActorRef,
@@ -40,6 +41,7 @@ import {
 import { canSetActorFields } from '../../../machines/xstateSelfTest.js';
 import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { cancellationOf, createLink, messageToChild } from '../messages/links.js';
+import { type ReplyEvent, replyType } from '../messages/reply.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { childLogicsOf } from '../packing/childLogic.js';
 import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
@@ -56,6 +58,7 @@ import {
   snapshotTemplateOf,
 } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
+import { limits } from '../sandbox/limits.js';
 import { now, reportTransitions } from '../sandbox/stepContext.js';
 import { type Activity, addressOf, emptyList } from '../state/instance.js';
 import {
@@ -137,6 +140,8 @@ export class ActorSystem implements SystemHost {
   #deliveredEvent: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
+  #hasCaller = false;
+  #reply: ReplyEvent | undefined;
   /** Set from the end of an activity until it has sent its outcome, which is its last act. */
   #expectsOutcome = false;
   /** That outcome and its receiver. It is delivered after the activity's stack has unwound. */
@@ -164,7 +169,8 @@ export class ActorSystem implements SystemHost {
     return this.#finish(undefined);
   }
 
-  deliver(base: StepBase, { event, to = 0, fallbacks }: Delivery): StepResult {
+  deliver(base: StepBase, { event, to = 0, fallbacks, call }: Delivery): StepResult {
+    this.#hasCaller = call !== undefined;
     const restored = this.#restore(base);
     this.#receiver = this.#members.get(to)?.actor;
     this.#deliveredEvent = unpack(event, 'event', this.#references.extension) as EventObject;
@@ -474,7 +480,7 @@ export class ActorSystem implements SystemHost {
   #emit(actorNumber: number, event: Partial<EventObject> | undefined): void {
     if (typeof event?.type !== 'string') {
       this.#rejectStep('an emitted event must be an object with a type');
-    }
+    } else if (event.type === replyType) this.#reply ??= event as ReplyEvent;
     // As in XState, the listeners of the root do not receive what its children emit.
     else if (actorNumber === 0) this.#emitted.push(event as EventObject);
     else if (event.type === messageType) {
@@ -560,6 +566,7 @@ export class ActorSystem implements SystemHost {
       state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
       isChanged,
       handled: this.#isHandled,
+      replyJson: this.#hasCaller ? encodeReply(this.#reply?.value) : undefined,
       emitted: this.#emitted.map((event) => copyAsPlainData(event, 'an emitted event')),
       timers,
       keptActivities: activities.every(this.#isRunning)
@@ -818,6 +825,14 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
 /** Copies an outgoing event. Errors become plain objects, and actor references are rejected. */
 function copyAsPlainData(event: EventObject, path: string): EventObject {
   return unpack(pack(event, path, plainDataExtension), path) as EventObject;
+}
+
+function encodeReply(value: unknown): string | undefined {
+  if (value === undefined) return undefined;
+  const json = JSON.stringify(pack(value, 'reply', plainDataExtension));
+  if (json.length <= limits.replyLengthMax) return json;
+  const problem = `a reply has ${json.length} characters of JSON`;
+  throw new Rejection('tooLarge', `${problem}; the limit is ${limits.replyLengthMax}`);
 }
 
 function foreignTargetMessage({ type }: EventObject): string {

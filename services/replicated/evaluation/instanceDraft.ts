@@ -30,8 +30,8 @@ export interface DraftOptions {
   /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
   readonly largeStates?: LargeStates | undefined;
-  /** Throws if the group cannot apply what a step has emitted. */
-  readonly assertSupported?: (emitted: StepResult['emitted']) => void;
+  /** Throws if the group cannot apply what a step has emitted or replied. */
+  readonly assertSupported?: (result: StepResult) => void;
 }
 
 /** Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. */
@@ -104,7 +104,7 @@ export function applyStep(
   options: DraftOptions,
 ): ComputedDraft {
   const { state, isChanged, handled, emitted, effects, activityEvents } = result;
-  options.assertSupported?.(emitted);
+  options.assertSupported?.(result);
   const { timers, activities, lastNumber } = nextWork(base, result, options);
   return {
     address: base.address,
@@ -116,6 +116,7 @@ export function applyStep(
     lastNumber,
     isChanged,
     handled,
+    replyJson: result.replyJson,
     emitted,
     effects,
     activityEvents,

@@ -1,6 +1,5 @@
 /** Below feature level 6, every server runs the machines, and needs the log's exact version. */
 
-import type { EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import { isMessageEvent } from '../applying/outgoingMessages.js';
 import type { DraftOptions } from '../evaluation/instanceDraft.js';
@@ -8,6 +7,9 @@ import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import { MachineCode } from '../machineCode.js';
 import type { MachineRelease } from '../machineVersions.js';
 import { isExtended } from '../messages/links.js';
+import { replyType } from '../messages/reply.js';
+import { level7MissingMessage } from '../state/instanceCommand.js';
+import type { StepResult } from '../stepResult.js';
 import { Backpressure, type MachineStep } from '../stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
@@ -34,6 +36,11 @@ export class LegacyCode extends MachineCode {
     return Object.assign(super.draftOptions(seed, lastNumber), { assertSupported });
   }
 
+  /** An id would remember the reason `missing`, and a message would return with another one. */
+  protected override missingError(): Error {
+    return new Backpressure(level7MissingMessage('create: false'));
+  }
+
   protected override withCurrentPayload(step: MachineStep): MachineStep {
     return this.host.store.logsResults ? super.withCurrentPayload(step) : step;
   }
@@ -51,10 +58,12 @@ export class LegacyCode extends MachineCode {
 }
 
 /** Makes a step wait if a server of an earlier release would misread its result. */
-function assertSupported(emitted: readonly EventObject[]): void {
+function assertSupported({ emitted, replyJson }: StepResult): void {
+  // Below feature level 4, a reply is among the emitted events.
+  if (replyJson !== undefined || emitted.some(({ type }) => type === replyType))
+    throw new Backpressure(level7MissingMessage('reply()'));
   const message = emitted.filter(isMessageEvent).find(isExtended);
   if (message === undefined) return;
   const feature = message.link === undefined ? 'create: false' : 'instance()';
-  const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
-  throw new Backpressure(`${feature} needs feature level 7 (${remedy}); try again later`);
+  throw new Backpressure(level7MissingMessage(feature));
 }

@@ -14,7 +14,7 @@ import { createParts } from '../applying/semantics.js';
 import { withBuffers } from '../packing/bufferPaths.js';
 import { currentEncoding, setEncoding } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
-import { earlierReleaseReason } from '../state/instanceCommand.js';
+import { earlierReleaseReason, invalidStartReason } from '../state/instanceCommand.js';
 import type { DigestChecks } from './divergenceDetection.js';
 import { legacyEncodingOf } from './legacyEncodings.js';
 import { legacySemantics } from './legacySemantics.js';
@@ -64,6 +64,8 @@ export class LegacyEntries extends Entries {
 
   protected override parse(request: unknown): SystemCommand | undefined {
     const command = super.parse(request);
+    if (command && 'start' in command && command.start === false)
+      throw new Error(invalidStartReason);
     if (!command || this.#supports(capabilityByKind[command.kind] ?? 'basics')) return command;
     if (command.kind !== 'repair') throw new Error(`${command.kind}: ${earlierReleaseReason}`);
     throw new Error(`${command.operation}: ${earlierReleaseReason}, or is down`);

@@ -40,6 +40,7 @@ import {
   earlierReleaseReason,
   type InstanceResult,
   type InstanceView,
+  invalidStartReason,
   type Rejected,
   type SendCommand,
   type SendResult,
@@ -131,6 +132,10 @@ class LegacyEvents extends ClientEvents {
 
   protected override assertVersion(): void {}
 
+  protected override omitsState(): boolean {
+    return false;
+  }
+
   protected override get receipts(): TextReceipts {
     return this.parts.context.store.receipts.texts;
   }
@@ -155,7 +160,9 @@ class LegacyEvents extends ClientEvents {
   protected override batchedSendOf(
     command: BatchCommand['commands'][number],
   ): SendCommand | undefined {
-    return this.parts.context.store.logsResults ? super.batchedSendOf(command) : undefined;
+    const send = this.parts.context.store.logsResults ? super.batchedSendOf(command) : undefined;
+    if (send?.start === false) throw new Error(invalidStartReason);
+    return send;
   }
 }
 

@@ -4,7 +4,11 @@
  * outcomes an id remembers, so they must not change.
  */
 import type { RejectionReason } from '../../../actors/raftError.js';
-import { earlierReleaseReason, noCodeReason } from '../state/instanceCommand.js';
+import {
+  earlierReleaseReason,
+  invalidStartReason,
+  noCodeReason,
+} from '../state/instanceCommand.js';
 
 const patterns: readonly (readonly [RejectionReason, RegExp])[] = [
   ['failed', /retry\(\) resumes it, forget\(\) removes it$/u],
@@ -29,6 +33,10 @@ export function reasonOfText(message: string): RejectionReason {
 const specialCases = {
   /** A case of `unsupported`: the cluster lacks the `send` command itself. */
   noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
+  /** The group is below feature level 7, and the call has `create: false`. */
+  noCreateOption: new RegExp(`^${invalidStartReason}$`, 'u'),
+  /** The group is below feature level 7, and the step needs that. */
+  noLevel7: /^.{1,40} needs feature level 7 \(.*; try again later$/u,
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
   /** An upgrade has found instances that the new version cannot run. */

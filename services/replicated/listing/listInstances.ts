@@ -11,6 +11,7 @@ import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
 import { rejectionTextOf, sendRequest } from '../sendRequest.js';
 import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
+import { warnOnce } from './listWarnings.js';
 import {
   allShards,
   type InstanceFilter,
@@ -172,6 +173,7 @@ async function scanAllShards(
         continue;
       for (const shard of result.shards) missingShards.delete(shard);
       acceptedResults.push(result);
+      if (result.warning !== undefined) warnOnce(result.warning);
     }
     // A group that did not answer does not matter if the others serve all shards.
     if (missingShards.size === 0) return acceptedResults;

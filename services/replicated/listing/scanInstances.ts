@@ -10,7 +10,7 @@ import type {
 } from '../../operations/admin/actorAdmin.js';
 import type { InstanceViews } from '../instanceViews.js';
 import type { PackedState } from '../packing/packedState.js';
-import { contextOf, matchesContext } from '../state/fieldIndex.js';
+import { contextOf, fieldProblemOf, matchesContext } from '../state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
 import { labelOfInstance, type StateBucket } from '../state/instanceIndex.js';
@@ -69,6 +69,8 @@ export interface ScanResult extends ReleaseTag {
   readonly counts: readonly StateCount[];
   /** Confirms the filter `context`, which earlier releases ignore. */
   readonly hasContextFilter?: true;
+  /** Says that a field of the filter has a value that no filter can match. */
+  readonly warning?: string;
   /** Set if the filter has seen states of an earlier version. */
   readonly isMigrating?: true;
   /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
@@ -146,11 +148,18 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     return { ...result, counts: scan.counts() };
   }
   const next = scan.run(matchingBuckets);
-  return { ...result, counts: scan.counts(), ...(next === undefined ? {} : { next }) };
+  const { warning } = scan;
+  return {
+    ...result,
+    ...(warning !== undefined && { warning }),
+    counts: scan.counts(),
+    ...(next === undefined ? {} : { next }),
+  };
 }
 
 class Scan {
   readonly instances: ScannedInstance[] = [];
+  warning: string | undefined;
   readonly #source: InstanceViews;
   readonly #query: ScanQuery;
   readonly #shards: ReadonlySet<number>;
@@ -211,12 +220,20 @@ class Scan {
     return true;
   }
 
+  #matchesContext(instance: Instance, filter: ContextFilter): boolean {
+    const context = contextOf(instance);
+    if (matchesContext(context, filter)) return true;
+    for (const path in filter) this.warning ??= fieldProblemOf(this.#query.machine!, context, path);
+    return false;
+  }
+
   /** Returns the addresses from `first` on that may match, from the most selective index. */
   #candidates(first: string, buckets: readonly StateBucket[]): Iterable<string> {
     const { index, fieldIndex } = this.#source.store;
     const { machine = '', condition = 'normal', context = {} } = this.#query;
     const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
     if (!paths?.length) return (index.byCondition[condition] ?? index.addresses).from(first);
+    for (const path of paths) this.warning ??= fieldIndex!.problemOf(machine, path);
     const open = (path: string) =>
       fieldIndex!.addresses(buckets, path, String(context[path]), first);
     const probes = paths.map(open);
@@ -257,7 +274,7 @@ class Scan {
       if (match === undefined) continue;
       if (context !== undefined) {
         workSpent += instance.text.length / parsedLengthPerWork;
-        if (!matchesContext(contextOf(instance), context)) continue;
+        if (!this.#matchesContext(instance, context)) continue;
       }
       if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
       else if (this.#query.isSummary === true) {

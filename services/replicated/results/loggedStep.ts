@@ -27,6 +27,7 @@ interface Details extends Pick<Draft, 'failure' | 'reason'> {
   activities?: readonly (Activity | number)[];
   lastNumber?: number;
   emitted?: readonly Packed[];
+  replyJson?: string;
   value?: unknown;
   error?: LoggedError;
   /** The step uses up the budget of its entry. */
@@ -129,13 +130,16 @@ function encodeDraft(step: Step, draft: Draft): LoggedStep {
   const { isChanged, handled, timers, activities, lastNumber, emitted, failure, reason } = draft;
   const base = step.base!;
   const tag = tagOf(step) + 2 * Number(isChanged) + Number(handled);
-  if (!isChanged) return [tag, emptyList];
+  const { replyJson } = draft;
+  if (!isChanged)
+    return replyJson === undefined ? [tag, emptyList] : [tag, emptyList, { replyJson }];
   let details: Details | undefined = failure && { failure, reason };
   if (!isSameList(timers, base.timers)) (details ??= {}).timers = encodeList(timers, base.timers);
   if (!isSameList(activities, base.activities))
     (details ??= {}).activities = encodeList(activities, base.activities);
   if (lastNumber !== step.lastNumber) (details ??= {}).lastNumber = lastNumber;
   if (emitted.length > 0) (details ??= {}).emitted = emitted.map((event) => pack(event, 'event'));
+  if (replyJson !== undefined) (details ??= {}).replyJson = replyJson;
   const patch = createPatch(base.text, draft.text);
   return details === undefined ? [tag, patch] : [tag, patch, details];
 }
@@ -162,6 +166,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     lastNumber: details.lastNumber ?? step.lastNumber,
     isChanged,
     handled: (tag & 1) !== 0,
+    replyJson: details.replyJson,
     emitted: details.emitted?.map((event) => unpack(event, 'event') as EventObject) ?? emptyList,
     effects: own?.effects ?? emptyList,
     activityEvents: own?.activityEvents ?? emptyList,

@@ -4,6 +4,8 @@ export const limits = {
   keyLengthMax: 1_024,
   /** Maximum length of an instance's state as JSON, in characters. */
   stateLengthMax: 1_024 * 1_024,
+  /** Maximum length of a reply as JSON, in characters. An id keeps its reply in memory. */
+  replyLengthMax: 64 * 1_024,
   timersPerInstanceMax: 256,
   activitiesPerInstanceMax: 256,
   /** In bytes of JSON. An upgrade must fit all checkpoints of an instance into one result. */

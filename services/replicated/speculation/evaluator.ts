@@ -28,6 +28,7 @@ import type { Draft } from '../stepResult.js';
 import {
   Backpressure,
   inboxEvent,
+  type MachineStep,
   type Step,
   type StepRunner,
   timeoutOf,
@@ -226,6 +227,8 @@ export class Evaluator implements StepRunner {
     }
     const { store } = host.view.context;
     host.memoryGuard.assertFits(draft, base, host.view.context);
+    if (draft.replyJson !== undefined && (step as MachineStep).delivery?.call === 'withId')
+      host.memoryGuard.reserveReply(address, draft.replyJson, store);
     if (draft.lastNumber === lastNumber) return draft;
     const entry = { index: upcoming.index, term: upcoming.term, at: upcoming.stampMs };
     const activities = draft.activities.map((activity) => {

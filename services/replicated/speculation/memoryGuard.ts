@@ -19,6 +19,7 @@ import { isMessageEvent } from '../applying/outgoingMessages.js';
 import type { MachineCode } from '../machineCode.js';
 import { pack } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
+import { overdraftFraction } from '../state/ids/idExpiry.js';
 import { type Activity, parseAddress } from '../state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
@@ -82,6 +83,19 @@ export class MemoryGuard {
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
     if (reserveUsed <= 0 || this.#admits(draft, base, source, reserveUsed)) return;
     throw shortageOf(draft.address);
+  }
+
+  /**
+   * Throws if there is no memory for a reply that an id would keep. `IdExpiry` refuses new ids from
+   * the same point on, but it polls, and large replies would outrun it.
+   */
+  reserveReply(address: string, json: string, store: InstanceStore): void {
+    if (json.length <= limits.signalBytesMax) return;
+    if (this.#reserveUsed(store) > overdraftFraction / reserveFraction) {
+      const problem = `a server is above maxmemory, so no id can keep the reply of ${address}`;
+      throw new Backpressure(`${problem}; try again later`);
+    }
+    store.uncommittedBytes += json.length;
   }
 
   /** Throws if a message for a paused instance must stay in the outbox of another group. */

@@ -26,13 +26,40 @@ const valueLengthMax = 128;
 /** The estimated memory of an entry besides its characters, in bytes. */
 const entryBytes = 48;
 
-/** Returns a field of a stored context as text. Undefined for null and for an object. */
-function fieldTextOf(context: unknown, path: string): string | undefined {
+const kindByTag: Readonly<Record<string, string>> = {
+  $map: 'a Map',
+  $set: 'a Set',
+  $date: 'a Date',
+  $bytes: 'bytes',
+  $buffer: 'bytes',
+};
+
+function fieldOf(context: unknown, path: string): unknown {
   let value: any = fieldsOf(context);
   for (const name of path.split('.'))
     value =
       Object(value) === value && Object.hasOwn(value, name) ? fieldsOf(value[name]) : undefined;
-  value = value?.$bigint ?? value;
+  return value?.$bigint ?? value;
+}
+
+/** If a field of a stored context has a value that no filter can match, returns a message. */
+export function fieldProblemOf(
+  machine: string,
+  context: unknown,
+  path: string,
+): string | undefined {
+  const value = fieldOf(context, path);
+  if (typeof value !== 'object' || value === null || '$undefined' in value || '$number' in value)
+    return undefined;
+  const [, kind = Array.isArray(value) ? 'an array' : 'an object'] =
+    Object.entries(kindByTag).find(([tag]) => tag in value) ?? [];
+  const problem = `context.${path} of ${machine} holds ${kind}`;
+  return `${problem}, which no index or filter matches; store a string, a number or a boolean`;
+}
+
+/** Returns a field of a stored context as text. Undefined for null and for an object. */
+function fieldTextOf(context: unknown, path: string): string | undefined {
+  const value = fieldOf(context, path) as string | number | boolean | object | undefined;
   return typeof value === 'object' || value === undefined ? undefined : String(value);
 }
 
@@ -55,6 +82,8 @@ export class FieldIndex {
   /** The estimated memory of the entries. */
   bytes = 0;
   readonly fields: IndexedFields;
+  /** How many instances have each problem of {@link fieldProblemOf}, by machine and path. */
+  readonly #problems = new Map<string, Map<string, number>>();
   readonly #sets = new Map<string, { readonly entries: SortedAddresses; size: number }>();
 
   constructor(fields: IndexedFields) {
@@ -72,6 +101,11 @@ export class FieldIndex {
       if (old !== undefined) this.#update(old, -1);
       if (next !== undefined) this.#update(next, 1);
     }
+  }
+
+  /** Returns why the index of a field lacks some instances, if it does. */
+  problemOf(machine: string, path: string): string | undefined {
+    return this.#problems.get(`${machine}/${path}`)?.keys().next().value;
   }
 
   /** Iterates in order, from `first` on, over the addresses in these states with this value. */
@@ -97,7 +131,14 @@ export class FieldIndex {
     }
   }
 
-  #update({ set: name, entry }: IndexEntry, difference: 1 | -1): void {
+  #countProblem(field: string, problem: string, difference: 1 | -1): void {
+    const counts = this.#problems.get(field) ?? new Map<string, number>();
+    this.#problems.set(field, counts.set(problem, (counts.get(problem) ?? 0) + difference));
+    if (counts.get(problem) === 0) counts.delete(problem);
+  }
+
+  #update({ set: name, entry, isProblem }: IndexEntry, difference: 1 | -1): void {
+    if (isProblem) return this.#countProblem(name, entry, difference);
     const set = this.#sets.get(name) ?? { entries: new SortedAddresses(), size: 0 };
     if (difference > 0) set.entries.add(entry);
     else set.entries.remove(entry);
@@ -111,6 +152,8 @@ export class FieldIndex {
 interface IndexEntry {
   readonly set: string;
   readonly entry: string;
+  /** Set if `set` names a field, and `entry` says why its value cannot be indexed. */
+  readonly isProblem?: true;
 }
 
 function entriesOf(
@@ -122,9 +165,13 @@ function entriesOf(
   const state = { machine, condition: conditionOf(instance), label: labelOfInstance(instance) };
   return paths.map((path) => {
     const value = fieldTextOf(context, path);
+    if (value === undefined) {
+      const entry = fieldProblemOf(machine, context, path);
+      return entry === undefined
+        ? undefined
+        : { set: `${machine}/${path}`, entry, isProblem: true };
+    }
     // `join` returns a flat string, which takes less memory than a concatenation.
-    return value === undefined
-      ? undefined
-      : { set: setNameOf(state, path), entry: [prefixOf(value), instance.address].join('') };
+    return { set: setNameOf(state, path), entry: [prefixOf(value), instance.address].join('') };
   });
 }

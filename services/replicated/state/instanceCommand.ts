@@ -39,8 +39,13 @@ export interface SendCommand extends SenderVersion {
   readonly key: string;
   /** The packed events. They are applied in order, and each is accepted or rejected on its own. */
   readonly events: readonly Packed[];
-  /** If set, first creates the instance with this input, unless it already exists. */
-  readonly start?: { readonly input?: Packed };
+  /**
+   * If set, first creates the instance with this input, unless it already exists. `false` forbids
+   * the events to create it. Earlier releases reject that value, but would ignore a new field.
+   */
+  readonly start?: { readonly input?: Packed } | false;
+  /** Leaves the state out of the result. It is ignored below feature level 7. */
+  readonly omitsState?: true;
   /** An idempotency key. A later command with the same id for this instance is not applied. */
   readonly id?: string;
   /**
@@ -96,7 +101,7 @@ export interface RequestOptions {
   readonly why?: true;
 }
 
-export type EventOutcome = { readonly handled: boolean } | Rejected;
+export type EventOutcome = { readonly handled: boolean; readonly replyJson?: string } | Rejected;
 
 export interface SendResult extends ReleaseTag {
   /** The log index of the command. For a duplicate, this is the index of the original command. */
@@ -128,6 +133,14 @@ export const level4MissingReason =
   'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
   'newer; start the servers that are down, and upgrade those with an earlier release';
 
+/** The error text for a `start` that is not valid, as `false` is below feature level 7. */
+export const invalidStartReason = 'start must be an object';
+
+export function level7MissingMessage(feature: string): string {
+  const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
+  return `${feature} needs feature level 7 (${remedy}); try again later`;
+}
+
 export function instanceEndedMessage(address: string): string {
   return `${address} is final: it accepts no more events`;
 }
@@ -147,6 +160,8 @@ export interface InstanceResult extends InstanceView {
   readonly at?: number;
   /** Whether the event triggered a transition. Absent below feature level 4. */
   readonly handled?: boolean;
+  /** @internal The packed value of the action `reply`, as JSON. */
+  readonly replyJson?: string;
 }
 
 export interface InstanceQuery {

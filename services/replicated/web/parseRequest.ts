@@ -69,7 +69,7 @@ export function parseAddress({ machine, key }: Fields): Address {
 
 function parseSend(fields: Fields): SendRequest {
   const { id, start, events, timeoutMs } = fields;
-  const countMin = start === undefined ? 1 : 0;
+  const countMin = start === undefined || start === false ? 1 : 0;
   if (!Array.isArray(events) || events.length < countMin || events.length > eventsMax) {
     throw badRequest(`events must be a list of ${countMin} to ${eventsMax} events`);
   }
@@ -83,9 +83,11 @@ function parseSend(fields: Fields): SendRequest {
     id: asText(id, 'id', idLengthMax),
     events,
     ...version,
+    ...(fields['omitsState'] === true && { omitsState: true as const }),
     ...(timeoutMs !== undefined && { timeoutMs: parseTimeout(timeoutMs) }),
   } as const;
   if (start === undefined) return request;
+  if (start === false) return { ...request, start };
   const { input } = asFields(start, 'start');
   return { ...request, start: input === undefined ? {} : { input: input as never } };
 }

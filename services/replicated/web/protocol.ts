@@ -30,7 +30,9 @@ export interface ReadRequest extends Address {
 export interface SendRequest extends Address {
   readonly op: 'send';
   readonly id: string;
-  readonly start?: { readonly input?: Packed };
+  /** `false` forbids the events to create the instance. Earlier handlers reject that value. */
+  readonly start?: { readonly input?: Packed } | false;
+  readonly omitsState?: true;
   readonly events: readonly Packed[];
   /** The version of the machines that the page was written for. */
   readonly version?: number | undefined;
@@ -83,11 +85,16 @@ export interface ReadResponse {
   readonly state?: VisibleState | undefined;
 }
 
+export interface AppliedEvent {
+  readonly handled: boolean;
+  readonly reply?: Packed;
+}
+
 export interface SendResponse {
   /** The instance's state. Absent if the instance does not exist or the client may not read it. */
   readonly state?: VisibleState | undefined;
   readonly created: boolean;
-  readonly outcomes: readonly ({ readonly handled: boolean } | ErrorResponse)[];
+  readonly outcomes: readonly (AppliedEvent | ErrorResponse)[];
 }
 
 export interface VisibleChange {

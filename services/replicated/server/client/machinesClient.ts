@@ -85,6 +85,8 @@ export async function machinesClient(
     known.has(name) ? access : new MachineAccess(release, new Map([[name, { hosted: { name } }]]));
   /** Reads the names that a filter needs, and returns the filter with the time that remains. */
   const prepare = async (given: ListOptions = {}): Promise<ListOptions> => {
+    // `list` and `count` explain what is wrong with such options.
+    if (typeof given !== 'object' || given === null) return given;
     const deadline = new Deadline(clock, copyValue(given));
     const { machine, signal, timeoutMs } = given;
     if (machine === undefined || !known.has(machine)) await readNames({ signal, timeoutMs });

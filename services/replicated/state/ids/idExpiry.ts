@@ -20,7 +20,7 @@ export const idKeptMsDefault = 24 * 60 * 60 * 1_000;
 /** The part of the limit that early expiry keeps free. */
 const freeFraction = 0.03;
 /** New ids are accepted this far above the limit, like the events that finish accepted work. */
-const overdraftFraction = 1 / 8;
+export const overdraftFraction = 1 / 8;
 /** The part of the limit that the ids of all groups may always take. */
 const protectedFraction = 0.1;
 /** The limit for the ids of a group whose process has no `maxmemory`, as under `createServer`. */

@@ -1,4 +1,5 @@
 /** The XState actor logic of one instance, for a client that reaches it over HTTP. */
+
 import type {
   ActorLogic,
   AnyActorScope,
@@ -13,6 +14,12 @@ import type { RaftError } from '../../../../actors/raftError.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { withClusterTime } from '../../client/clusterTime.js';
 import {
+  assertStartOptions,
+  type EventOptions,
+  eventFieldsOf,
+  type NoSnapshot,
+} from '../../client/eventOptions.js';
+import {
   type ActorSelf,
   eventAsSent,
   failureUpdate,
@@ -22,6 +29,7 @@ import {
   withoutError,
 } from '../../client/proxyLogic.js';
 import type { CompactedEvent, RejectedEvent } from '../../client/replicatedLogic.js';
+import type { ReplyTo } from '../../messages/reply.js';
 import { copyPacked, type Packed, pack, unpack } from '../../packing/pack.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
@@ -73,10 +81,14 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
    * Sends an event, and resolves when it is applied. If the user may not read the instance, the
    * snapshot is empty and its `exists` is undefined.
    */
-  execute(
-    event: EventFromLogic<M>,
-    options?: WebExecuteOptions,
-  ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly handled: boolean }>;
+  execute<Type extends string, HasSnapshot extends boolean = true>(
+    event: EventFromLogic<M> & { readonly type: Type },
+    options?: WebExecuteOptions & EventOptions<HasSnapshot>,
+  ): Promise<{
+    readonly snapshot: WebSnapshot<M, Context> | NoSnapshot<HasSnapshot>;
+    readonly handled: boolean;
+    readonly reply?: ReplyTo<EventFromLogic<M>, Type>;
+  }>;
   /** Reads the instance linearizably. `snapshot.exists` tells whether the instance exists. */
   read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
 }
@@ -169,6 +181,7 @@ export class WebProxy {
   }
 
   async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {
+    assertStartOptions(options);
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
@@ -178,12 +191,19 @@ export class WebProxy {
     };
   }
 
-  async #execute(event: EventObject, { id, ...options }: WebExecuteOptions = {}) {
-    const submission = { events: [packCopy(event, 'event')], id };
+  async #execute(event: EventObject, { id, ...options }: WebExecuteOptions & EventOptions = {}) {
+    const submission = { events: [packCopy(event, 'event')], id, ...eventFieldsOf(options) };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
-    const [handled = false] = result.outcomes;
-    if (typeof handled !== 'boolean') throw handled;
-    return { snapshot: this.#snapshotOrPlaceholder(result.state, undefined), handled };
+    const [outcome = { handled: false }] = result.outcomes;
+    if (!('handled' in outcome)) throw outcome;
+    const { handled, reply } = outcome;
+    return {
+      ...(!submission.omitsState && {
+        snapshot: this.#snapshotOrPlaceholder(result.state, undefined),
+      }),
+      handled,
+      ...(reply !== undefined && { reply: unpack(reply, 'reply') }),
+    };
   }
 
   #send(self: ActorSelf, event: EventObject): void {

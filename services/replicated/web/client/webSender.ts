@@ -8,6 +8,7 @@ import { type Queued, SendQueue } from '../../client/sendQueue.js';
 import type { Packed } from '../../packing/pack.js';
 import {
   type Address,
+  type AppliedEvent,
   eventsMax,
   idOf,
   type SendRequest,
@@ -17,13 +18,13 @@ import {
 import { type HttpChannel, withUnknownOutcome } from './httpChannel.js';
 import type { Subscriptions } from './subscriptions.js';
 
-export type Submission = Pick<SendRequest, 'start' | 'events'> & {
+export type Submission = Pick<SendRequest, 'start' | 'events' | 'omitsState'> & {
   readonly id?: string | undefined;
 };
 
 export interface SubmitResult extends Omit<SendResponse, 'outcomes'> {
-  /** For each event, whether a transition handled it, or its error. */
-  readonly outcomes: readonly (boolean | RaftError)[];
+  /** For each event, its result or its error. */
+  readonly outcomes: readonly (AppliedEvent | RaftError)[];
 }
 
 interface QueuedEvent extends Queued {
@@ -127,7 +128,7 @@ export class WebSender {
     const events = queued.map(({ json }) => JSON.parse(json) as Packed);
     const timeoutMs = Math.ceil(queued[0]!.deadlineMs - this.#channel.clock.monotonicMs());
     const errors = await this.#request(address, { events }, { timeoutMs }).then(
-      ({ outcomes }) => outcomes.map((it) => (typeof it === 'boolean' ? undefined : it)),
+      ({ outcomes }) => outcomes.map((it) => ('handled' in it ? undefined : it)),
       (error: unknown) => queued.map(() => error),
     );
     for (const [position, { onSettled }] of queued.entries()) onSettled(errors[position]);
@@ -150,7 +151,7 @@ export class WebSender {
     });
     this.#subscriptions.pollNow();
     const outcomes = response.outcomes.map((outcome) => {
-      if ('handled' in outcome) return outcome.handled;
+      if ('handled' in outcome) return outcome;
       return isInDoubt
         ? withUnknownOutcome(toRaftError(outcome.error))
         : toRaftError(outcome.error);

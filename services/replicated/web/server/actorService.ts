@@ -8,16 +8,18 @@ import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
 import { withBarePaths } from '../../packing/barePaths.js';
-import { withBufferPaths } from '../../packing/bufferPaths.js';
+import { withBufferPaths, withoutBuffers } from '../../packing/bufferPaths.js';
 import { type Packed, pack } from '../../packing/pack.js';
 import type { PackedState } from '../../packing/packedState.js';
 import { decodeRejection } from '../../rejectionCodec.js';
 import type { Replicated } from '../../replicate.js';
-import { isUnsupported, sendRequest } from '../../sendRequest.js';
+import { isUnsupported, level7ProblemOf, sendRequest } from '../../sendRequest.js';
 import { toStored } from '../../state/commandCodec.js';
 import type { SenderVersion } from '../../state/instanceCommand.js';
 import {
+  type EventOutcome,
   level4MissingReason,
+  type Rejected,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -28,6 +30,7 @@ import { RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
   type Address,
+  type AppliedEvent,
   type ReadRequest,
   type ReadResponse,
   type SendRequest,
@@ -114,7 +117,7 @@ export class ActorService {
     const { access } = instance;
     const start = await authorizeStart(access, request);
     const { events, refusals } = await authorizeEvents(access, request);
-    if (start === undefined && events.length === 0) {
+    if (!start && events.length === 0) {
       return { created: false, outcomes: refusals as Outcome[] };
     }
     // The prefix keeps a client's ids from colliding with those of other users or of server code.
@@ -125,16 +128,20 @@ export class ActorService {
       key,
       events,
       id,
+      ...(start !== undefined && { start }),
+      ...(request.omitsState && { omitsState: true }),
       ...this.#versionOf(request, machine, { events, start }),
       ...activeTrace(),
     };
     const options = { signal, timeoutMs: request.timeoutMs };
-    const result = await this.#execute(start ? { ...command, start } : command, access, options);
+    const result = await this.#execute(command, access, options);
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
-    const snapshot = instance.resolve(result.snapshot, result);
-    const mayRead = await access.mayRead([snapshot]).catch(rethrowAsUnknown);
+    const snapshot = request.omitsState ? undefined : instance.resolve(result.snapshot, result);
+    const mayRead = request.omitsState
+      ? result.outcomes.some((it) => 'error' in it) && (await access.isReader())
+      : await access.mayRead([snapshot]).catch(rethrowAsUnknown);
     const outcomes = result.outcomes.map((outcome): Outcome => {
-      if (!('error' in outcome)) return { handled: outcome.handled };
+      if (!('error' in outcome)) return appliedEventOf(outcome);
       const error = decodeRejection(outcome);
       const visible = access.explain(error, 'rejected the event', mayRead);
       return { error: { code: 'RAFT_APPLY_THREW', outcome: error.outcome, ...visible } };
@@ -171,6 +178,8 @@ export class ActorService {
       const stored = withBufferPaths(withBarePaths(toStored(command)));
       return await sendRequest(this.connection, 'execute', stored, options);
     } catch (error) {
+      const problem = level7ProblemOf(error, command);
+      if (problem !== undefined) throw new RejectedRequest('RAFT_VERSION', problem);
       if (isUnsupported(error))
         throw new RejectedRequest(
           'RAFT_VERSION',
@@ -202,11 +211,17 @@ export class ActorService {
   }
 }
 
+/** A machine addresses its reply to the caller, so the permission to send covers it. */
+function appliedEventOf({ handled, replyJson }: Exclude<EventOutcome, Rejected>): AppliedEvent {
+  if (replyJson === undefined) return { handled };
+  return { handled, reply: withoutBuffers(JSON.parse(replyJson) as Packed) };
+}
+
 async function authorizeStart(
   access: InstanceAccess,
   { start }: SendRequest,
 ): Promise<SendRequest['start']> {
-  if (start === undefined) return undefined;
+  if (!start) return start;
   const input = decodeValue(start.input, 'input');
   await access.assertAllowed({ action: 'start', input });
   return input === undefined ? {} : { input: pack(input, 'input') };

@@ -1,0 +1,124 @@
+/** Concurrent callers compare replies, and the existence of their instances, with a model. */
+import { assign, createMachine, forwardTo } from 'xstate';
+import type { RaftError } from '../../../actors/raftError.js';
+import { reply } from '../../../services/replicated/messages/reply.js';
+import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
+import { observe } from '../../../services/replicated/testSupport/virtualWeb.fixture.js';
+import {
+  type ClientScenario,
+  checkEqual,
+  patient,
+  type World,
+} from '../actorSearch/clientWorld.js';
+import type { Dice } from '../runs/dice.js';
+
+const creationLaw = 'Only Allowed Calls Create Instances';
+
+const clerk = createMachine({ on: { ask: { actions: reply(({ event }) => event.token) } } });
+
+const desk = createMachine({
+  context: { count: 0 },
+  entry: reply('of the start'),
+  invoke: { id: 'clerk', src: clerk },
+  after: { 40: { actions: reply('of a timer') } },
+  on: {
+    take: {
+      actions: [
+        assign({ count: ({ context }) => context.count + 1 }),
+        reply(({ context, event }) => new Map([[event.token, context.count]])),
+        reply('a second one'),
+      ],
+    },
+    peek: { actions: reply(({ context }) => context.count) },
+    ask: { actions: forwardTo('clerk') },
+    nod: {},
+  },
+});
+
+interface Call {
+  readonly type: 'take' | 'peek' | 'ask' | 'nod' | 'start' | 'forget';
+  readonly id: string | undefined;
+  readonly create: boolean;
+  readonly snapshot: boolean;
+}
+
+interface ReplyPlan {
+  /** The machine's option `create`. */
+  readonly creates: boolean;
+  readonly calls: readonly Call[];
+}
+
+export function drawReplyPlan(dice: Dice): ReplyPlan {
+  return {
+    creates: dice.oneIn(2),
+    calls: dice.list(30, 30, () => ({
+      type: dice.pick(['take', 'take', 'take', 'peek', 'ask', 'nod', 'start', 'forget'] as const),
+      id: dice.oneIn(2) ? undefined : `${dice.between(0, 5)}`,
+      create: !dice.oneIn(3),
+      snapshot: !dice.oneIn(3),
+    })),
+  };
+}
+
+async function callDesks(world: World, machines: Replicated<any>, plan: ReplyPlan): Promise<void> {
+  const callers = ['a', 'b', 'c', 'd'].map((key) => createCaller(world, machines, key, plan));
+  for (const round of plan.calls.keys()) {
+    await world.sleep(world.below(150));
+    // The calls of a round share entries.
+    await Promise.all(
+      callers.map((call, n) => call(plan.calls.at(round - 7 * n)!, `€${round}.${n}`)),
+    );
+  }
+  const logic = machines.actor(world.connection, 'desk', 'a');
+  await logic.start();
+  const { actor, emitted } = observe(logic);
+  await world.sleep(20);
+  await logic.execute({ type: 'take', token: 'secret' });
+  await world.sleep(50);
+  actor.stop();
+  checkEqual(
+    'what a watcher gets',
+    emitted.filter(({ type }) => type !== '@compacted'),
+    [],
+  );
+}
+
+function createCaller({ cluster }: World, machines: Replicated<any>, key: string, plan: ReplyPlan) {
+  const logic = machines.actor(cluster, 'desk', key);
+  const repliesById = new Map<string | undefined, unknown>();
+  /** Undefined while the instance does not exist. */
+  let count: number | undefined;
+  return async ({ type, ...options }: Call, token: string): Promise<void> => {
+    if (type === 'start' || type === 'forget') {
+      count = type === 'start' ? (count ?? 0) : undefined;
+      return void (await logic[type](patient));
+    }
+    const { id, create, snapshot } = options;
+    const isRepeat = id !== undefined && repliesById.has(id);
+    const result = await logic
+      .execute({ type, token }, { ...options, ...patient })
+      .catch((error: RaftError) => {
+        if (error.reason !== 'missing') throw error;
+      });
+    const isMissing = !isRepeat && count === undefined && !(create && plan.creates);
+    checkEqual('whether the instance is missing', result === undefined, isMissing, creationLaw);
+    if (result === undefined)
+      return checkEqual('whether it exists', await logic.exists(patient), false, creationLaw);
+    if (!isRepeat) {
+      count = (count ?? 0) + Number(type === 'take');
+      const replies = { take: new Map([[token, count]]), peek: count, ask: token, nod: undefined };
+      repliesById.set(id, replies[type]);
+    }
+    checkEqual(`the reply to ${type}`, result.reply, repliesById.get(id));
+    checkEqual('the count', result.snapshot?.context.count, snapshot ? (count ?? 0) : undefined);
+  };
+}
+
+export function replyScenario(dice: Dice): ClientScenario {
+  const plan = drawReplyPlan(dice);
+  const machines = replicate({ desk }, { create: { desk: plan.creates } });
+  return {
+    stateMachine: machines,
+    programs: { 'Replies Reach Their Callers': (world) => callDesks(world, machines, plan) },
+  };
+}

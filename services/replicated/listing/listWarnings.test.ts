@@ -1,0 +1,45 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { replicate } from '../replicate.js';
+
+const crate = createMachine({
+  context: { labels: [], due: null, owner: undefined },
+  on: { set: { actions: assign(({ event }) => event.fields) } },
+});
+
+function open(fields: readonly ('labels' | 'due')[]) {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(console, 'warn').mockImplementation((text) => void warnings.push(text));
+  const machines = replicate({ crate }, { indexes: { crate: fields } });
+  const cluster = createTestCluster({ servers: 1, seed: 1, stateMachine: machines });
+  onTestFinished(() => spy.mockRestore());
+  onTestFinished(() => cluster.stop());
+  return { warnings, machines, cluster };
+}
+
+it.each(['list', 'count'] as const)('names the unknown options of %s', async (method) => {
+  const { warnings, machines, cluster } = open([]);
+  const call = (options: unknown) =>
+    cluster.settled<unknown>(machines[method](cluster, options as never));
+  await expect(call({ where: { due: 1 } })).rejects.toThrow(`${method} has no option "where"`);
+  await expect(call('crate')).rejects.toThrow('takes an object of options');
+  for (const token of [1, 2]) await call({ token, where: undefined, limit: 1, timeoutMs: 5_000 });
+  expect(warnings).toEqual([expect.stringContaining(`${method} has no option "token"`)]);
+});
+
+it('warns of values that no filter matches, and still finds the others', async () => {
+  const { warnings, machines, cluster } = open(['labels', 'due']);
+  expect(warnings.splice(0).join()).toContain('context.labels of crate holds an array');
+  const set = (key: string, fields: object) =>
+    cluster.settled(machines.actor(cluster, 'crate', key).execute({ type: 'set', fields }));
+  const count = async (path: string) =>
+    (await cluster.settled(machines.count(cluster, { machine: 'crate', context: { [path]: 1 } })))
+      .total;
+  await set('a', { due: new Set() });
+  await set('a', { due: 1 });
+  expect([await count('due'), await count('owner'), warnings]).toEqual([1, 0, []]);
+  await set('b', { due: new Date(1), owner: { id: 1 } });
+  expect([await count('due'), await count('owner')]).toEqual([1, 0]);
+  expect(warnings.join()).toMatch(/due of crate holds a Date.*owner of crate holds an object/u);
+});
