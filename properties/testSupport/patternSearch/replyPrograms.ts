@@ -35,6 +35,8 @@ const desk = createMachine({
   },
 });
 
+type Desks = Replicated<{ desk: typeof desk }>;
+
 interface Call {
   readonly type: 'take' | 'peek' | 'ask' | 'nod' | 'start' | 'forget';
   readonly id: string | undefined;
@@ -60,7 +62,7 @@ export function drawReplyPlan(dice: Dice): ReplyPlan {
   };
 }
 
-async function callDesks(world: World, machines: Replicated<any>, plan: ReplyPlan): Promise<void> {
+async function callDesks(world: World, machines: Desks, plan: ReplyPlan): Promise<void> {
   const callers = ['a', 'b', 'c', 'd'].map((key) => createCaller(world, machines, key, plan));
   for (const round of plan.calls.keys()) {
     await world.sleep(world.below(150));
@@ -83,7 +85,7 @@ async function callDesks(world: World, machines: Replicated<any>, plan: ReplyPla
   );
 }
 
-function createCaller({ cluster }: World, machines: Replicated<any>, key: string, plan: ReplyPlan) {
+function createCaller({ cluster }: World, machines: Desks, key: string, plan: ReplyPlan) {
   const logic = machines.actor(cluster, 'desk', key);
   const repliesById = new Map<string | undefined, unknown>();
   /** Undefined while the instance does not exist. */

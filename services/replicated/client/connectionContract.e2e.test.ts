@@ -3,6 +3,7 @@
  * each argument right after its call, and each result once it has checked it.
  */
 // oxlint-disable typescript/unbound-method -- the methods of logics and clients are closures
+import { reply } from '../messages/reply.js';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import type { RaftError } from '../../../actors/raftError.js';
@@ -107,6 +108,7 @@ const box = setup({
       actions: [
         assign({ items: ({ context, event }) => [...context.items, event.item] }),
         emit(({ event }) => ({ type: 'added', item: event.item })),
+        reply(({ event }) => event.item),
       ],
     },
     refuse: {
@@ -144,6 +146,19 @@ function expectBox(snapshot: any, ...numbers: number[]): void {
     { items: numbers.map(itemOf) },
   ]);
   scramble(snapshot);
+}
+
+async function repliesWithoutCreating({ boxOf }: Subject): Promise<void> {
+  const logic = boxOf('replying');
+  const options = { ...patient, id: 'once', create: false, snapshot: false } as const;
+  const error = await errorOf(logic.execute(put(2), options));
+  expect(error).toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'notDone', reason: 'missing' });
+  expect((await logic.execute(put(1), patient)).reply).toEqual(itemOf(1));
+  for (const n of [2, 3]) {
+    const result = await logic.execute(put(n), options);
+    expect([result.reply, 'snapshot' in result]).toEqual([itemOf(2), false]);
+    scramble(result);
+  }
 }
 
 async function copiesEventsAndResults({ boxOf }: Subject): Promise<void> {
@@ -394,7 +409,7 @@ it('the web client keeps the contract, and gets no name or data of an error', as
     explain: ({ message }) => message,
   });
   await checkContract(subject);
-  expect(subject.bodies.join()).not.toMatch(/OutOfStock|missing|Jammed|slot/u);
+  expect(subject.bodies.join()).not.toMatch(/OutOfStock|(?<!"reason":")missing|Jammed|slot/u);
 });
 
 it('without an explanation, only a reader gets the reason of a rejection', async () => {

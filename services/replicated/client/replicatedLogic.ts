@@ -46,7 +46,7 @@ import {
 import type { InstanceUpdate, Unsubscribe } from '../changes/watchable.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type Migrations, migrateState, migrationsFrom } from '../machineVersions.js';
-import type { ReplyTo } from '../messages/reply.js';
+import type { OfType, ReplyTo } from '../messages/reply.js';
 import { withBarePaths } from '../packing/barePaths.js';
 import { withBufferPaths } from '../packing/bufferPaths.js';
 import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
@@ -152,7 +152,7 @@ export interface ReplicatedLogic<
    * RAFT_APPLY_THREW if the machine throws or the instance is final.
    */
   execute<Type extends string, HasSnapshot extends boolean = true>(
-    event: EventFromLogic<M> & { readonly type: Type },
+    event: EventFromLogic<M> & OfType<Type>,
     options?: ExecuteOptions & EventOptions<HasSnapshot>,
   ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
   /**

@@ -29,7 +29,7 @@ import {
   withoutError,
 } from '../../client/proxyLogic.js';
 import type { CompactedEvent, RejectedEvent } from '../../client/replicatedLogic.js';
-import type { ReplyTo } from '../../messages/reply.js';
+import type { OfType, ReplyTo } from '../../messages/reply.js';
 import { copyPacked, type Packed, pack, unpack } from '../../packing/pack.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
@@ -82,7 +82,7 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
    * snapshot is empty and its `exists` is undefined.
    */
   execute<Type extends string, HasSnapshot extends boolean = true>(
-    event: EventFromLogic<M> & { readonly type: Type },
+    event: EventFromLogic<M> & OfType<Type>,
     options?: WebExecuteOptions & EventOptions<HasSnapshot>,
   ): Promise<{
     readonly snapshot: WebSnapshot<M, Context> | NoSnapshot<HasSnapshot>;
