@@ -3,7 +3,7 @@
  * each argument right after its call, and each result once it has checked it.
  */
 // oxlint-disable typescript/unbound-method -- the methods of logics and clients are closures
-import { reply } from '../messages/reply.js';
+
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import type { RaftError } from '../../../actors/raftError.js';
@@ -11,6 +11,7 @@ import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { type ActivityCall, activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { reply } from '../messages/reply.js';
 import { queue } from '../recipes/queue.js';
 import { queueOf } from '../recipes/queueClient.js';
 import type { Replicated } from '../replicate.js';
@@ -348,6 +349,7 @@ async function checkContract(subject: Subject, ...more: ((subject: Subject) => P
     appliesNothingThatWasNotDone,
     keepsErrors,
     givesReasons,
+    repliesWithoutCreating,
   ];
   for (const part of [...parts, ...more]) await settled(part(subject));
   await stop();

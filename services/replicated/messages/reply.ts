@@ -8,6 +8,7 @@
 import {
   type ActionArgs,
   type ActionFunction,
+  type AnyEventObject,
   type EventObject,
   emit,
   type MachineContext,
@@ -89,7 +90,7 @@ type ReplyValue<E> =
  */
 export function reply<
   C extends MachineContext,
-  Trigger extends EventObject,
+  Trigger extends AnyEventObject,
   P extends ParameterizedObject['params'] | undefined,
   E extends EventObject,
 >(
