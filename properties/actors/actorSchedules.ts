@@ -3,29 +3,25 @@
 import * as fc from 'fast-check';
 import { type MachineRelease, storedNameOf } from '../../services/replicated/machineVersions.js';
 import { pack } from '../../services/replicated/packing/pack.js';
-import type {
-  ActorCommand,
-  MachinesByName,
-  Replicated,
-} from '../../services/replicated/replicate.js';
+import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
 import { toStored } from '../../services/replicated/state/commandCodec.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { ActivityFault, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';
 import { operatorLoad } from '../shards/machineWorkload.js';
 
-/** An event of a simulated client. */
-export type SearchCommand<Ms extends MachinesByName> = ActorCommand<Ms> & {
+/** How a simulated client sends an event. */
+export interface CallFields {
   /** Calls `start` with these options before the event. */
   readonly start?: { readonly input?: unknown } | undefined;
   /** The option `create` of `execute`. */
   readonly create?: boolean | undefined;
-};
+}
 
 export interface ActorScheduleOptions {
   readonly machines: Replicated<any>;
   readonly release: MachineRelease;
-  readonly command: fc.Arbitrary<SearchCommand<any>>;
+  readonly command: fc.Arbitrary<ActorCommand<any> & CallFields>;
   readonly activityNames: readonly string[];
   readonly groupCount: number;
   readonly servers: readonly number[] | undefined;
@@ -91,7 +87,7 @@ export function actorSchedules(
   });
 }
 
-function encodeCommand(command: SearchCommand<any>, release: MachineRelease): object {
+function encodeCommand(command: ActorCommand<any> & CallFields, release: MachineRelease): object {
   const { key, start, create } = command;
   const [machine, event] = [storedNameOf(release, command.machine), pack(command.event, 'event')];
   if (!start && create !== false) return { machine, key, event, release: release.version };

@@ -17,7 +17,11 @@ import * as fc from 'fast-check';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
 import { publicNameOf } from '../../services/replicated/machineVersions.js';
-import type { MachinesByName, Replicated } from '../../services/replicated/replicate.js';
+import type {
+  ActorCommand,
+  MachinesByName,
+  Replicated,
+} from '../../services/replicated/replicate.js';
 import { attachSearch, type Searchable } from '../../services/replicated/searchHooks.js';
 import type { Shardable } from '../../services/sharding/shardable/shardable.js';
 import { sharded } from '../../services/sharding/shards/sharded.js';
@@ -40,7 +44,7 @@ import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload } from '../shards/machineWorkload.js';
 import { type OptionNames, unreachedWarnings, Warnings } from '../warnings.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
-import { actorSchedules, type SearchCommand } from './actorSchedules.js';
+import { actorSchedules, type CallFields } from './actorSchedules.js';
 import { ChartCoverage, type Unreached } from './chartCoverage.js';
 import {
   type ActorInvariants,
@@ -90,7 +94,7 @@ export interface ActorSearch<Ms extends MachinesByName>
    * Generates the events that clients send, each with the machine and key of its instance. With
    * `start: { input }` the client starts it first, and with `create: false` it creates none.
    */
-  readonly command: fc.Arbitrary<SearchCommand<Ms>>;
+  readonly command: fc.Arbitrary<ActorCommand<Ms> & CallFields>;
   /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
   readonly groups?: number;
   /** The size of each group, or the sizes to choose from. Default: mostly 3. */

@@ -7,7 +7,10 @@ interface Platform {
 const filterNames = ['machine', 'prefix', 'state', 'status', 'context'];
 const optionNames = [...filterNames, 'limit', 'cursor', 'consistency', 'timeoutMs', 'signal'];
 /** What other interfaces call a selection or an order. Ignoring these would give a wrong result. */
-const selectionNames = [...'where filter filters query condition key keys tag tags states machines'.split(' '), ...'sort sortBy orderBy reverse offset skip'.split(' ')];
+const selectionNames = [
+  ...'where filter filters query condition key keys tag tags states machines'.split(' '),
+  ...'sort sortBy orderBy reverse offset skip'.split(' '),
+];
 
 const printed = new Set<string>();
 /** Options may come from a request, so their names are unbounded. */

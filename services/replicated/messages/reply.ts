@@ -39,7 +39,7 @@ type DeclaredReply<E, Default> = E extends unknown
     : Default
   : never;
 
-/** Infers the type of an event. Outside a call, as in `Parameters`, it adds nothing to the event. */
+/** Infers the type of an event. Outside a call, as in `Parameters`, it adds nothing. */
 export type OfType<Type> = string extends Type ? unknown : { readonly type: Type };
 
 /** The type of the reply to the events of `E` that have this type. */

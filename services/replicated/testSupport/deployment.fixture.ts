@@ -29,7 +29,8 @@ export class Deployment {
         },
       },
     );
-    this.connection = this.cluster.program().client;
+    const { client, clock } = this.cluster.program();
+    this.connection = Object.assign(client, { clock });
   }
 
   /** The messages of the violations. A server that stops with an error ends the run with one. */
