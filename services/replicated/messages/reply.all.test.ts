@@ -42,11 +42,12 @@ it('passes checkChart and testPaths, where a reply is an emitted event', async (
 });
 
 it.each([true, false])('assertActorLaws starts instances, with create: %s', (creates) => {
+  const machines = replicate({ door }, { create: { door: creates } });
   const { unreached } = assertActorLaws({
-    machines: replicate({ door }, { create: { door: creates } }),
+    machines,
     command: fc.constantFrom(
-      { machine: 'door' as const, key: 'a', event: push, start: { input: { name: 'front' } } },
-      { machine: 'door' as const, key: 'b', event: push, create: !creates },
+      { machine: 'door', key: 'a', event: push, start: { input: { name: 'front' } } },
+      { machine: 'door', key: 'b', event: push, create: !creates },
     ),
     invariants: {
       Started: ({ instances }) => instances.every((it) => it.snapshot.context.name === 'front'),
