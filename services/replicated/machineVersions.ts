@@ -69,7 +69,7 @@ export interface PayloadMigrations {
   readonly input?: ConvertPayload;
   /** Converts events, by their old type. */
   readonly events?: { readonly [type: string]: ConvertPayload<EventObject> };
-  /** Converts what children take, save and return, by their name in `setup` or their inline `id`. */
+  /** Converts what children take, save and return, by their name in `setup` or inline `id`. */
   readonly actors?: {
     readonly [name: string]: {
       readonly [Part in 'input' | 'output' | 'error' | 'checkpoint']?: ConvertPayload;

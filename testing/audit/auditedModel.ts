@@ -31,6 +31,7 @@ import {
   isPromiseLogic,
 } from '../../machines/xstateInternals.js';
 import { namesText } from '../../properties/warnings.js';
+import { activityDefinitionOf } from '../../services/replicated/activities/activity.js';
 import { type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText, messageOf } from '../formatState.js';
 import { hasThrow } from '../model/argumentUses.js';
@@ -331,9 +332,15 @@ export class AuditedModel implements Model {
           `the machine of ${name} does not run; ` +
           'set `children: true`, or list its results in `events`'
         );
-      // The search sends the root every event that a callback could send back.
+      const { work } = activityDefinitionOf(logic) ?? {};
+      const sendsBack = (): boolean =>
+        isCallbackLogic(logic) ||
+        /\bsendBack\b/u.test(String(work)) ||
+        effectOf(work, [{ sendBack: actor }], [], this.closures) !== 'none';
+      // The search sends the root every event that a callback or an activity could send back.
       const isKnown =
-        (isPromise(child) || (isCallbackLogic(logic) && !isNested)) &&
+        (isPromise(child) || isCallbackLogic(logic)) &&
+        !(isNested && sendsBack()) &&
         effectWith({ self: actor, system: actor?.system }) === 'none';
       if (isKnown && (actor === undefined || !hostedActor.isSynced(actor))) return [];
       return `${name} does not run, and what it sends is unknown; list its results in \`events\``;

@@ -475,7 +475,7 @@ const interfaceMutants: readonly Mutant[] = [
     'checkpoint-stays-old',
     'A checkpoint is not converted if its attempt has outlived a deploy.',
     [progressLaws.exact],
-    ['applying/activityCommands.ts', 'activity.claim!.release === undefined', 'true'],
+    ['applying/activityCommands.ts', 'activity.claim.release === undefined', 'true'],
   ),
   mutant(
     'key-forgets-workers',

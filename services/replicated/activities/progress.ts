@@ -7,8 +7,8 @@
  * - The event and the checkpoint of one report are stored in one change of the instance.
  * - A stored checkpoint has the version of its instance, even if older code has saved it.
  */
-import type { AnyEventObject } from 'xstate';
-import type { ProgressCall } from './activity.js';
+import type { AnyActorRef, AnyEventObject } from 'xstate';
+import { hostedActor } from '../../../machines/xstateInternals.js';
 
 /** The arguments of one call. A `checkpoint` that is present may be undefined. */
 export interface Progress {
@@ -16,10 +16,20 @@ export interface Progress {
   readonly checkpoint?: unknown;
 }
 
+interface ProgressFunctions {
+  readonly sendBack: (event: AnyEventObject, options?: object) => Promise<void>;
+  readonly saveCheckpoint: (checkpoint: unknown) => Promise<void>;
+}
+
+export const withoutProgress: ProgressFunctions = {
+  sendBack: () => Promise.resolve(),
+  saveCheckpoint: () => Promise.resolve(),
+};
+
 /** Returns the functions of a call. `read` returns their arguments, or throws for wrong ones. */
 export function progressFunctions(
   report: (read: () => Progress) => Promise<void>,
-): Pick<ProgressCall, 'sendBack' | 'saveCheckpoint'> {
+): ProgressFunctions {
   const send = (read: () => Progress): Promise<void> => {
     const stored = report(read);
     // The caller need not await it.
@@ -30,6 +40,16 @@ export function progressFunctions(
     sendBack: (event, options = {}) => send(() => progressOf(event, options)),
     saveCheckpoint: (checkpoint) => send(() => ({ checkpoint })),
   };
+}
+
+/** Outside a cluster, events go straight to the parent, and no attempt needs a checkpoint. */
+export function localProgress(self: AnyActorRef, signal: AbortSignal): ProgressFunctions {
+  return progressFunctions((read) => {
+    if (self.getSnapshot().status !== 'active') return Promise.reject(endedError(signal));
+    const { event } = read();
+    if (event !== undefined) hostedActor.parentOf(self)?.send(event);
+    return Promise.resolve();
+  });
 }
 
 function progressOf(event: AnyEventObject, options: object): Progress {
