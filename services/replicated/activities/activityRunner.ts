@@ -15,8 +15,7 @@ import type { Migrations } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { limits } from '../sandbox/limits.js';
-import { parseAddress } from '../state/instance.js';
-import { payloadMigrationsOf } from '../upgrades/payloadVersions.js';
+import { type Instance, parseAddress } from '../state/instance.js';
 import { abortCodeOf } from './abortReason.js';
 import { activityDefinitionOf } from './activity.js';
 import {
@@ -198,10 +197,7 @@ export class ActivityRunner {
     return [...unkeyed].some(({ number }) => {
       const instance = findPendingActivity(store, number)?.instance;
       if (instance === undefined || !store.isServed(instance.address)) return false;
-      const { machine } = parseAddress(instance.address);
-      return payloadMigrationsOf(this.#code, machine, instance.release).some(([, { actors }]) =>
-        Object.values(actors ?? {}).some((actor) => actor?.input),
-      );
+      return convertsInputs(this.#code, instance);
     });
   }
 
@@ -431,6 +427,13 @@ export class ActivityRunner {
       this.#proposeClaims();
     });
   }
+}
+
+/** Whether a version above that of the instance converts the input of one of its activities. */
+function convertsInputs(code: Migrations | undefined, instance: Instance): boolean {
+  if (code === undefined || code.version <= instance.release) return false;
+  const { actors = {} } = code.payloads?.get(parseAddress(instance.address).machine) ?? {};
+  return Object.values(actors).some((it) => it?.input) || convertsInputs(code.earlier, instance);
 }
 
 /** Whether a deploy has changed an activity since its task got a lane. */
