@@ -1,9 +1,11 @@
 /** Replies and `create: false` in the testing tools, and through a move and a deploy. */
+
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { assertActorLaws } from '../../../properties/actors/assertActorLaws.js';
+import { fromFirstVersion } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { checkChart } from '../../../testing/checkChart.js';
 import { testPaths } from '../../../testing/testPaths.js';
 import { sharded } from '../../sharding/shards/sharded.js';
@@ -25,10 +27,18 @@ const door = createMachine({
 const push = { type: 'push' };
 
 it('passes checkChart and testPaths, where a reply is an emitted event', async () => {
-  expect(checkChart(door, { events: [push], strict: true }).ok).toBe(true);
+  expect(
+    checkChart(door, {
+      events: [push],
+      canReach: { Open: (it) => it.matches('open') },
+      strict: true,
+      input: undefined,
+    }).ok,
+  ).toBe(true);
   const replies: unknown[] = [];
   await testPaths(door, {
     strict: true,
+    input: undefined,
     sut() {
       const actor = createActor(door).start();
       actor.on('*', (event) => void replies.push(event));
@@ -70,7 +80,11 @@ it('repeats a reply after a move and a migration', async () => {
     execute: (group: string, command: unknown) => groups[group]!.execute(command),
   };
   for (const group of ['west', 'east']) {
-    const stateMachine = sharded(machines, { group, isFirst: group === 'west', neighbours });
+    const stateMachine = sharded(fromFirstVersion(machines) as typeof machines, {
+      group,
+      isFirst: group === 'west',
+      neighbours,
+    });
     groups[group] = await createCluster({ servers: 1, stateMachine });
     onTestFinished(() => groups[group]!.stop());
   }
