@@ -10,7 +10,7 @@ import { sendToInstance } from './sendToInstance.js';
 type DeskEvent =
   | ({ type: 'take' } & WithReply<number>)
   | ({ type: 'pad'; length: number } & WithReply<string>)
-  | { type: 'echo'; value: any }
+  | { type: 'echo'; value: unknown }
   | { type: 'close' | 'promise' | 'wrong' | 'write' }
   | { type: '@undelivered'; reason: string };
 
@@ -99,7 +99,9 @@ it('leaves a declined state out of results, and ends a batch of large replies', 
   for (const command of [send, batchOf(send, { ...send, id: 'i' }, { ...send, id: 'i' })])
     expect(JSON.stringify(await settled(cluster.execute(command)))).not.toContain('snapshot');
   const large = { ...send, id: 'j', events: [{ type: 'pad', length: 65_000 }] };
-  const { results } = await settled(cluster.execute(batchOf(...Array(100).fill(large))));
+  const { results } = await settled(
+    cluster.execute(batchOf(...Array.from({ length: 100 }, () => large))),
+  );
   expect(results).toHaveLength(33);
 });
 
@@ -166,8 +168,11 @@ it('types a reply by its event', async () => {
   const other = await settled(logic.execute({ type: 'wrong' }, { snapshot: false }));
   expectTypeOf(other.reply).toBeUnknown();
   expectTypeOf(other.snapshot).toBeNullable();
+  const context = { count: 0 };
   // @ts-expect-error The reply to `take` is a number.
-  setup({ types }).createMachine({ context: { count: 0 }, on: { take: { actions: reply('1') } } });
+  setup({ types }).createMachine({ context, on: { take: { actions: reply('1') } } });
+  // @ts-expect-error The same holds for a function.
+  setup({ types }).createMachine({ context, on: { take: { actions: reply(() => '1') } } });
   // @ts-expect-error The event has no such field.
   await settled(logic.execute({ type: 'take', length: 1 }));
   const wrap = <M extends AnyStateMachine>(inner: ReplicatedLogic<M>): ReplicatedLogic<M> => ({

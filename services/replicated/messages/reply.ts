@@ -15,7 +15,6 @@ import {
   type ParameterizedObject,
 } from 'xstate';
 import { computedEvent } from '../../../machines/computedEvent.js';
-import type { Computed } from './sendToInstance.js';
 
 export const replyType = 'xstate.replicated.reply';
 
@@ -49,8 +48,8 @@ export type ReplyTo<E extends EventObject, Type> = E extends unknown
     : DeclaredReply<E, unknown>
   : never;
 
-/** Unlike `unknown`, this leaves a function in the same union its parameter types. */
-type AnyValue = NonNullable<unknown> | null | undefined;
+/** Like `unknown`, except that a function in the same union keeps the types of its parameters. */
+type AnyValue = object | string | number | bigint | boolean | null | undefined;
 
 type ReplyValue<E> =
   unknown extends DeclaredReply<E, AnyValue> ? AnyValue : DeclaredReply<E, AnyValue>;
@@ -94,7 +93,9 @@ export function reply<
   P extends ParameterizedObject['params'] | undefined,
   E extends EventObject,
 >(
-  value: Computed<NoInfer<ReplyValue<Trigger>>, ActionArgs<C, Trigger, E>, P>,
+  value:
+    | NoInfer<ReplyValue<Trigger>>
+    | ((args: ActionArgs<C, Trigger, E>, params: P) => NoInfer<DeclaredReply<Trigger, unknown>>),
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
   // biome-ignore lint/complexity/noArguments: a rest parameter would be part of the public type
   if (arguments.length !== 1)
