@@ -101,7 +101,11 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
    * To avoid missing a change, start the next watch from the returned state. Rejects with
    * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
-  async watch(query: Q, { signal, keepOpen }: WatchOptions = {}): Promise<A> {
+  watch(query: Q, options?: WatchOptions): Promise<A> {
+    return sendInEnvelope(query, options, (it) => this.#watch(it, options));
+  }
+
+  async #watch(query: Q, { signal, keepOpen }: WatchOptions = {}): Promise<A> {
     signal?.throwIfAborted();
     const bytes = this.encode('watch', query);
     return new Promise((resolve, reject) => {

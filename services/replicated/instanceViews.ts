@@ -143,6 +143,13 @@ export class InstanceViews {
     return migrationsFrom(this.release(), version).length > 0;
   }
 
+  /** Returns an instance if watchers see its text as it is: without an error or a migration. */
+  shownAsStored(address: string): Instance | undefined {
+    const instance = this.#store.get(address);
+    const isCurrent = instance?.release === this.#store.release;
+    return isCurrent && instance.reason === undefined ? instance : undefined;
+  }
+
   updateOf(address: string): InstanceUpdate {
     const instance = this.#store.get(address);
     const state = instance === undefined ? undefined : this.stateOf(instance);

@@ -83,7 +83,12 @@ export class Queries {
     if (log) return reportDeploy(log, () => replica.context.store, respond);
     if (query.kind !== 'changes') throw new Error('only a query with watch: true can be watched');
     const address = replica.context.addressOf(query.request);
-    return this.#changeFeed.waitForChange(address, validateAfter(query.request), respond);
+    return this.#changeFeed.waitForChange(
+      address,
+      validateAfter(query.request),
+      respond,
+      query.request.base,
+    );
   }
 
   #read(query: Query): object | undefined {
@@ -96,7 +101,11 @@ export class Queries {
         return instance && views.viewOf(instance);
       }
       case 'changes':
-        return this.#changeFeed.read(views.addressOf(query.request), validateAfter(query.request));
+        return this.#changeFeed.read(
+          views.addressOf(query.request),
+          validateAfter(query.request),
+          query.request.base,
+        );
       case 'scan':
         return scanInstances(views, query.request);
       case 'claims':

@@ -5,6 +5,7 @@ import { type Packed, pack, unpack } from './packing/pack.js';
 import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { Rejection } from './rejection.js';
+import type { TextEdit } from './results/textPatch.js';
 import { limits } from './sandbox/limits.js';
 import type { Activity, Instance, InstanceFailure, Timer } from './state/instance.js';
 import type { StateHead } from './state/stateText.js';
@@ -73,6 +74,8 @@ export interface Draft extends DraftBase {
   readonly activityEvents: readonly ActivityEvent[];
   /** The instance that a speculation has made of this draft. Storing it again saves its digest. */
   speculated?: Instance | undefined;
+  /** The patch in the log, which watchers get too. */
+  readonly edit?: TextEdit | undefined;
 }
 
 /** A draft on the server that has run the step. */

@@ -20,6 +20,7 @@
  * - `../patternSearch/progressPrograms.ts`: streams with checkpoints, and limits for each key.
  * - `inputPrograms.ts`: invalid options, commands and snapshots.
  * - `../patternSearch/replyPrograms.ts`: replies, and calls that must not create their instance.
+ * - `../patternSearch/patchPrograms.ts`: slow watchers of a long state.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
@@ -29,6 +30,7 @@ import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
+import { patchScenario } from '../patternSearch/patchPrograms.js';
 import { streamScenario, tenantScenario } from '../patternSearch/progressPrograms.js';
 import { replyScenario } from '../patternSearch/replyPrograms.js';
 import { Dice } from '../runs/dice.js';
@@ -79,6 +81,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   idScenario,
   streamScenario,
   tenantScenario,
+  patchScenario,
   // These have the most variants.
   chartScenario,
   accountScenario,

@@ -94,6 +94,7 @@ export function hazardLaw(): GroupsLaw {
  */
 export function withTightLimits<T>(run: () => T): T {
   const restoreLimits = overrideLimits({
+    patchedLengthMin: 100,
     workPerEntryMax: 3_000,
     timerHoldMs: 50,
     outboxLengthMax: 300,

@@ -33,7 +33,7 @@ interface Inspectable {
   readonly inspect: {
     store(): InstanceStore;
     historyOf(key: string): readonly HistoryEntry[];
-    changesOf(key: string, after: number | undefined): InstanceChanges;
+    changesOf(key: string, after: number | undefined, base: string): InstanceChanges;
     logTimeMs(): number;
   };
 }
@@ -93,15 +93,16 @@ export class PeerObserver {
         logTimeMs: () => logTimeMs,
         historyOf: (key) =>
           machine.query!({ inspect: 'history', machine: 'peer', key }).inspected.entries,
-        changesOf: (key, after) => machine.query!({ watch: true, machine: 'peer', key, after }),
+        changesOf: (key, after, base) =>
+          machine.query!({ watch: true, machine: 'peer', key, after, base }),
         store: () => views.store,
       },
     };
   }
 
   /** Polls the changes of one of `servedKeys`, as a remote watcher does. */
-  changesOf(key: string, after: number | undefined): InstanceChanges {
-    return this.#inspect!.changesOf(key, after);
+  changesOf(key: string, after: number | undefined, base: string): InstanceChanges {
+    return this.#inspect!.changesOf(key, after, base);
   }
 
   /** Updates a group's recorded peers. Does nothing if another server applied the entry first. */

@@ -1,4 +1,5 @@
 /** Remote watchers that poll the peers' changes rarely, and so resume after moves and restarts. */
+import { PatchReader } from '../../../services/replicated/changes/statePatches.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import type { PeerObserver } from './peerObserver.js';
 
@@ -9,6 +10,7 @@ const pollIntervals = [7, 29, 113];
 interface View {
   readonly version: number;
   readonly group: string;
+  readonly reader: PatchReader;
   /** The peer's context as JSON, or undefined if the peer does not exist. */
   readonly context: string | undefined;
 }
@@ -20,11 +22,15 @@ export function watchLaw(observer: PeerObserver): GroupsLaw {
 
   const poll = (key: string, group: string, watcher: string): string | undefined => {
     const view = views.get(watcher);
-    const response = observer.changesOf(key, view?.version);
+    const reader = view?.reader ?? new PatchReader();
+    const envelope = reader.envelope();
+    const { base } = envelope.wrap({}) as { readonly base: string };
+    const sent = observer.changesOf(key, view?.version, base);
+    const response = envelope.unwrap(sent) as typeof sent;
     const updates = 'compacted' in response ? [response] : response.changes;
     const last = updates.at(-1);
     const context = last === undefined ? view?.context : JSON.stringify(last.snapshot?.context);
-    views.set(watcher, { version: response.version, group, context });
+    views.set(watcher, { version: response.version, group, context, reader });
     if (view === undefined) return undefined;
     if ('compacted' in response) sometimes['a watcher skipped changes']++;
     else if (view.group !== group) sometimes['a watcher resumed in another group']++;

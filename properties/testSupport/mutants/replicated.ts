@@ -209,6 +209,12 @@ const interfaceMutants: readonly Mutant[] = [
     ['machineCode.ts', 'step.isImplicit &&', 'false &&'],
   ),
   mutant(
+    'patches-not-chained',
+    'Only the first change of a watch response is a patch.',
+    ['Patches Rebuild the State'],
+    ['changes/changeRing.ts', 'heldHash = delta?.hash;', 'heldHash = undefined;'],
+  ),
+  mutant(
     'ids-expire-early',
     'Ids always expire after the shortest retention.',
     ['Ids Last for Their Retention'],

@@ -4,6 +4,7 @@ import { asError } from '../../../actors/raftError.js';
 import type { HistoryCause } from '../../operations/admin/actorAdmin.js';
 import type { RecordedStep } from '../admin/historyRecorder.js';
 import type { Change } from '../changes/changeRing.js';
+import { deltaOf } from '../changes/stateDelta.js';
 import { type FailureCause, markFailed } from '../failure.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Packed } from '../packing/pack.js';
@@ -76,7 +77,10 @@ export class InstanceWriter {
     if (this.context.store.isSpeculative) return;
     const { version, state } = this.context.updateOf(address);
     const rejected = { event: describeEvent(event), error };
-    this.notify({ address, version, text: JSON.stringify(state), emitted: [], rejected });
+    const instance = this.context.shownAsStored(address);
+    const text = instance?.text ?? JSON.stringify(state);
+    const delta = instance && deltaOf(instance, instance);
+    this.notify({ address, version, text, emitted: [], rejected, delta });
   }
 
   /** Tells an instance's watchers that an event was rejected. That takes a change of its own. */
@@ -145,7 +149,8 @@ export class InstanceWriter {
     const instance = store.change(next, store.reserveVersion(), draft.speculated);
     if (store.isSpeculative) draft.speculated = instance;
     if (hasOutput) this.#outgoing.reportOutput(instance);
-    this.notify({ address, version: instance.version, previous, text, emitted });
+    const delta = store.isSpeculative ? undefined : deltaOf(before, instance, draft.edit);
+    this.notify({ address, version: instance.version, previous, text, emitted, delta });
   }
 }
 

@@ -4,9 +4,11 @@
  */
 import { VersionedWatches } from '../../../actors/applying/versionedWatches.js';
 import { parseState } from '../packing/packedState.js';
+import type { Instance } from '../state/instance.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type Change, ChangeRing } from './changeRing.js';
+import { deltaOf } from './stateDelta.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 
 /** The watches of instances, by address. A change is a function that builds the update. */
@@ -42,6 +44,7 @@ export interface ChangeSource {
   /** The tag that is added to responses. It says which version of the machines the log uses. */
   readonly releaseTag: ReleaseTag;
   updateOf(address: string): InstanceUpdate;
+  shownAsStored(address: string): Instance | undefined;
 }
 
 /** Validates the version after which a watch resumes. Undefined requests the current state. */
@@ -52,27 +55,26 @@ export function validateAfter({ after }: Pick<InstanceQuery, 'after'>): number |
 
 export class ChangeFeed {
   readonly #source: ChangeSource;
-  /** Caches the response for the latest change, which thousands of watchers may be waiting for. */
-  #latestResponse:
-    | { readonly address: string; readonly version: number; readonly response: InstanceChanges }
-    | undefined;
+  /** Caches the responses for the latest change, which thousands of watchers may be waiting for. */
+  #latest: { readonly address: string; readonly version: number } | undefined;
+  readonly #responseByBase = new Map<string | undefined, InstanceChanges>();
 
   constructor(source: ChangeSource) {
     this.#source = source;
   }
 
   /** Returns the instance's changes after a version, without waiting. */
-  read(address: string, after: number | undefined): InstanceChanges {
+  read(address: string, after: number | undefined, base?: string): InstanceChanges {
     const { version, isPlaceholder } = this.#source.store;
     if (isPlaceholder) return { version: after ?? 0, changes: [] };
-    if (after === undefined) return this.#currentState(address);
+    if (after === undefined) return this.#currentState(address, base);
     // The watcher's version may be ahead of ours, if it came from a server that has applied more
     // entries.
     if (after >= version) return { version: after, changes: [] };
     const lastChangeVersion = this.#source.store.get(address)?.version;
     if (lastChangeVersion !== undefined && lastChangeVersion <= after)
       return { version, changes: [] };
-    return this.#changesAfter(address, after);
+    return this.#changesAfter(address, after, base);
   }
 
   /** Like `read`, but waits until there is a change. Calls `done` at most once. */
@@ -80,8 +82,9 @@ export class ChangeFeed {
     address: string,
     after: number | undefined,
     done: (changes: InstanceChanges) => void,
+    base?: string,
   ): Unsubscribe {
-    const current = this.read(address, after);
+    const current = this.read(address, after, base);
     // If instances have migrated to this group since version `after`, respond at once. The watcher
     // needs a version number from this group, in case its instance migrates again.
     const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
@@ -93,33 +96,39 @@ export class ChangeFeed {
     // The instance is known to be unchanged up to `current.version`. That stays true even if the
     // buffer drops older changes during the wait.
     return this.#source.watchers.wait(address, current.version, (_, version) =>
-      done(this.#responseForChange(address, version)),
+      done(this.#responseForChange(address, version, base)),
     );
   }
 
-  #responseForChange(address: string, version: number): InstanceChanges {
-    if (this.#latestResponse?.version !== version || this.#latestResponse.address !== address) {
-      this.#latestResponse = {
-        address,
-        version,
-        response: this.#changesAfter(address, version - 1),
-      };
+  #responseForChange(address: string, version: number, base?: string): InstanceChanges {
+    if (this.#latest?.version !== version || this.#latest.address !== address) {
+      this.#latest = { address, version };
+      this.#responseByBase.clear();
     }
-    return this.#latestResponse.response;
+    const response =
+      this.#responseByBase.get(base) ?? this.#changesAfter(address, version - 1, base);
+    this.#responseByBase.set(base, response);
+    return response;
   }
 
-  #changesAfter(address: string, after: number): InstanceChanges {
+  #changesAfter(address: string, after: number, base?: string): InstanceChanges {
     const { watchers, store, releaseTag } = this.#source;
-    const recent = watchers.recent.changesAfter(address, after);
-    if (recent === undefined) return this.#currentState(address);
+    const recent = watchers.recent.changesAfter(address, after, base);
+    if (recent === undefined) return this.#currentState(address, base);
     const { changes, isTruncated } = recent;
     // All buffered changes come from the current machine version: an upgrade clears the buffer.
     const version = isTruncated ? changes.at(-1)!.version : store.version;
     return { version, changes, ...releaseTag };
   }
 
-  #currentState(address: string): InstanceChanges {
+  #currentState(address: string, base?: string): InstanceChanges {
     const { version } = this.#source.store;
+    const instance = base === undefined ? undefined : this.#source.shownAsStored(address);
+    const delta = instance && deltaOf(undefined, instance);
+    if (instance !== undefined && delta !== undefined) {
+      const whole = { patch: [instance.text], hash: delta.hash };
+      return { version, compacted: true, ...whole, ...this.#source.releaseTag };
+    }
     const { state, release, awaitsMigration } = this.#source.updateOf(address);
     const snapshot = state === undefined ? {} : { snapshot: state };
     const tag = {

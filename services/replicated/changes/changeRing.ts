@@ -4,6 +4,10 @@
  * been dropped.
  *
  * All watchers share the buffer, and a slow watcher never causes backpressure.
+ *
+ * A change of a long state has both its text and a patch. When the buffer is full, the oldest changes
+ * are trimmed to their patches, and these may take a quarter of it. A watcher that needs a trimmed
+ * text gets the current state instead.
  */
 
 import type { EventObject } from 'xstate';
@@ -17,6 +21,7 @@ import type { InstanceChange } from '../state/instanceCommand.js';
 import { partitionPoint } from '../state/instanceIndex.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { readText, type StoredText, storedFormOf } from '../state/textSegments.js';
+import type { StateDelta } from './stateDelta.js';
 
 export interface Change {
   readonly address: string;
@@ -26,12 +31,14 @@ export interface Change {
   readonly previous?: number | undefined;
   /** The state as JSON; undefined if the instance was removed. */
   readonly text: string | undefined;
+  readonly delta?: StateDelta | undefined;
   readonly emitted: readonly EventObject[];
   /** The event and the error, if the machine threw on an event from a timer or an activity. */
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
-interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous'> {
+interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous' | 'delta'> {
+  /** Undefined if the instance was removed or, with a `delta`, if the change was trimmed. */
   readonly text: StoredText | string | undefined;
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly eventsJson: string | undefined;
@@ -61,6 +68,8 @@ export class ChangeRing {
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
   #totalLength = 0;
+  /** The number and the length of the oldest changes, which have been trimmed. */
+  #trimmed = { count: 0, length: 0 };
   #retainedAfterVersion = 0;
 
   /** Returns the number of retained changes, and their total length in characters. */
@@ -73,6 +82,7 @@ export class ChangeRing {
     this.#arrivals = [];
     this.#oldestIndex = 0;
     this.#totalLength = 0;
+    this.#trimmed = { count: 0, length: 0 };
     this.#retainedAfterVersion = version;
   }
 
@@ -85,36 +95,41 @@ export class ChangeRing {
   }
 
   /** Appends a change. Versions must increase. */
-  add({ address, version, previous, text, emitted, rejected }: Change): void {
+  add({ address, version, previous, text, emitted, rejected, delta }: Change): void {
     const hasEvents = emitted.length > 0 || rejected !== undefined;
     const eventsJson = hasEvents ? serializeEvents(emitted, rejected) : undefined;
-    const length = address.length + (text?.length ?? 0) + (eventsJson?.length ?? 0);
+    const stateLength = (text?.length ?? 0) + (delta?.patchJson?.length ?? 0);
+    const length = address.length + stateLength + (eventsJson?.length ?? 0);
     if (length > limits.changeLengthMax) return this.reset(version);
     this.#changes.push({
       address,
       version,
       previous,
       text: text && storedFormOf(text),
+      delta,
       eventsJson,
       length,
     });
     this.#totalLength += length;
     const { changesMax } = limits;
     const changesLengthMax = Math.min(limits.changesLengthMax, this.lengthMax);
-    while (this.size.changes > changesMax || this.#totalLength > changesLengthMax)
-      this.#dropOldest();
+    while (this.size.changes > changesMax) this.#dropOldest();
+    while (this.#totalLength > changesLengthMax) {
+      if (4 * this.#trimmed.length > changesLengthMax) this.#dropOldest();
+      else this.#trimNext();
+    }
   }
 
   /**
    * Returns up to about 1 MiB of an instance's changes that are newer than version `after`. Returns
-   * undefined if some of those changes may have been dropped.
+   * undefined if some of those changes may have been dropped. With `base`, it returns patches.
    */
-  changesAfter(address: string, after: number): ChangeBatch | undefined {
+  changesAfter(address: string, after: number, base?: string): ChangeBatch | undefined {
     const version = this.#resumeVersion(address, after);
     if (version === undefined) return undefined;
     let isComplete = version >= this.#retainedAfterVersion;
     const changes: InstanceChange[] = [];
-    let length = 0;
+    let [length, patchedLength, heldHash] = [0, 0, base];
     const first = partitionPoint(this.#changes, (it) => it.version <= version, this.#oldestIndex);
     for (let index = first; index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
@@ -123,9 +138,19 @@ export class ChangeRing {
       // The watcher has missed nothing if it has seen the version that preceded this change.
       isComplete ||= stored.previous !== undefined && stored.previous <= version;
       if (!isComplete) return undefined;
-      if (length > limits.responseLengthMax) return { changes, isTruncated: true };
-      changes.push(parseChange(stored));
-      length += stored.length;
+      if (length > limits.responseLengthMax || patchedLength > limits.patchedResponseLengthMax)
+        return { changes, isTruncated: true };
+      const { delta, text } = stored;
+      if (base !== undefined && delta?.patchJson !== undefined && delta.base === heldHash) {
+        changes.push({ ...eventsOf(stored), patch: JSON.parse(delta.patchJson), hash: delta.hash });
+        length += trimmedLengthOf(stored);
+        patchedLength += delta.textLength;
+      } else {
+        if (delta !== undefined && text === undefined) return undefined;
+        changes.push(wholeChangeOf(stored, base !== undefined));
+        length += stored.length;
+      }
+      heldHash = delta?.hash;
     }
     return isComplete ? { changes, isTruncated: false } : undefined;
   }
@@ -146,12 +171,25 @@ export class ChangeRing {
     return isCurrent ? arrival.version : undefined;
   }
 
+  #trimNext(): void {
+    const index = this.#oldestIndex + this.#trimmed.count++;
+    const stored = this.#changes[index]!;
+    const length = trimmedLengthOf(stored);
+    if (stored.delta !== undefined) this.#changes[index] = { ...stored, text: undefined, length };
+    this.#totalLength -= stored.length - length;
+    this.#trimmed.length += length;
+  }
+
   #dropOldest(): void {
     const { version, length } = this.#changes[this.#oldestIndex]!;
     this.#retainedAfterVersion = version;
     while (this.#arrivals.length > 0 && this.#arrivals[0]!.version < version)
       this.#arrivals.shift();
     this.#totalLength -= length;
+    if (this.#trimmed.count > 0) {
+      this.#trimmed.count--;
+      this.#trimmed.length -= length;
+    }
     this.#changes[this.#oldestIndex++] = tombstone;
     if (this.#oldestIndex * 2 < this.#changes.length) return;
     this.#changes = this.#changes.slice(this.#oldestIndex);
@@ -162,12 +200,23 @@ export class ChangeRing {
 /** A placeholder for dropped changes, so that their strings can be garbage-collected. */
 const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
 
-function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {
+function trimmedLengthOf({ length, text, delta }: StoredChange): number {
+  return delta === undefined || text === undefined ? length : length - delta.textLength;
+}
+
+/** With `isBase`, a long state is sent as text, so that the next patch can refer to it. */
+function wholeChangeOf(stored: StoredChange, isBase: boolean): InstanceChange {
+  const { text, delta } = stored;
+  if (text === undefined) return eventsOf(stored);
+  const json = typeof text === 'string' ? text : readText(text);
+  const state =
+    isBase && delta ? { patch: [json], hash: delta.hash } : { snapshot: parseState(json) };
+  return { ...eventsOf(stored), ...state };
+}
+
+function eventsOf({ version, eventsJson }: StoredChange): InstanceChange {
   return {
     version,
-    ...(text === undefined
-      ? {}
-      : { snapshot: parseState(typeof text === 'string' ? text : readText(text)) }),
     ...(eventsJson === undefined ? {} : (JSON.parse(eventsJson) as Partial<InstanceChange>)),
   };
 }

@@ -6,6 +6,7 @@
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import { copyValue } from '../../../actors/client/copyValue.js';
+import { withEnvelope } from '../../../actors/client/envelope.js';
 import type { Stream } from '../../../actors/observing/stream.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
@@ -21,6 +22,7 @@ import type {
   Rejected,
   ReleaseTag,
 } from '../state/instanceCommand.js';
+import { PatchReader } from './statePatches.js';
 import {
   type InstanceUpdate,
   localInstances,
@@ -187,10 +189,11 @@ function longPoll(
 ): Unsubscribe {
   const abortController = new AbortController();
   const { signal } = abortController;
-  const options = { signal, keepOpen: true };
+  const reader = new PatchReader();
   let cancelRetry: Unsubscribe = () => {};
   const poll = (after?: number): void => {
     const { machine, key } = query;
+    const options = withEnvelope({ signal, keepOpen: true }, reader.envelope());
     connection.watch({ machine, key, watch: true, after } as never, options).then(
       (response) => {
         const changes = response as InstanceChanges;

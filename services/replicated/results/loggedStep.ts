@@ -171,6 +171,7 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     effects: own?.effects ?? emptyList,
     activityEvents: own?.activityEvents ?? emptyList,
     speculated: undefined,
+    edit: isChanged ? { before: base.text, after: text, patch } : undefined,
   };
   return { hasThrown: false, value: draft };
 }

@@ -62,4 +62,8 @@ export const limits = {
   changeLengthMax: 4 * 1024 * 1024,
   /** The approximate maximum length of a watch response, in characters. */
   responseLengthMax: 1024 * 1024,
+  /** The same for the states that a watcher builds from the patches of one response. */
+  patchedResponseLengthMax: 16 * 1024 * 1024,
+  /** Watchers get a shorter state whole, in characters. */
+  patchedLengthMin: 1_024,
 } as const;

@@ -293,8 +293,14 @@ class PlainInstance implements Instance {
   declare readonly digest: StateDigest;
   declare readonly layout?: string;
   declare readonly parent?: Link;
+  readonly #textHash: string | undefined;
 
-  constructor(fields: Omit<Instance, 'digest'>, digest: StateDigest) {
+  static textHashOf(instance: Instance): string | undefined {
+    return #textHash in instance ? instance.#textHash : undefined;
+  }
+
+  constructor(fields: Omit<Instance, 'digest'>, digest: StateDigest, textHash?: string) {
+    this.#textHash = textHash;
     this.address = fields.address;
     this.version = fields.version;
     this.text = fields.text;
@@ -313,10 +319,15 @@ export function createInstance(
   header = serializeHeader(withoutLongPayloads(fields)),
 ): Instance {
   const { text, failure, reason, pause } = fields;
-  const hashedText = text.endsWith(largeMark) ? wordHashOf(text) : text;
-  const instance: Instance = new PlainInstance(fields, digestOf(header, hashedText));
+  const hash = text.endsWith(largeMark) ? wordHashOf(text) : undefined;
+  const instance: Instance = new PlainInstance(fields, digestOf(header, hash ?? text), hash);
   if (pause !== undefined) return { ...instance, pause, ...(failure && { failure, reason }) };
   return failure === undefined ? instance : { ...instance, failure, reason };
+}
+
+/** Returns a hash of the state alone. Unlike the digest, it does not change with a claim. */
+export function textHashOf(instance: Instance): string {
+  return PlainInstance.textHashOf(instance) ?? wordHashOf(instance.text);
 }
 
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {

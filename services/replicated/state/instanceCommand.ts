@@ -174,9 +174,15 @@ export interface InstanceQuery {
   readonly watch?: true;
   /** The watch cursor: the `version` from the previous response. Absent in the first request. */
   readonly after?: number;
+  /** @internal Asks for patches; see `changes/statePatches.ts`. */
+  readonly base?: string;
 }
 
 export interface InstanceChange {
+  /** @internal Replaces `snapshot` if the query has a `base`: a patch of the previous text. */
+  readonly patch?: readonly (number | string)[];
+  /** @internal The hash of the patched text. */
+  readonly hash?: string;
   readonly version: number;
   /** The instance's state after the change. Absent if the instance was removed. */
   readonly snapshot?: PackedState;

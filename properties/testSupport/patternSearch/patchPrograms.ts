@@ -1,0 +1,83 @@
+/** Streams tokens into a long state, and compares what slow watchers build from its patches. */
+import { assign, createMachine } from 'xstate';
+import { sendInEnvelope, withoutEnvelope } from '../../../actors/client/envelope.js';
+import { subscribeToInstance } from '../../../services/replicated/changes/followChanges.js';
+import { replicate } from '../../../services/replicated/replicate.js';
+import type { InstanceChanges } from '../../../services/replicated/state/instanceCommand.js';
+import {
+  type ClientScenario,
+  check,
+  until,
+  Violated,
+  type World,
+} from '../actorSearch/clientWorld.js';
+import type { Dice } from '../runs/dice.js';
+
+const law = 'Patches Rebuild the State';
+const start = { count: 0, notes: 'é€ 😀'.repeat(600), text: '' };
+
+const chat = createMachine({
+  context: start,
+  on: {
+    token: {
+      actions: assign(({ context, event }) => ({
+        count: context.count + 1,
+        text: context.text + event.text,
+      })),
+    },
+  },
+});
+
+export function patchScenario(dice: Dice): ClientScenario {
+  const machines = replicate({ chat });
+
+  async function stream(world: World): Promise<void> {
+    const { connection, cluster, sleep, below, hasFaults, fail } = world;
+    const logic = machines.actor(connection, 'chat', 'k');
+    const states = new Set([JSON.stringify(start)]);
+    let [context, seen, wholeCount, lifeCount] = [start, '', 0, 1];
+    await logic.start();
+    const send = async (query: never, options: object): Promise<InstanceChanges> => {
+      await sleep(below(200));
+      const response = (await connection.watch(query, options)) as InstanceChanges;
+      for (const sent of 'changes' in response ? response.changes : [response])
+        if (JSON.stringify(sent).length > 1_000) wholeCount++;
+      return response;
+    };
+    const watch = (query: never, options: object = {}) =>
+      sendInEnvelope(query, options, (it) => send(it, withoutEnvelope(options)));
+    const query = { machine: 'chat', key: 'k' };
+    const stop = subscribeToInstance({ ...connection, watch }, query, cluster.clock, {
+      onUpdate({ state }) {
+        seen = JSON.stringify(state?.context);
+        if (state && !states.has(seen))
+          fail(new Violated(law, `a watcher sees ${seen.slice(-80)}`));
+      },
+      onStopped: () => {},
+    });
+    for (let n = 0; n < 50; n++) {
+      await sleep(below(80));
+      if (below(20) === 0) {
+        await logic.forget();
+        [context, lifeCount] = [start, lifeCount + 1];
+      }
+      const text = world.dice.pick(['a', '"\\', '語', '\ud83d', '\ude00', 'é€ 😀']);
+      context = { ...context, count: context.count + 1, text: context.text + text };
+      states.add(JSON.stringify(context));
+      await logic.execute({ type: 'token', text });
+    }
+    await until(world, () => seen === JSON.stringify(context), 'the watcher has the last state');
+    stop();
+    check(hasFaults || wholeCount <= lifeCount, 'whole states and lives:', wholeCount, lifeCount);
+  }
+
+  return {
+    stateMachine: machines,
+    limits: {
+      changesMax: 100,
+      changesLengthMax: dice.pick([12_000, 1e6]),
+      patchedResponseLengthMax: dice.pick([1, 1e6]),
+    },
+    programs: { [law]: stream },
+  };
+}
