@@ -78,6 +78,8 @@ export const capabilities = {
   codeIdentity: 7,
   /** The ids of events are stored as hashes, and expire by entries of the leader. */
   packedIds: 7,
+  /** An operator can erase a forgotten instance from receipts, sessions and files. */
+  erasure: 7,
   /** A worker accepts a claim before its attempt begins and counts. */
   workerOffers: 7,
   /** An activity sends events back, and saves checkpoints. */

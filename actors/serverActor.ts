@@ -228,6 +228,7 @@ export class ServerActor {
       stateMachine,
       encodeValue: options.encodeValue ?? ((value) => value as Uint8Array),
       onApplied: this.#onEntryApplied,
+      onPurge: (index) => this.#snapshots.purge.request(index),
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
       monotonicMs: () => clock.monotonicMs(),
@@ -399,6 +400,11 @@ export class ServerActor {
     return this.#options.stateMachine.versions?.(this.#snapshots.newestIndex);
   }
 
+  #polledVersions(): VersionStatus | undefined {
+    const versions = this.#versions();
+    return versions && { ...versions, purge: this.#snapshots.purgeStatus(this.diskFullReason) };
+  }
+
   /** Recovers the store, opens the transport and starts as a follower. */
   start(done: (error: Error | undefined) => void): void {
     this.#startup.start(done);
@@ -503,7 +509,7 @@ export class ServerActor {
   /** Returns the membership according to the local log; undefined before recovery. */
   members(): MembersReport | undefined {
     if (this.#context === undefined) return undefined;
-    const versions = this.#versions();
+    const versions = this.#polledVersions();
     return { ...this.#members.report(this.#context), ...(versions && { versions }) };
   }
 
@@ -798,7 +804,7 @@ export class ServerActor {
 
   pollVersions(done: Parameters<typeof pollVersions>[1]): void {
     const [{ transport }, { clock }] = [this.#options, this.#time];
-    const own = () => [this.id, this.#versions()] as const;
+    const own = () => [this.id, this.#polledVersions()] as const;
     pollVersions({ transport, clock, term: this.term, peerIds: this.#peerIds(), own }, done);
   }
 

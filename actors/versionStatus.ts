@@ -21,6 +21,20 @@ export interface ServerVersions {
   readonly isSuperseded?: true;
   /** @internal False if the process has interrupted a step, or is stopping. */
   readonly wantsToLead?: boolean;
+  /** @internal Only a poll of the members has it. */
+  readonly purge?: PurgeStatus;
+}
+
+/** @internal How far a server has purged its files since its start (`snapshots/logPurge.ts`). */
+export interface PurgeStatus {
+  readonly appliedIndex: number;
+  /** The latest entry that has asked for a purge, and the latest whose purge is complete. */
+  readonly requestedIndex: number;
+  readonly purgedIndex: number;
+  /** The entry that the server must apply before it can continue. The log may end before it. */
+  readonly neededIndex: number;
+  /** Why the purge cannot continue. */
+  readonly problem?: string | undefined;
 }
 
 /** The versions of replicated machines, and the progress of an upgrade. */

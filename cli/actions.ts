@@ -32,6 +32,7 @@ export const actions = {
   showActorHistory: lazy(async () => (await import('./actors/showActors.js')).showActorHistory),
   checkActors: lazy(async () => (await import('./actors/checkActors.js')).checkActors),
   startActor: lazy(async () => (await import('./actors/repairActors.js')).startActor),
+  eraseActors: lazy(async () => (await import('./actors/eraseActors.js')).eraseActors),
   repairActors: lazy(async () => (await import('./actors/repairActors.js')).repairActors),
   playground: lazy(async () => (await import('./simulator/playground.js')).playground),
   simulate: lazy(async () => (await import('./simulator/simulate.js')).simulate),

@@ -193,6 +193,11 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#subscribeToNewServers();
   }
 
+  /** The files of all servers, for the project's own searches. */
+  get diskImages(): readonly ReadonlyMap<string, Uint8Array>[] {
+    return this.#simulation.servers.map(({ disk }) => disk.image());
+  }
+
   get digest(): string {
     return this.#simulation.result().digest;
   }

@@ -49,6 +49,8 @@ export interface ApplierOptions {
   /** Maximum number of entries applied in one event-loop tick. */
   readonly entriesPerTurnMax?: number | undefined;
   readonly monotonicMs: () => number;
+  /** Called while an entry is applied that asks for a purge of the log. */
+  readonly onPurge?: ((index: number) => void) | undefined;
   readonly gate?: EntryGate | undefined;
 }
 
@@ -248,7 +250,7 @@ export class Applier {
   #applyCommand(entry: Entry): EntryOutcome {
     const { index } = entry;
     try {
-      const view = new EntryView(entry);
+      const view = new EntryView(entry, this.#purge);
       // Only a command without a session may defer its result. A session's result is cached in
       // replicated state, so every server must compute it now.
       const steps =
@@ -263,6 +265,11 @@ export class Applier {
       return { type: 'threw', index, error };
     }
   }
+
+  readonly #purge = (index: number, resultsUntil: number): void => {
+    this.#sessions.eraseResults(resultsUntil);
+    this.#options.onPurge?.(index);
+  };
 
   /** Applies a session's command the first time; duplicates get the cached result. */
   #applyDeduplicated(entry: Entry): EntryOutcome {
@@ -314,13 +321,19 @@ class EntryView implements AppliedEntry {
   readonly term: number;
   readonly at: number;
   readonly featureLevel: number;
+  readonly #purge: AppliedEntry['purge'];
   #randomDrawCount = 0;
 
-  constructor(entry: Entry) {
+  constructor(entry: Entry, purge?: AppliedEntry['purge']) {
+    this.#purge = purge;
     this.index = entry.index;
     this.term = entry.term;
     this.at = entry.stampMs;
     this.featureLevel = featureLevelOfKind(entry.kind);
+  }
+
+  get purge(): AppliedEntry['purge'] {
+    return this.#purge;
   }
 
   random(): number {

@@ -223,3 +223,15 @@ describe('a full table', () => {
     expect(command(4_095, 1, { stampMs: hourMs + 1 })).toBe('expired');
   });
 });
+
+it('an erased result frees its bytes, and its command is not applied again', () => {
+  const { sessions, open, command, ids } = createTable();
+  const id = open();
+  for (const sequence of [1, 2]) command(id, sequence);
+  const [frozen] = sessions.freeze();
+  sessions.eraseResults(2);
+  expect(text(frozen!.answers.get(1)!.bytes)).toBe('ok');
+  expect(sessions.answerBytes).toBe(2 * resultOverheadBytes + 2);
+  expect([2, 3, 1].map((sequence) => command(id, sequence))).toEqual(['3 ok', 'fresh', 'expired']);
+  expect([ids(), sessions.answerBytes]).toEqual([[], 0]);
+});

@@ -88,6 +88,9 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   readonly generation: number;
 }
 
+/** Stands for an erased result, also in snapshots. No entry has the index 0. */
+const erasedResult: CachedResult = { index: 0, threw: false, bytes: new Uint8Array(0) };
+
 const freshDecision: DedupDecision = { type: 'fresh' };
 const expiredDecision: DedupDecision = { type: 'expired' };
 const forgottenDecision: DedupDecision = { type: 'forgotten' };
@@ -155,6 +158,11 @@ export class SessionTable {
     if (sequence >= session.firstUnacknowledged + this.#limits.requestsInFlightMax)
       return tooFarDecision;
     const result = session.answers.get(sequence);
+    if (result?.index === erasedResult.index) {
+      // Only an expiry makes a client stop retrying.
+      this.#dropSession(session);
+      return expiredDecision;
+    }
     return result === undefined ? freshDecision : { type: 'answered', answer: result };
   }
 
@@ -185,6 +193,22 @@ export class SessionTable {
     session.bytes += sizeOfResult(cachedResult);
     this.#resultBytes += sizeOfResult(cachedResult);
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
+  }
+
+  /** Drops the results of the entries up to `index`. A retry of one expires its session. */
+  eraseResults(index: number): void {
+    for (const session of Array.from(this.#sessions.all.values())) {
+      // A snapshot in progress may share the session.
+      const answers = new ShortLivedMap(session.answers.all);
+      let erasedBytes = 0;
+      for (const [sequence, result] of session.answers.all) {
+        if (result.index > index) continue;
+        answers.set(sequence, erasedResult);
+        erasedBytes += result.bytes.length;
+      }
+      this.#sessions.set(session.id, { ...session, answers, bytes: session.bytes - erasedBytes });
+      this.#resultBytes -= erasedBytes;
+    }
   }
 
   /** Returns a point-in-time view of the sessions. Later changes use copy-on-write. */

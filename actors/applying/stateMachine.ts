@@ -17,6 +17,11 @@ export interface AppliedEntry {
   readonly at: number;
   /** @internal The lowest feature level that a release needs in order to read the entry. */
   readonly featureLevel?: number;
+  /**
+   * @internal Deletes the log up to this entry's `index` from the files (`snapshots/logPurge.ts`),
+   * and the results that sessions have cached up to the index `resultsUntil`.
+   */
+  readonly purge?: ((index: number, resultsUntil: number) => void) | undefined;
   /** Returns a deterministic pseudo-random number in [0, 1), seeded by the entry. */
   random(): number;
 }

@@ -12,6 +12,7 @@
  * - `localSnapshot.ts`: writes a frozen view of the state while entries continue to be applied.
  * - `snapshotTransfer.ts`: reads chunks on the leader, writes them on the follower; both verify.
  * - `restoreSnapshot.ts`: loads a stored snapshot into the state machine.
+ * - `logPurge.ts`: takes a snapshot in order to delete all older files.
  *
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
@@ -57,7 +58,9 @@ import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { TickLimits } from '../tickLimits.js';
 import type { Clock } from '../time/clock.js';
 import { backoffMs, scheduleRetry } from '../time/retry.js';
+import type { PurgeStatus } from '../versionStatus.js';
 import { LocalSnapshots } from './localSnapshot.js';
+import { LogPurge } from './logPurge.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { SnapshotReceiver, SnapshotSender } from './snapshotTransfer.js';
@@ -91,6 +94,7 @@ const snapshotBytesPerLogByte = 4;
 const unlimited: LogBudget = { entries: Infinity, bytes: Infinity };
 
 export class Snapshots {
+  readonly purge: LogPurge;
   readonly #options: SnapshotsOptions;
   readonly #localSnapshots: LocalSnapshots;
   readonly #sender: SnapshotSender;
@@ -122,6 +126,10 @@ export class Snapshots {
   constructor(options: SnapshotsOptions) {
     const { store, clock, settings, send, post, emit } = options;
     this.#options = options;
+    this.purge = new LogPurge(store, clock, {
+      newestIndex: () => this.#snapshotIndex,
+      takeIfDue: () => this.#takeIfDueOrFail(),
+    });
     this.#localSnapshots = new LocalSnapshots({
       store,
       clock,
@@ -164,6 +172,12 @@ export class Snapshots {
     return this.#snapshotIndex;
   }
 
+  purgeStatus(diskFullReason: string | undefined): PurgeStatus {
+    const failure = this.#localSnapshots.isFailing ? 'it cannot write a snapshot' : undefined;
+    const appliedIndex = this.#options.applier.lastApplied;
+    return { appliedIndex, problem: diskFullReason ?? failure, ...this.purge.status };
+  }
+
   // ---- taking
 
   /** Starts writing a snapshot of the current state. Must not be called while `isBusy`. */
@@ -195,6 +209,7 @@ export class Snapshots {
     const budget = stateMachine.logBudget?.() ?? unlimited;
     const isDue =
       need === 'due' ||
+      this.purge.needsSnapshot(this.#snapshotIndex, applier.lastApplied) ||
       (isReplayLong && entries > 0) ||
       entries >= Math.min(settings.snapshotAfterEntries, budget.entries) ||
       bytes >= Math.max(Math.min(settings.snapshotAfterBytes, budget.bytes), bytesMin);
@@ -227,17 +242,23 @@ export class Snapshots {
 
   readonly #retry = (): void => {
     this.#cancelRetry = undefined;
+    this.#takeIfDueOrFail();
+  };
+
+  #takeIfDueOrFail(): void {
     try {
       this.takeIfDue();
     } catch (error) {
       this.#options.onFailed(asError(error));
     }
-  };
+  }
 
   #onTaken(snapshot: Snapshot, bytes: number): void {
     const { clock, post, emit, applier, stateMachine } = this.#options;
     // A server that joins without the old code must get this snapshot, and not the entries.
-    const dropsEntries = stateMachine.snapshotNeed?.(this.#snapshotIndex) === 'due';
+    // Nor may it get purged entries.
+    const dropsEntries =
+      this.purge.isPending || stateMachine.snapshotNeed?.(this.#snapshotIndex) === 'due';
     this.#snapshotBytes = bytes;
     this.#onNewSnapshot(snapshot.base);
     applier.onSnapshotStored(this.#appliedSizeAtStart);
@@ -422,6 +443,7 @@ export class Snapshots {
     this.#isStopped = true;
     this.#cancelReplacement?.();
     this.#cancelRetry?.();
+    this.purge.stop();
     this.#localSnapshots.stop();
     this.#sender.stop();
     this.#receiver.stop();

@@ -119,6 +119,13 @@ export interface SnapshotReader {
   close(): void;
 }
 
+/** @internal */
+export interface PurgeProgress {
+  /** The index that a snapshot must cover, once the store knows it. */
+  readonly neededIndex?: number | undefined;
+  readonly isDone: boolean;
+}
+
 /** Notifications from a store to its server. */
 export interface StoreListener {
   /** Reports that all writes up to `number` are durable. One call may cover several writes. */
@@ -189,6 +196,12 @@ export interface LogStore {
    * cover.
    */
   compact(index: number): void;
+  /**
+   * @internal Starts to delete the files that hold the entries up to `index`, which are committed
+   * and appended, and all earlier snapshots. The caller polls the returned function, with the index
+   * of the newest snapshot that it has adopted.
+   */
+  purge?(index: number): (snapshotIndex: number) => PurgeProgress;
   /** Checks for free space again. Always reports the result through `StoreListener.room`. */
   findRoom(): void;
   /** Whether writes are waiting because other work in this process occupies the I/O threads. */

@@ -11,6 +11,7 @@ import type { Done } from './disk.js';
 import type {
   Identity,
   LogStore,
+  PurgeProgress,
   Recovered,
   SnapshotReader,
   SnapshotWriter,
@@ -158,6 +159,13 @@ class MemoryStore implements LogStore {
       this.#base = { index, term, stampMs };
     }
     this.#committedSnapshots = this.#committedSnapshots.slice(0, 1);
+  }
+
+  purge(index: number): () => PurgeProgress {
+    return () => {
+      this.compact(index);
+      return { neededIndex: index, isDone: this.#base.index >= index };
+    };
   }
 
   findRoom(): void {

@@ -11,13 +11,17 @@ export const progressFileName = 'progress';
 export function nodeProgressNote(folder: string, warn?: (line: string) => void): ProgressNote {
   const path = join(folder, progressFileName);
   let descriptor: number | undefined;
+  let fileBytes = Number.POSITIVE_INFINITY;
   return {
     // A line is written over the previous one, so the rest of a longer line may follow it.
     read: () => ignoringErrors(() => fs.readFileSync(path, 'utf8').split('\n', 1)[0]),
     write(line) {
       ignoringErrors(() => {
         descriptor ??= fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600);
-        fs.writeSync(descriptor, `${line}\n`, 0);
+        const lineBytes = fs.writeSync(descriptor, `${line}\n`, 0);
+        // The rest may name an instance that is erased later.
+        if (lineBytes < fileBytes) fs.ftruncateSync(descriptor, lineBytes);
+        fileBytes = lineBytes;
       });
     },
     remove() {

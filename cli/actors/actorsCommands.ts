@@ -83,6 +83,12 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
         actions.repairActors(operation as RepairOperation, { machine, keys }, options),
       );
   }
+  addSubcommand(
+    'erase <machine> <key...>',
+    'erase forgotten instances from the files of all servers',
+  ).action((machine: string, keys: readonly string[], options: AdminOptions) =>
+    actions.eraseActors({ machine, keys }, options),
+  );
 }
 
 function addAdminOptions(command: Command): Command {

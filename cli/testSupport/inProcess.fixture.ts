@@ -5,6 +5,7 @@
 import { expect, vi } from 'vitest';
 import type { Actions } from '../actions.js';
 import { checkActors } from '../actors/checkActors.js';
+import { eraseActors } from '../actors/eraseActors.js';
 import { repairActors } from '../actors/repairActors.js';
 import { listActors, showActor, showActorHistory } from '../actors/showActors.js';
 import { CliError } from '../cliError.js';
@@ -31,6 +32,7 @@ const inProcessActions = {
   get: getKey,
   init,
   checkActors,
+  eraseActors,
   listActors,
   listMembers,
   repairActors,

@@ -30,6 +30,10 @@ export class WalCompaction {
     this.#fail = fail;
   }
 
+  get isRemoving(): boolean {
+    return this.#isRemoving;
+  }
+
   /** See `LogStore.compact`. */
   compact(index: number): void {
     if (index > this.#compactIndex) this.#compactIndex = index;

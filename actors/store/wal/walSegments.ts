@@ -57,6 +57,8 @@ export class WalSegments {
   #spare: Segment | undefined;
   /** Whether the current segment has a durable batch. False just after a segment switch. */
   #hasDurableBatch = true;
+  /** The number of the segment that takes no further batch once there is a spare. */
+  #endedNumber = 0;
   #isCreatingSpare = false;
   /** Whether an operation waits for the spare segment. If so, preallocation is not throttled. */
   #isSpareAwaited = false;
@@ -74,6 +76,26 @@ export class WalSegments {
 
   get isCreatingSpare(): boolean {
     return this.#isCreatingSpare;
+  }
+
+  get hasSpare(): boolean {
+    return this.#spare !== undefined;
+  }
+
+  get oldestNumber(): number {
+    return (this.#fullSegments[0] ?? this.#current).number;
+  }
+
+  /** Treats the current segment as full, without delaying a write. Returns its number. */
+  endCurrent(): number {
+    return (this.#endedNumber = this.#current.number);
+  }
+
+  /** Returns the highest index in the segments up to `number`, once all of them are full. */
+  indexMaxUpTo(number: number): number | undefined {
+    if (this.#current.number <= number) return undefined;
+    const segments = this.#fullSegments.filter((it) => it.number <= number);
+    return segments.reduce((highest, it) => Math.max(highest, it.indexMax), 0);
   }
 
   /** Whether the batch fits now, in the current segment or in the preallocated next one. */
@@ -188,6 +210,7 @@ export class WalSegments {
   #fitsCurrentSegment({ writer, recordCount }: Batch, extraBytes = 0): boolean {
     const { offset, capacity, recordCount: recordsBefore } = this.#current;
     if (offset + writer.length + extraBytes > capacity) return false;
+    if (this.#current.number === this.#endedNumber && this.hasSpare) return false;
     // On a full disk, ignore the record limit so that term and vote stay writable.
     return (
       this.#isOutOfSpace || recordsBefore + recordCount <= this.#options.limits.segmentRecordsMax

@@ -19,6 +19,8 @@ export class SnapshotFiles {
   /** The committed snapshots, newest first. */
   readonly #committedSnapshots: LogBase[];
   readonly #handles = new Set<OpenHandle>();
+  /** The last index of each snapshot that is being written, by its temporary name. */
+  readonly #partIndexes = new Map<string, number>();
   #writerCount = 0;
   #isClosed = false;
 
@@ -37,12 +39,20 @@ export class SnapshotFiles {
     return this.#committedSnapshots[1];
   }
 
+  /** Whether a complete or partial snapshot ends before `index`. */
+  hasFileBefore(index: number): boolean {
+    const committed = this.#committedSnapshots.map((base) => base.index);
+    return [...committed, ...this.#partIndexes.values()].some((last) => last < index);
+  }
+
   create(base: LogBase, done: Done<SnapshotWriter>): void {
     if (this.#isClosed) return done(this.#closedError(), noWriter);
     const tempName = snapshotPartName(base, ++this.#writerCount, this.#group);
     const endPendingOpen = this.#beginPendingOpen();
+    this.#partIndexes.set(tempName, base.index);
     this.#disk.grow(tempName, (error, file) => {
       const fail = (reason: Error): void => {
+        this.#partIndexes.delete(tempName);
         endPendingOpen();
         done(reason, noWriter);
       };
@@ -51,6 +61,7 @@ export class SnapshotFiles {
       const name = snapshotFileName(base, this.#group);
       const writer = new WalSnapshotWriter(file, name, (isCommitted) => {
         this.#handles.delete(writer);
+        this.#partIndexes.delete(tempName);
         if (isCommitted) this.#addCommitted(base);
       });
       this.#handles.add(writer);

@@ -11,6 +11,7 @@ import type { Disk, DiskSpace, Done, Release } from '../disk.js';
 import type {
   Identity,
   LogStore,
+  PurgeProgress,
   Recovered,
   SnapshotReader,
   SnapshotWriter,
@@ -63,6 +64,7 @@ class WalStore implements LogStore {
   #isBusy = false;
 
   #listener: StoreListener | undefined;
+  #lastQueuedWrite = 0;
   #lastDurableWrite = 0;
   #lastReportedWrite = 0;
   #hasSpace = true;
@@ -150,6 +152,7 @@ class WalStore implements LogStore {
       if (base !== undefined) batches.addBase(base);
       for (const entry of entries) batches.addEntry(entry);
       batches.endWrite(write.number);
+      this.#lastQueuedWrite = write.number;
     });
   }
 
@@ -181,6 +184,28 @@ class WalStore implements LogStore {
     this.#log?.compaction.compact(index);
   }
 
+  /** It only ends a segment early and compacts, so recovery needs no case of its own. */
+  purge(index: number): (snapshotIndex: number) => PurgeProgress {
+    const lastWrite = this.#lastQueuedWrite;
+    let lastSegment: number | undefined;
+    return (snapshotIndex) => {
+      if (this.#log === undefined || this.#lastDurableWrite < lastWrite) return { isDone: false };
+      const { segments, snapshots, compaction } = this.#log;
+      lastSegment ??= segments.endCurrent();
+      const indexMax = segments.indexMaxUpTo(lastSegment);
+      if (indexMax === undefined) {
+        // Only a batch begins the next segment, and repeating the vote is harmless.
+        const { currentTerm, votedFor } = this.#batches.state;
+        if (segments.hasSpare) this.#enqueue(() => this.#batches.addVote(currentTerm, votedFor));
+        return { isDone: false };
+      }
+      const neededIndex = Math.max(index, indexMax);
+      if (snapshotIndex >= neededIndex) compaction.compact(neededIndex);
+      const hasOldFile = segments.oldestNumber <= lastSegment || snapshots.hasFileBefore(index);
+      return { neededIndex, isDone: !hasOldFile && !compaction.isRemoving };
+    };
+  }
+
   get progressNote(): Disk['progressNote'] {
     return this.#disk.progressNote;
   }
@@ -208,7 +233,7 @@ class WalStore implements LogStore {
   /** Resets the state so that a closed store can be reopened, for example after a bootstrap. */
   #reset(): void {
     this.#batches = this.#batches.emptyCopy(this.#limits);
-    this.#lastDurableWrite = this.#lastReportedWrite = 0;
+    this.#lastQueuedWrite = this.#lastDurableWrite = this.#lastReportedWrite = 0;
     this.#hasSpace = true;
     this.#isClosed = this.#isEmpty = false;
     this.#failure = this.#listener = undefined;

@@ -20,6 +20,7 @@
  * - `../patternSearch/progressPrograms.ts`: streams with checkpoints, and limits for each key.
  * - `inputPrograms.ts`: invalid options, commands and snapshots.
  * - `../patternSearch/replyPrograms.ts`: replies, and calls that must not create their instance.
+ * - `../patternSearch/erasurePrograms.ts`: an erasure, and a search of the disks.
  * - `../patternSearch/patchPrograms.ts`: slow watchers of a long state.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
@@ -30,6 +31,7 @@ import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
+import { erasureScenario } from '../patternSearch/erasurePrograms.js';
 import { patchScenario } from '../patternSearch/patchPrograms.js';
 import { streamScenario, tenantScenario } from '../patternSearch/progressPrograms.js';
 import { replyScenario } from '../patternSearch/replyPrograms.js';
@@ -82,6 +84,7 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   streamScenario,
   tenantScenario,
   patchScenario,
+  erasureScenario,
   // These have the most variants.
   chartScenario,
   accountScenario,

@@ -1,5 +1,6 @@
 /** Replaces the fixed limits of replicated actors for one run, so that a few events reach them. */
 import { workerLimits } from '../../../services/replicated/activities/workerProtocol.js';
+import { erasureLimits } from '../../../services/replicated/admin/awaitPurge.js';
 import { systemLimits } from '../../../services/replicated/evaluation/actorSystem.js';
 import { decisionLimits } from '../../../services/replicated/results/decisions.js';
 import { limits } from '../../../services/replicated/sandbox/limits.js';
@@ -16,6 +17,7 @@ const tables = [
   receiptLimits,
   workerLimits,
   decisionLimits,
+  erasureLimits,
 ] as const;
 
 type KeysOf<T> = T extends unknown ? keyof T : never;

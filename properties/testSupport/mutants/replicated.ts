@@ -209,6 +209,12 @@ const interfaceMutants: readonly Mutant[] = [
     ['machineCode.ts', 'step.isImplicit &&', 'false &&'],
   ),
   mutant(
+    'erasure-ends-early',
+    'An erasure succeeds once every server has begun it.',
+    ['Erased Data Is Gone'],
+    ['admin/awaitPurge.ts', 'purge?.purgedIndex', 'purge?.requestedIndex'],
+  ),
+  mutant(
     'patches-not-chained',
     'Only the first change of a watch response is a patch.',
     ['Patches Rebuild the State'],

@@ -135,6 +135,7 @@ const commands: CoverageTable<ActorAdmin & Record<'check' | 'upgrade', unknown>>
   pause: operation('pause'),
   resume: operation('resume'),
   forget: operation('forget'),
+  erase: setBy('erasurePrograms.ts'),
   check: setBy('deployPrograms.ts'),
   upgrade: deploy((it) => it.way === 'upgrade'),
 };

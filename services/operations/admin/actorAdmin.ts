@@ -293,6 +293,22 @@ export interface ActorAdmin {
   resume(request: RepairRequest): Promise<RepairResult>;
   /** Removes an instance in any state, with its history. */
   forget(request: RepairRequest): Promise<RepairResult>;
+  /** @internal Erases forgotten instances from the files of all servers. */
+  erase?(request: EraseRequest): Promise<EraseResult>;
+}
+
+/** @internal A `cursor` continues to wait for an erasure. */
+export type EraseRequest =
+  | { readonly machine: string; readonly keys: readonly string[] }
+  | { readonly cursor: string };
+
+/** @internal */
+export interface EraseResult {
+  readonly isComplete: boolean;
+  /** Why the data may remain, with the names of the servers and groups. */
+  readonly problems: readonly string[];
+  /** Set if servers are still at work. */
+  readonly cursor?: string;
 }
 
 export const readOperations = [
@@ -304,7 +320,7 @@ export const readOperations = [
   'deploy',
 ] as const;
 export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
-export const changeOperations = ['start', ...repairOperations] as const;
+export const changeOperations = ['start', ...repairOperations, 'erase'] as const;
 
 export type RepairOperation = (typeof repairOperations)[number];
 

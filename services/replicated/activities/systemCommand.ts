@@ -78,6 +78,10 @@ export type SystemCommand =
       readonly since?: number;
     }
   | ExpireIdsCommand
+  /** Erases the data in the receipts of an instance that does not exist. It needs level 7. */
+  | { readonly kind: 'erase'; readonly machine: string; readonly key: string }
+  /** Calls `AppliedEntry.purge`, or does nothing without `resultsUntil`. It needs level 7. */
+  | { readonly kind: 'purge'; readonly resultsUntil?: number }
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -266,6 +270,10 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
+  erase: (command) =>
+    typeof command.machine === 'string' && typeof command.key === 'string' ? command : undefined,
+  purge: (command) =>
+    command.resultsUntil === undefined || isCount(command.resultsUntil) ? command : undefined,
   expireIds: (command) => (isCount(command.keptMs) && isCount(command.count) ? command : undefined),
   results: (command) =>
     isCount(command.index) && Array.isArray(command.entries) && command.entries.every(Array.isArray)

@@ -8,6 +8,7 @@
  * Parts:
  * - `inspectQueries.ts`, `repairs.ts`, `pausing.ts`: the server's side of reads and repairs.
  * - `deployReport.ts`, `readDeployProgress.ts`: the progress of a deploy.
+ * - `eraseInstances.ts`, `awaitPurge.ts`: the erasure of forgotten instances from all files.
  * - `historyRecorder.ts`: the recent steps of each instance.
  * - `diagnostics.ts`: stacks, metrics and warnings, which are local to a server.
  *
@@ -56,6 +57,7 @@ import {
   invalidCursor,
   pageFields,
 } from './adminRequests.js';
+import { eraseInstances } from './eraseInstances.js';
 import type { InspectQuery, InspectReplies } from './inspectQueries.js';
 import { readDeployProgress } from './readDeployProgress.js';
 
@@ -92,6 +94,8 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     pause: (request) => repair(connection, 'pause', copyValue(request)),
     resume: (request) => repair(connection, 'resume', copyValue(request)),
     forget: (request) => repair(connection, 'forget', copyValue(request)),
+    erase: (request) =>
+      eraseInstances(connection, copyValue(request), () => readCatalog(connection)),
   };
 }
 

@@ -20,6 +20,7 @@ import { Rejection } from '../rejection.js';
 import { encodeRejection } from '../rejectionCodec.js';
 import { limits } from '../sandbox/limits.js';
 import { decodeRelease, newestRules, type ReleaseAndRules } from '../semanticsVersions.js';
+import { addressOf } from '../state/instance.js';
 import type { InstanceCommand, RequestOptions } from '../state/instanceCommand.js';
 import type { ActivityCommands } from './activityCommands.js';
 import type { Repairs, RepairsParts } from './repairs.js';
@@ -152,6 +153,13 @@ export class Entries {
         return messages.flush();
       case 'expireIds':
         return store.receipts.expire(command, entry.at, store.serves);
+      case 'erase': {
+        const address = addressOf(command.machine, command.key);
+        return store.get(address) ? { exists: true } : store.receipts.erase(address);
+      }
+      case 'purge':
+        if (command.resultsUntil !== undefined) entry.purge?.(entry.index, command.resultsUntil);
+        return undefined;
       case 'check':
         return observer?.onDigest(command, entry);
       case 'upgrade':

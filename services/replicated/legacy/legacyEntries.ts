@@ -30,6 +30,8 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
   assign: 'loggedResults',
   heartbeat: 'loggedResults',
   expireIds: 'packedIds',
+  erase: 'erasure',
+  purge: 'erasure',
   deliverExtended: 'instanceLinks',
 };
 

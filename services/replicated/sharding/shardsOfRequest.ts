@@ -26,7 +26,9 @@ export function shardsOfRequest(request: unknown): readonly number[] {
     );
     return [...new Set(shards)];
   }
-  const isGroupWide = !['send', 'retry', 'forget', 'repair', undefined].includes(command?.kind);
+  const isGroupWide = !['send', 'retry', 'forget', 'repair', 'erase', undefined].includes(
+    command?.kind,
+  );
   const { machine, key } = Object(request) as {
     readonly machine?: unknown;
     readonly key?: unknown;

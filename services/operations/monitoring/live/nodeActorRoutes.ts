@@ -19,7 +19,9 @@ export function actorRoutes(admin: ActorAdmin, access: LiveAccess): [string, Rou
     ...readOperations
       .filter((operation) => admin[operation] !== undefined)
       .map((operation) => routeOf(operation, false)),
-    ...changeOperations.map((operation) => routeOf(operation, true)),
+    ...changeOperations
+      .filter((operation) => admin[operation] !== undefined)
+      .map((operation) => routeOf(operation, true)),
   ];
 }
 

@@ -105,6 +105,14 @@ export class ReceiptQueue {
     this.#length += other.#length;
   }
 
+  /** Replaces each record. It fills new buffers, as a snapshot or a base may share the old ones. */
+  rewrite(replace: (record: Uint8Array) => Uint8Array): void {
+    this.#count = this.#length = 0;
+    for (const { bytes, view, start, end } of this.#segments.splice(0))
+      for (let at = start; at < end; at += lengthAt(view, at))
+        this.push(replace(bytes.subarray(at, at + lengthAt(view, at))));
+  }
+
   /** Drops the first record. */
   shift(): void {
     const first = this.#segments[0]!;

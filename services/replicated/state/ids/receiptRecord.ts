@@ -8,10 +8,13 @@
  * | 6, 6  | the timestamp and the index of the log entry                       |
  * | 1, 1  | flags, and the number of outcomes if they are all alike            |
  * | 4, n  | with `hasDetails`: the length and the JSON of all remaining fields |
+ *
+ * The JSON begins with `of`, 64 bits of a hash of the address, by which an erasure finds it.
  */
 import { decoder, encoder } from '../../../../actors/wire/utf8.js';
+import { formatDigest } from '../instance.js';
 import type { EventOutcome } from '../instanceCommand.js';
-import type { IdHash } from './idHash.js';
+import { hashOfId, type IdHash } from './idHash.js';
 
 export interface Receipt {
   readonly address: string;
@@ -41,7 +44,7 @@ const scratchView = viewOf(scratch);
 
 /** The result is valid until the next call. */
 export function encodeReceipt(hash: IdHash, receipt: Receipt): Uint8Array {
-  const { address: _address, id: _id, at, index, outcomes, created, ...others } = receipt;
+  const { address, id: _id, at, index, outcomes, created, ...others } = receipt;
   const isHandled = outcomes.some((it) => 'handled' in it && it.handled);
   const areAlike =
     outcomes.length <= 0xff &&
@@ -57,7 +60,7 @@ export function encodeReceipt(hash: IdHash, receipt: Receipt): Uint8Array {
     (hasDetails ? flags.hasDetails : 0);
   scratch[fields.count] = areAlike ? outcomes.length : 0;
   if (!hasDetails) return scratch;
-  const json = encoder.encode(JSON.stringify(details));
+  const json = encoder.encode(JSON.stringify({ of: ownerOf(address), ...details }));
   const record = new Uint8Array(fields.details + json.length);
   record.set(scratch);
   viewOf(record).setUint32(fields.detailsLength, json.length);
@@ -69,6 +72,8 @@ export function decodeReceipt(record: Uint8Array, address: string, id: string): 
   const view = viewOf(record);
   const has = (flag: number): boolean => (record[fields.flags]! & flag) !== 0;
   const length = record[fields.count]!;
+  const json = has(flags.hasDetails) ? decoder.decode(record.subarray(fields.details)) : '{}';
+  const { of: _owner, ...details } = JSON.parse(json);
   return {
     address,
     id,
@@ -76,7 +81,35 @@ export function decodeReceipt(record: Uint8Array, address: string, id: string): 
     index: getUint48(view, fields.index),
     outcomes: Array.from({ length }, () => ({ handled: has(flags.isHandled) })),
     ...(has(flags.isCreated) && { created: true }),
-    ...(has(flags.hasDetails) && JSON.parse(decoder.decode(record.subarray(fields.details)))),
+    ...details,
+  };
+}
+
+function ownerOf(address: string): string {
+  const [low, high] = hashOfId(address, '');
+  return formatDigest({ low: low!, high: high! });
+}
+
+/** Returns what deduplication needs of a receipt: no reply, and no text or data of an error. */
+function withoutData(receipt: Receipt): Receipt {
+  const outcomes = receipt.outcomes.map((it): EventOutcome => {
+    if (!('error' in it)) return { handled: it.handled };
+    return {
+      error: 'the event was rejected, and its error was erased',
+      reason: it.reason ?? 'threw',
+    };
+  });
+  return { ...receipt, outcomes };
+}
+
+/** Returns a function that removes the data from a record, if it belongs to this address. */
+export function recordEraser(address: string): (record: Uint8Array) => Uint8Array {
+  const prefix = encoder.encode(`{"of":"${ownerOf(address)}"`);
+  return (record) => {
+    if (!prefix.every((byte, n) => record[fields.details + n] === byte)) return record;
+    const view = viewOf(record);
+    const hash: IdHash = [view.getInt32(0), view.getInt32(4), view.getInt32(8), view.getInt32(12)];
+    return encodeReceipt(hash, withoutData(decodeReceipt(record, address, '')));
   };
 }
 

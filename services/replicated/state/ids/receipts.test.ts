@@ -154,3 +154,28 @@ it('the leader keeps ids if only the heap is full', () => {
   const memory = { usedBytes: 1_000, leastFreeBytes: -200, own: { limit, used, groupCount: 1 } };
   expect(nextExpiry({ bytes: 500, count: 9, shortage: {} }, 1e6, 1e7, memory)).toBeUndefined();
 });
+
+it('an erasure keeps the ids of an instance, and the data of all others', () => {
+  const receipts = new Receipts();
+  const outcomes = [
+    { error: 'private', reason: 'invalid' },
+    { handled: true, replyJson: '"private"' },
+  ] as const;
+  const keys = Array.from({ length: 5_000 }, (_, n) => `m/${n}`);
+  const [own, other] = keys.filter((it) => shardOfAddress(it) === 0) as [string, string];
+  for (const address of [own, other]) {
+    receipts.add({ address, id: 'new', at: 1, index: 7, outcomes });
+    receipts.texts.add({ address, id: 'old', at: 1, index: 7, outcomes });
+  }
+  new Receipts(receipts).erase(other);
+  receipts.erase(own);
+  const erased = [
+    { error: expect.stringContaining('erased'), reason: 'invalid' },
+    { handled: true },
+  ];
+  for (const id of ['new', 'old']) {
+    expect(receipts.get(own, id)).toEqual({ address: own, id, at: 1, index: 7, outcomes: erased });
+    expect(receipts.get(other, id)?.outcomes).toEqual(outcomes);
+  }
+  expect([receipts.count, receipts.texts.count]).toEqual([4, 1]);
+});

@@ -16,7 +16,14 @@ import type { EventOutcome } from '../instanceCommand.js';
 import { shardCount, shardOfAddress } from '../shardMapping.js';
 import { hashOfId } from './idHash.js';
 import { ReceiptQueue, segmentBytesMax } from './receiptQueue.js';
-import { decodeReceipt, encodeReceipt, lengthAt, type Receipt, viewOf } from './receiptRecord.js';
+import {
+  decodeReceipt,
+  encodeReceipt,
+  lengthAt,
+  type Receipt,
+  recordEraser,
+  viewOf,
+} from './receiptRecord.js';
 import { TextReceipts } from './textReceipts.js';
 
 export const receiptLimits = {
@@ -115,6 +122,16 @@ export class Receipts {
   add(receipt: Receipt): void {
     const record = encodeReceipt(hashOfId(receipt.address, receipt.id), receipt);
     this.#change(shardOfAddress(receipt.address), (queue) => queue.push(record));
+  }
+
+  /** Removes the data from an instance's receipts. Their ids stay deduplicated. */
+  erase(address: string): void {
+    // A view misses the text receipts. Its checksum then differs, so later entries run again.
+    const ids = [...this.texts.freeze()].filter((it) => it.address === address).map(({ id }) => id);
+    const receipts = [...new Set(ids)].flatMap((id) => this.get(address, id) ?? []);
+    for (const receipt of receipts) this.add(receipt);
+    if (ids.length > 0) this.texts.removeWhere((other) => other === address);
+    this.#change(shardOfAddress(address), (queue) => queue.rewrite(recordEraser(address)));
   }
 
   /** Returns the timestamp of the receipt that expires next, or `Infinity`. */
