@@ -5,7 +5,7 @@
  *
  * All watchers share the buffer, and a slow watcher never causes backpressure.
  *
- * A change of a long state has both its text and a patch. When the buffer is full, the oldest changes
+ * A change of a long state has both its text and a patch. In a full buffer, the oldest changes
  * are trimmed to their patches, and these may take a quarter of it. A watcher that needs a trimmed
  * text gets the current state instead.
  */

@@ -1,5 +1,5 @@
 /** The server's side of `statePatches.ts`. */
-import { createPatch, type TextEdit } from '../results/textPatch.js';
+import { createPatch, type TextEdit } from '../packing/textPatch.js';
 import { limits } from '../sandbox/limits.js';
 import { type Instance, textHashOf } from '../state/instance.js';
 

@@ -2,13 +2,13 @@
  * Delta encoding of the states in watch responses.
  *
  * A watcher keeps the text of its latest state, and names the hash of that text as `base` in its
- * next request. It gets a patch only if the patch was made from a text with that hash, and otherwise
+ * next request. It gets a patch only if that was made from a text with that hash, and otherwise
  * the whole state. So no server remembers a watcher, and a patch is right whatever has happened to
  * the instance in between. A request without `base`, as from an earlier release, gets no patches.
  */
 import type { Envelope } from '../../../actors/client/envelope.js';
 import { parseState } from '../packing/packedState.js';
-import { applyPatch } from '../results/textPatch.js';
+import { applyPatch } from '../packing/textPatch.js';
 import type { InstanceChange, InstanceChanges } from '../state/instanceCommand.js';
 
 /** The watcher's side. It works in an envelope, so a custom connection sees whole states. */

@@ -9,13 +9,13 @@ import { encoder } from '../../../actors/wire/utf8.js';
 import { UnhandledActivityError } from '../failure.js';
 import { packErrorData, withErrorData } from '../packing/errorData.js';
 import { type Packed, pack, unpack } from '../packing/pack.js';
+import { applyPatch, createPatch, type TextPatch } from '../packing/textPatch.js';
 import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import { type Activity, emptyList, type Timer } from '../state/instance.js';
 import { headOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure, MissingState, type Step, StepTimeout } from '../stepRunner.js';
-import { applyPatch, createPatch, type TextPatch } from './textPatch.js';
 
 /** `tag` is the check number of the step times 4, plus 2 if it changed and 1 if it was handled. */
 export type LoggedStep = readonly [tag: number, patch: TextPatch, details?: Details];
