@@ -7,6 +7,7 @@ import type { Violation } from '../../../sim/law.js';
 import type { Case, Found } from '../../search/assertLaws.js';
 import { drawn } from '../../search/campaign.js';
 import { minimize } from '../../search/minimize.js';
+import { clientScenarios, playClients } from '../actorSearch/clientSearch.js';
 import { allSearches, type SeedSearch } from './allSearches.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { type SearchSpace, singleClusterSpace } from './searchSpace.js';
@@ -53,7 +54,7 @@ export function spaceOf({ searchSpace = singleClusterSpace }: Mutant): AnySpace 
 }
 
 function createSpace(name: string): AnySpace {
-  const created = allSearches[name.replace(/ programs$/u, '')]?.create();
+  const created = allSearches[name.replace(/ programs$/u, '')]?.create() ?? scenarioSearch(name);
   const search =
     name.endsWith(' programs') && typeof created === 'object' ? created.programs : created;
   if (search === undefined) throw new RangeError(`there is no search ${name}`);
@@ -64,6 +65,13 @@ function createSpace(name: string): AnySpace {
   }
   const schedules = fc.constant({ servers: 0, forMs: 0, windows: [], load: [], deviations: [] });
   return { ...limits, shrinkRunsMax: 0, schedules, playSeed: search };
+}
+
+/** Returns the search `clients`, with only the seeds that play the scenario of this name. */
+function scenarioSearch(name: string): SeedSearch | undefined {
+  const { length } = clientScenarios;
+  const index = clientScenarios.findIndex((scenario) => scenario.name === name);
+  return index < 0 ? undefined : (seed) => playClients(seed - (seed % length) + index);
 }
 
 /** Like `violationWith`, but also for a search that awaits promises. */

@@ -478,30 +478,6 @@ const interfaceMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
-    'event-drops-checkpoint',
-    'The event of an activity is stored without its checkpoint.',
-    [progressLaws.exact],
-    ['applying/activityCommands.ts', 'saved ? withCheckpoint', 'saved && !event ? withCheckpoint'],
-  ),
-  mutant(
-    'checkpoint-stays-old',
-    'A checkpoint is not converted if its attempt has outlived a deploy.',
-    [progressLaws.exact],
-    ['applying/activityCommands.ts', 'activity.claim.release === undefined', 'true'],
-  ),
-  mutant(
-    'key-forgets-workers',
-    'A new leader does not count the attempts of workers towards their keys.',
-    [progressLaws.limit],
-    ['activities/lane.ts', 'if (wasActive) this.activate(task);', 'if (wasActive) return;'],
-  ),
-  mutant(
-    'key-keeps-its-turn',
-    'A key keeps its turn until it has no more work.',
-    [progressLaws.turns],
-    ['activities/fairQueue.ts', 'endsTurn || queue.size === 0', 'queue.size === 0'],
-  ),
-  mutant(
     'read-invents-values',
     'A read shows the result of its own run of `migrate`.',
     ['Reads Show What Is Stored'],
@@ -567,6 +543,36 @@ const interfaceMutants: readonly Mutant[] = [
   ),
 ];
 
+const streamMutants: readonly Mutant[] = [
+  mutant(
+    'event-drops-checkpoint',
+    'The event of an activity is stored without its checkpoint.',
+    [progressLaws.exact],
+    ['applying/activityCommands.ts', 'saved ? withCheckpoint', 'saved && !event ? withCheckpoint'],
+  ),
+  mutant(
+    'checkpoint-stays-old',
+    'A checkpoint is not converted if its attempt has outlived a deploy.',
+    [progressLaws.exact],
+    ['applying/activityCommands.ts', 'release === undefined', 'release !== 0'],
+  ),
+];
+
+const tenantMutants: readonly Mutant[] = [
+  mutant(
+    'key-forgets-workers',
+    'A new leader does not count the attempts of workers towards their keys.',
+    [progressLaws.limit],
+    ['activities/lane.ts', 'if (wasActive) this.activate(task);', 'if (wasActive) return;'],
+  ),
+  mutant(
+    'key-keeps-its-turn',
+    'A key keeps its turn until it has no more work.',
+    [progressLaws.turns],
+    ['activities/fairQueue.ts', 'endsTurn || queue.size === 0', 'queue.size === 0'],
+  ),
+];
+
 export const replicatedMutants: readonly Mutant[] = [
   ...peerMutants,
   {
@@ -579,4 +585,6 @@ export const replicatedMutants: readonly Mutant[] = [
     searchSpace: 'recipes',
   },
   ...interfaceMutants.map((it) => ({ ...it, searchSpace: 'clients' })),
+  ...streamMutants.map((it) => ({ ...it, searchSpace: 'streamScenario' })),
+  ...tenantMutants.map((it) => ({ ...it, searchSpace: 'tenantScenario' })),
 ];
