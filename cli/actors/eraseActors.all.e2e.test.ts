@@ -12,6 +12,7 @@ import { eventually } from '../../properties/testSupport/eventually.js';
 import { holdsSecret } from '../../properties/testSupport/patternSearch/nodeSecrets.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
+import { reply } from '../../services/replicated/messages/reply.js';
 import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
@@ -33,7 +34,9 @@ const [token, adminToken] = ['a-token-for-reading', 'a-token-for-changing'];
 const user = createMachine({
   context: { text: '' },
   on: {
-    note: { actions: [assign({ text: ({ event }) => event.text })] },
+    note: {
+      actions: [assign({ text: ({ event }) => event.text }), reply(({ event }) => event.text)],
+    },
     tell: { actions: sendToInstance('user', ({ event }: any) => event.to, { type: 'hello' }) },
     fail: {
       actions: assign(({ event }) => {
@@ -79,7 +82,8 @@ it('erases an instance that has moved from three servers with two groups', async
     });
   await expectSlots(128, 128);
 
-  const key = [...'abcdefgh']
+  const key = 'abcdefgh'
+    .split('')
     .map((it) => secret + it)
     .find((it) => machines.shardOf('user', it) < 128)!;
   const send = (connection: Parameters<typeof actorAdmin>[0], type: string) =>
@@ -87,7 +91,8 @@ it('erases an instance that has moved from three servers with two groups', async
       .actor(connection, 'user', key)
       .execute({ type, text: `語${secret}` }, { ...patient, id: type });
   // The session of an idle client keeps its last result.
-  const { index } = await send(stoppedLater(await connect(servers.s1!)), 'note');
+  const { index, ...result } = await send(stoppedLater(await connect(servers.s1!)), 'note');
+  expect(result).toMatchObject({ reply: `語${secret}` });
   await expect(send(first, 'fail')).rejects.toThrow(secret);
   await machines.actor(first, 'user', key).execute({ type: 'tell', to: 'other' }, patient);
   await machines.actor(first, 'user', 'other').execute({ type: 'note', text: 'kept' }, patient);

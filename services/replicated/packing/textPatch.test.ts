@@ -44,3 +44,13 @@ it('a patch does not split two characters that share their second surrogate', ()
   const tail = 'x'.repeat(20);
   expect(createPatch(`\u{1f600}${tail}`, `\u{1f200}${tail}`)).toEqual(['\u{1f200}', 2, 22]);
 });
+
+it('a patch is short for three distant changes among equal, repetitive items', () => {
+  const items = Array.from({ length: 500 }, () => ({ text: 'x'.repeat(1_000) }));
+  for (const position of [3, 200, 400, 499]) {
+    const before = JSON.stringify({ count: 9, items, last: 'long' });
+    items[position]!.text += 'token';
+    const after = JSON.stringify({ count: 10, items, last: '' });
+    expect(JSON.stringify(createPatch(before, after)).length).toBeLessThan(200);
+  }
+});

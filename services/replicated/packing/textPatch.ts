@@ -23,6 +23,8 @@ const rangeLengthMin = 8;
 /** The lengths of the samples. Only a long one tells the similar items of a list apart. */
 const sampleLengths = [256, 64, 16];
 const samplePositions = [0.5, 0.15, 0.85];
+/** How much earlier a sample is looked for, because the text after it may have become shorter. */
+const shiftMax = 16;
 /** The characters that all lookups may read, as a multiple of the old text's length. */
 const budgetFactor = 24;
 
@@ -70,10 +72,15 @@ class PatchBuilder {
         if (this.#budget <= 0) break;
         this.#budget -= before.length;
         let split = Math.ceil(position * (after.length - length - 1));
+        // A sample from inside a repetitive string matches anywhere, but one from its end does not.
+        const quote = after.indexOf('"', split);
+        const isAnchored = quote >= 0 && quote < split + (after.length - length - split) / 2;
+        if (isAnchored) split = quote;
         if (splitsPair(after, split)) split++;
         const sample = after.slice(split, split + length);
         // In a repetitive text, the occurrence at about the same position is the right one.
-        let found = before.indexOf(sample, split - Math.max(0, after.length - before.length));
+        const expected = split - Math.max(0, after.length - before.length);
+        let found = before.indexOf(sample, isAnchored ? expected - shiftMax : expected);
         if (found < 0) found = before.slice(0, split + length).indexOf(sample);
         if (found < 0) continue;
         this.add(before.slice(0, found), offset, after.slice(0, split));
