@@ -73,7 +73,7 @@ async function start(invoke: object = {}, level?: number) {
     child,
     parentWith,
     /** Runs steps such as `p go`, which sends an event, and `retry c`. */
-    async run(...steps: string[]) {
+    run: async (...steps: string[]) => {
       for (const [first, second] of steps.map((step) => step.split(' ') as [string, string])) {
         const isEvent = first.length === 1;
         await deployment.settle(
