@@ -54,7 +54,7 @@ export class Unknowns {
   /** Stands for data from outside. */
   readonly outside: any = this.#data();
   /** The payloads that stand in for those of the events that the test does not list. */
-  readonly payloads = new WeakMap<object, any>();
+  readonly payloads = new WeakMap();
   #isExact = true;
   /** The outcome of each condition in this run, and the runs that are left. */
   #choices = new Map<number, number>();

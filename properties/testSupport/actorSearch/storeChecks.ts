@@ -197,7 +197,10 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
   );
   const size = {
     keys: twin.instanceCount,
-    bytes: twin.bytes - twin.receipts.texts.bytes - bytesPerCharacter * twin.outbox.length,
+    bytes:
+      twin.bytes -
+      twin.receipts.texts.bytes -
+      bytesPerCharacter * (twin.outbox.length + twin.outbox.parkedLength),
   };
   const problem =
     differenceOf('a moved store', actual, expected) ??

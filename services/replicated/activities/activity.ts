@@ -65,7 +65,11 @@ export interface RetryOptions {
   readonly when?: (error: any) => boolean;
 }
 
-export interface ActivityOptions<I = any> {
+export type AnyConcurrency<I = any> =
+  | number
+  | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
+
+export interface ActivityOptions<Concurrency = number> {
   /**
    * Retries failed attempts with exponential backoff. By default the first failure is final. An
    * error with a number in its field `retryAfterMs` sets the next delay itself.
@@ -80,9 +84,7 @@ export interface ActivityOptions<I = any> {
    * With a `key`, a group runs `limit` calls for each key and `total` (default: 256) in all, and
    * the keys take turns. If `key` throws or returns no string, `onError` gets `ACTIVITY_KEY`.
    */
-  readonly concurrency?:
-    | number
-    | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
+  readonly concurrency?: Concurrency;
   /**
    * How many attempts may be interrupted by the loss of their leader or their worker, or
    * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
@@ -97,7 +99,7 @@ export interface ActivityOptions<I = any> {
   readonly workerOnly?: boolean;
 }
 
-export interface ActivityDefinition extends ActivityOptions {
+export interface ActivityDefinition extends ActivityOptions<AnyConcurrency> {
   readonly work: (call: ProgressCall) => PromiseLike<unknown>;
 }
 
@@ -137,7 +139,7 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  */
 export function activity<O, I = unknown, C = any>(
   work: (call: ProgressCall<I, C>) => PromiseLike<O>,
-  options: ActivityOptions<NoInfer<I>> = {},
+  options: ActivityOptions<AnyConcurrency<NoInfer<I>>> = {},
 ): PromiseActorLogic<O, I> {
   validateOptions(options);
   let prefix: string | undefined;
@@ -162,7 +164,7 @@ function randomPrefix(): string {
   return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');
 }
 
-function validateOptions(options: ActivityOptions): void {
+function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
   const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
   assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
@@ -175,7 +177,7 @@ function validateOptions(options: ActivityOptions): void {
   assertInRange('retry.factor', retry.factor ?? 1, 1, 1_000);
 }
 
-function validateConcurrency(option: NonNullable<ActivityOptions['concurrency']>): void {
+function validateConcurrency(option: AnyConcurrency): void {
   if (typeof option !== 'object') return assertInRange('concurrency', option, 1, Infinity);
   const { key, limit, total = 1, ...others } = option;
   const [unknown] = Object.keys(others);

@@ -22,7 +22,7 @@ export class Jobs {
   instances!: Instances;
   #machines!: Replicated<any>;
 
-  machine(options: ActivityOptions = {}, src = 'work') {
+  machine(options: ActivityOptions<any> = {}, src = 'work') {
     const work = activity(
       (call) =>
         new Promise((resolve, reject) => void this.calls.push({ ...call, resolve, reject })),
@@ -45,7 +45,7 @@ export class Jobs {
     return createMachine(config as any, { actors: { [src]: work } });
   }
 
-  code(options: ActivityOptions = {}, more: object = {}, src?: string): Replicated<any> {
+  code(options: ActivityOptions<any> = {}, more: object = {}, src?: string): Replicated<any> {
     return replicate({ m: this.machine(options, src) }, more);
   }
 
