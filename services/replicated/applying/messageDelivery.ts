@@ -165,18 +165,15 @@ export class MessageDelivery {
       isNotice(message) ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
     );
     try {
-      const isDelivered = this.#apply(message, heldSinceMs);
+      let isDelivered: boolean;
+      if (message.link?.kind === 'start') isDelivered = startChild(this.parts, message);
+      else if (isNotice(message)) isDelivered = this.deliverNotice(message, heldSinceMs);
+      else isDelivered = this.#settle(message, this.receive(message, heldSinceMs));
       if (isDelivered) this.#deliveredCount++;
       return isDelivered;
     } finally {
       outgoing.setOutboxLimit(outerLengthMax);
     }
-  }
-
-  #apply(message: Message, heldSinceMs?: number): boolean {
-    if (message.link?.kind === 'start') return startChild(this.parts, message);
-    if (isNotice(message)) return this.deliverNotice(message, heldSinceMs);
-    return this.#settle(message, this.receive(message, heldSinceMs));
   }
 
   /** Delivers a message from the inbox of a resumed instance, whose chart may have changed. */
@@ -286,7 +283,9 @@ export class MessageDelivery {
     const { store } = context;
     const { to: address, senders = [] } = message;
     // Check for capacity first, because watchers must hear of the rejection only once.
-    if (store.outbox.length >= messageLimits.outboxLengthForRepliesMax) return false;
+    // The end of a link does not wait, because outcomes may be what fills the outbox.
+    const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
+    if (isFull && message.link === undefined) return false;
     try {
       timers.fireBeforeEvent(address, heldSinceMs);
     } catch (thrown) {

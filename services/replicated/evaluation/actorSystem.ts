@@ -555,7 +555,7 @@ export class ActorSystem implements SystemHost {
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
-    if (status === 'done') this.#cancelOrphans();
+    this.#cancelOrphans();
     const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
@@ -580,8 +580,13 @@ export class ActorSystem implements SystemHost {
 
   /** XState does not stop a child whose id a later spawn has taken, or whose parent has thrown. */
   #cancelOrphans(): void {
-    for (const { actor, link } of this.#members.values())
-      if (link !== undefined && hostedActor.isRunning(actor)) this.#emit(0, cancellationOf(link));
+    for (const member of this.#members.values()) {
+      const { actor, link } = member;
+      if (link === undefined || !hostedActor.isRunning(actor) || !isOrphan(member)) continue;
+      hostedActor.markStopped(actor);
+      hostedActor.setSnapshot(actor, ended(actor.getSnapshot(), { status: 'stopped' }));
+      this.#emit(0, cancellationOf(link));
+    }
   }
 
   readonly #isRunning = ({ actor }: Activity): boolean =>
@@ -771,6 +776,10 @@ function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
   }
   const reason = `the logic of child ${actor.id} has no name, so no server could find it again`;
   throw new Rejection('invalid', `${reason}; list it in setup({ actors })`);
+}
+
+function isOrphan({ parent }: ActorRecord): boolean {
+  return parent !== undefined && (!hostedActor.isRunning(parent.actor) || isOrphan(parent));
 }
 
 function pathOf(member: ActorRecord): string[] {

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine, sendTo, spawnChild, toPromise } from 'xstate';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
+import { messageLimits } from '../state/outbox.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
@@ -143,6 +144,26 @@ describe('a child instance', () => {
     const cause = name && { cause: { name, message: 'broken', code: 'BROKEN' } };
     const error = { name: 'Error', message: `child/c ${problem}`, machine: 'child', key: 'c' };
     expect(await seen()).toEqual([{ ...error, code, ...cause }]);
+  });
+
+  it('is cancelled if the nested machine that has invoked it throws', async () => {
+    const src = createMachine({
+      invoke: { src: instance('child', 'c') },
+      on: { finish: { actions: assign(() => JSON.parse('')) } },
+    });
+    const { run, show } = await start({ src });
+    await run('p go', 'p finish');
+    expect([(await show('c')).value, (await show('p')).children]).toEqual(['cancelled', []]);
+  });
+
+  it('reports although the outbox is full', async () => {
+    const { run, seen } = await start();
+    await run('p go');
+    const original = { ...messageLimits };
+    onTestFinished(() => void Object.assign(messageLimits, original));
+    Object.assign(messageLimits, { outboxLengthForRepliesMax: 0 });
+    await run('c finish');
+    expect(await seen()).toEqual([output]);
   });
 
   it('does not report to a later parent with the same key', async () => {
