@@ -3,7 +3,20 @@ import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
 import { limits } from '../sandbox/limits.js';
 import { charge, createActivityLog } from '../testSupport/activityLog.fixture.js';
 import { InstancesLog as Log } from '../testSupport/instancesLog.fixture.js';
+import {
+  allShardsBut,
+  chartsWith,
+  emptyStore,
+  put,
+  putActivity,
+} from '../testSupport/stores.fixture.js';
 import { activity } from './activity.js';
+import {
+  assignActivity,
+  claimActivities,
+  findClaimedActivity,
+  isClaimOutdated,
+} from './activityClaims.js';
 
 describe('an activity', () => {
   it('is started only by the leader, once its claim is committed', () => {
@@ -282,4 +295,91 @@ describe('an activity across leader changes', () => {
     for (const output of ['once', 'twice']) log.apply({ duty: 'settle', number: 1, token, output });
     expect(context().receipts).toEqual(['once']);
   });
+});
+
+it.each([
+  ['timeoutMs', 1, 2 ** 31 - 1],
+  ['concurrency', 1, Infinity],
+  ['interruptionsMax', 1, Infinity],
+  ['retry.attempts', 1, Infinity],
+  ['retry.delayMs', 0, 2 ** 31 - 1],
+  ['retry.delayMsMax', 0, 2 ** 31 - 1],
+  ['retry.factor', 1, 1_000],
+])('the option %s goes from %d to %d', (path, min, max) => {
+  const [name, inner] = path.split('.');
+  const create = (value: number) => () =>
+    activity(async () => {}, { [name!]: inner ? { attempts: 1, [inner]: value } : value });
+  for (const value of [min, max]) expect(create(value)).not.toThrow();
+  for (const value of [min - 1, max === Infinity ? Number.NaN : max + 1])
+    expect(create(value)).toThrow(`${path}: `);
+});
+
+it('outside a cluster, each call has an id of its own, with a random prefix', async () => {
+  const logics = [0, 1].map(() => activity(async ({ id }) => id.split('-')[0]));
+  const [first, second] = await Promise.all(
+    logics.map((logic) => toPromise(createActor(logic).start())),
+  );
+  expect(first).not.toBe(second);
+});
+
+describe('a claim', () => {
+  const entry = { term: 3, index: 9, at: 0 };
+
+  it.each([
+    [undefined, undefined, undefined],
+    [2, undefined, 1],
+    [2, true, undefined],
+    [1, true, 1],
+  ] as const)(
+    'after one of term %s, with the transfer %s, gives %s interruptions',
+    (term, isTransferred, interruptions) => {
+      const store = Object.assign(emptyStore(), { tokenOffset: 100 });
+      putActivity(store, 1, { notBeforeMs: 5, claim: term && { term, token: 1 } });
+      for (let n = 0; n < 2; n++)
+        claimActivities(store, { kind: 'claim', numbers: [1], isTransferred }, entry);
+      const { instance, activity: claimed } = findClaimedActivity(store, {
+        number: 1,
+        token: 109,
+      })!;
+      expect([instance.version, claimed.interruptions, claimed.notBeforeMs]).toEqual([
+        2,
+        interruptions,
+        undefined,
+      ]);
+    },
+  );
+
+  it('leaves out a moving shard, and all but one instance beyond the budget', () => {
+    const store = emptyStore();
+    for (const number of [1, 2, 3, 4]) putActivity(store, number, { claim: { term: 1, token: 1 } });
+    store.setServed(allShardsBut('m/1'));
+    Object.assign(store, { work: 0, workMax: 1 });
+    const claim = (...numbers: number[]) =>
+      claimActivities(store, { kind: 'claim', numbers }, entry).map(
+        ({ instance }) => instance.address,
+      );
+    expect([claim(9, 1, 2, 3), claim(3, 4)]).toEqual([['m/2'], ['m/3']]);
+    assignActivity(store, { number: 1, replaces: 1 }, entry);
+    expect([
+      store.get('m/1')!.version,
+      findClaimedActivity(store, { number: 1, token: 1 }),
+    ]).toEqual([1, undefined]);
+  });
+
+  it.each([
+    [0, { release: 0 }, false],
+    [1, {}, false],
+    [1, { release: 0 }, true],
+    [1, { layout: 'b' }, true],
+  ])(
+    'in an upgrade from %i, for an instance with %j, is outdated: %s',
+    (upgradedFrom, fields, expected) => {
+      const store = Object.assign(emptyStore(), { upgradedFrom, charts: chartsWith() });
+      const pending = {
+        ...putActivity(store, 1, { claim: {} }),
+        instance: put(store, 'm/1', fields),
+      };
+      expect(isClaimOutdated(store, pending)).toBe(expected);
+    },
+  );
 });

@@ -1,9 +1,11 @@
-import { expect, it } from 'vitest';
-import { type AnyActorLogic, fromCallback } from 'xstate';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { type AnyActorLogic, fromCallback, fromPromise } from 'xstate';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { newestRules } from '../semanticsVersions.js';
-import { activity } from './activity.js';
-import { ActivityRun, type OfferedAttempt } from './activityRun.js';
+import { emptyStore, putActivity, scriptedLeader } from '../testSupport/stores.fixture.js';
+import { activity, activityDefinitionOf } from './activity.js';
+import { ActivityRun, describeThrown, type OfferedAttempt } from './activityRun.js';
 import type { SystemCommand } from './systemCommand.js';
 
 /** Starts an attempt whose proposals never commit. */
@@ -96,4 +98,128 @@ it.each([
   );
   clock.settle();
   expect(proposed).toMatchObject([{ kind: 'settle', error }]);
+});
+
+describe('a run', () => {
+  function begin(logic: AnyActorLogic, fields: object = {}, rules: number = newestRules) {
+    const [leader, attempts, onAttemptEnded] = [scriptedLeader(), [] as OfferedAttempt[], vi.fn()];
+    const claim = { term: 1, token: 7, reports: 0 };
+    const claimed = putActivity(emptyStore(), 1, { claim, ...fields });
+    const run = new ActivityRun(
+      {
+        ...leader.leaderContext,
+        getRules: () => rules,
+        findActivity: () => claimed.activity,
+        onAttemptEnded,
+        intercept: (attempt) => attempts.push(attempt) > 0 && !!activityDefinitionOf(logic),
+      },
+      claimed,
+      logic,
+    );
+    leader.clock.stall(1_000);
+    leader.clock.settle();
+    return { ...attempts[0]!, ...leader, run, claim, onAttemptEnded };
+  }
+  const timed = activity(async () => {}, { timeoutMs: 50, retry: { attempts: 3, delayMs: 10 } });
+
+  it('times out once, and its delay counts the failures under earlier leaders', () => {
+    const { clock, call, done, pending, onAttemptEnded } = begin(timed, {
+      failures: 1,
+      attempt: 4,
+    });
+    clock.advance(50);
+    done({ output: 'late' });
+    const lastError = { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' };
+    expect([call.signal.reason, pending]).toMatchObject([
+      lastError,
+      [{ retryInMs: 20, lastError }],
+    ]);
+    expect(onAttemptEnded.mock.calls).toMatchObject([
+      [{ attempt: 4, durationMs: 50, failure: { thrown: lastError } }],
+    ]);
+  });
+
+  it.each([0, 1, 2])(
+    'leaves no timer and no proposal behind if it stops after %i steps',
+    (count) => {
+      const { run, clock, done, end, pending } = begin(timed);
+      if (count > 0) done({ output: undefined });
+      if (count > 1) expect(end(false)).toEqual({ kind: 'settle', number: 1, token: 7 });
+      expect(clock.timers).toBe(count === 1 ? 0 : 1);
+      run.stop('ACTIVITY_CANCELLED');
+      end();
+      if (count > 1) clock.advance(100);
+      expect([clock.timers, pending]).toEqual([0, []]);
+    },
+  );
+
+  it('goes on at once after reports that were applied, and otherwise pauses', () => {
+    const logic = fromCallback(({ receive, sendBack }) => receive(sendBack));
+    const { run, clock, claim, end, pending } = begin(logic);
+    for (const type of 'abc') run.send({ type });
+    clock.settle();
+    claim.reports = 1;
+    end();
+    const rest = { after: 1, reports: [{ value: { type: 'b' } }, { value: { type: 'c' } }] };
+    Object.assign(claim, { token: 8, reports: 3 });
+    expect([end(), pending, clock.timers]).toMatchObject([rest, [], 1]);
+    clock.advance(100);
+    expect(pending).toMatchObject([rest]);
+  });
+
+  it('stops its callback, which then receives and sends nothing', () => {
+    const seen: string[] = [];
+    const { run, clock, pending } = begin(
+      fromCallback(({ receive }) => {
+        receive(({ type }) => void seen.push(type));
+        return () => void seen.push('cleanup');
+      }),
+    );
+    run.send({ type: 'late' });
+    run.stop('ACTIVITY_CANCELLED');
+    clock.settle();
+    expect([seen, pending]).toEqual([['cleanup'], []]);
+  });
+
+  it('replaces only a waiting checkpoint that no command can have carried', () => {
+    const { call, claim, end, pending } = begin(retried);
+    for (let n = 1; n <= 70; n++) void call.saveCheckpoint(n);
+    claim.reports = 63;
+    end();
+    expect(pending[0].reports).toMatchObject([{ checkpoint: 64 }, { checkpoint: 70 }]);
+  });
+
+  it.each([
+    [98, undefined],
+    [99, 'ACTIVITY_OUTPUT'],
+  ])('with limits of 100 and a text of %i characters ends with %s', (length, code) => {
+    onTestFinished(overrideLimits({ stateLengthMax: 100, checkpointBytesMax: 100 }));
+    const [{ done, end }, { call }] = [begin(retried), begin(retried)];
+    done({ output: 'x'.repeat(length) });
+    void call.saveCheckpoint('x'.repeat(length));
+    expect(['unstorable' in end(), call.signal.reason?.code]).toEqual([code !== undefined, code]);
+  });
+
+  it.each(['output', 'error'])(
+    'keeps the class of an error as the %s of a plain promise',
+    async (field) => {
+      const error = new Error('no');
+      const { end } = begin(
+        fromPromise(() => (field === 'error' ? Promise.reject(error) : Promise.resolve(error))),
+        {},
+        2,
+      );
+      await new Promise(setImmediate);
+      expect(end()[field]).toMatchObject({ $error: { message: 'no' } });
+    },
+  );
+});
+
+it.each([
+  ['text', 'text'],
+  [{ a: 1 }, '{"a":1}'],
+  [undefined, 'unknown'],
+  [1n, 'unknown'],
+])('the thrown value %o reads %s', (thrown, message) => {
+  expect(describeThrown(thrown)).toEqual({ name: 'Error', message });
 });

@@ -1,14 +1,25 @@
 import { expect, it, vi } from 'vitest';
+import { fromCallback } from 'xstate';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
+import {
+  emptyStore,
+  heartbeatOf,
+  put,
+  putActivity,
+  scriptedLeader,
+} from '../testSupport/stores.fixture.js';
+import type { ActivityOptions, AnyConcurrency } from './activity.js';
 import { activity } from './activity.js';
 import {
+  claimActivities,
   findPendingActivity,
   idempotencyKeyOf,
   replaceActivity,
   withoutClaim,
 } from './activityClaims.js';
+import type { OfferedAttempt } from './activityRun.js';
 import { ActivityRunner } from './activityRunner.js';
 
 /** Returns a runner whose proposals are never applied, with two activities that wait. */
@@ -117,4 +128,258 @@ it('the wait for a worker is measured until an attempt begins', () => {
     return runner.workers.longestWaitMs;
   });
   expect(waitsMs).toEqual([100, 0]);
+});
+
+/** Returns a runner for the activities that `set` stores. `running` lists its live attempts. */
+function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object = {}) {
+  const [store, leader, attempts] = [emptyStore(), scriptedLeader(), [] as OfferedAttempt[]];
+  const server = {
+    logic: activity(async () => {}, options),
+    code: { version: 1 },
+    hasCode: true,
+    isDraining: false,
+  };
+  const onAttemptEnded = vi.fn();
+  const runner = new ActivityRunner({
+    leaderContext: leader.leaderContext,
+    getStore: () => store,
+    getLogTimeMs: () => 0,
+    knownWorkers: new Map(),
+    logicOf: (_, source) => (source === 'work' ? server.logic : undefined),
+    getCode: () => server.code as never,
+    hasCode: () => server.hasCode,
+    replacesWorkers: false,
+    isDraining: () => server.isDraining,
+    onAttemptEnded,
+    intercept: (attempt) => attempts.push(attempt) > 0,
+    ...overrides,
+  });
+  const settle = (): void => {
+    runner.reconcile();
+    leader.clock.settle();
+  };
+  const set = (number: number, fields?: object | null): void => {
+    if (fields === null) store.remove(store.get(`m/${number}`)!);
+    else putActivity(store, number, fields);
+    settle();
+  };
+  const running = (): number[] => {
+    for (settle(); leader.pending[0]?.kind === 'claim'; leader.end()) {
+      for (const claimed of claimActivities(store, leader.pending[0], {
+        term: 1,
+        index: store.version,
+        at: 0,
+      }))
+        runner.start(claimed);
+      settle();
+    }
+    return attempts.flatMap(({ call, pending }) =>
+      call.signal.aborted ? [] : pending.activity.number,
+    );
+  };
+  const reserve = (number: number, term = 1) =>
+    runner.reserve(putActivity(emptyStore(), number), term);
+  return { ...leader, store, server, runner, attempts, onAttemptEnded, set, running, reserve };
+}
+
+const own = { claim: { term: 1, token: 7 } };
+const remote = { claim: { ...own.claim, worker: 'w' } };
+
+it('a retry waits for its time without a slot, also through a switch of the code', () => {
+  const { set, running, clock, server } = lead({ concurrency: 2 });
+  set(1, own);
+  set(1, { notBeforeMs: 50 });
+  server.code = { version: 2 };
+  set(2);
+  clock.advance(49);
+  expect(running()).toEqual([2]);
+  clock.advance(1);
+  expect(running()).toEqual([2, 1]);
+});
+
+it.each([null, remote])('the delay of a retry ends when the activity becomes %j', (fields) => {
+  const { set, clock } = lead();
+  set(1, { notBeforeMs: 50 });
+  set(1, fields);
+  expect(clock.timers).toBe(0);
+});
+
+it('claims go one command at a time, and a lost one frees its slot', () => {
+  const { set, end, pending, clock } = lead({ concurrency: 3 });
+  for (const number of [1, 2, 3, 4]) set(number);
+  expect([end(false), pending]).toEqual([
+    { kind: 'claim', numbers: [1] },
+    [{ kind: 'claim', numbers: [2, 3, 4] }],
+  ]);
+  for (const number of [2, 3]) set(number, null);
+  end(false);
+  clock.advance(100);
+  expect([end().numbers, end().numbers, pending]).toEqual([[1], [4], []]);
+});
+
+it('a runner that stops aborts its attempts, and leaves nothing behind', () => {
+  const { set, runner, attempts, running, clock, pending, store, end } = lead();
+  for (const [number, fields] of [own, own, { notBeforeMs: 50 }, {}].entries())
+    set(number + 1, fields);
+  runner.workers.onHeartbeat(heartbeatOf('w', { activities: {} }));
+  attempts[0]!.done({ output: 1 });
+  runner.stop();
+  end(false);
+  expect(runner.runningCount).toBe(0);
+  set(5, own);
+  expect([running(), pending, clock.timers, store.activities.takeChanges()]).toEqual([
+    [1],
+    [],
+    0,
+    undefined,
+  ]);
+});
+
+it('a draining server starts nothing, and is busy only with its own attempts', () => {
+  const { set, runner, server, running, reserve } = lead();
+  set(1, own);
+  set(2, remote);
+  server.isDraining = true;
+  expect(reserve(3)).toBe(false);
+  set(3);
+  expect([running(), runner.isBusy]).toEqual([[1], true]);
+  set(1, null);
+  expect(runner.isBusy).toBe(false);
+});
+
+it('a server without the code starts nothing until it has it', () => {
+  const { set, server, running, reserve } = lead();
+  server.hasCode = false;
+  set(1);
+  expect([reserve(2), running()]).toEqual([false, []]);
+  server.hasCode = true;
+  expect(running()).toEqual([1]);
+});
+
+it('a step of this term reserves a slot, until its number has been used', () => {
+  const { reserve, store } = lead({ concurrency: 1 });
+  expect([reserve(1, 0), reserve(1), reserve(1), reserve(2)]).toEqual([false, true, true, false]);
+  store.raiseCounters({ version: 0, lastNumber: 1 });
+  expect(reserve(2)).toBe(true);
+});
+
+it('a step does not jump the queue', () => {
+  const { reserve, set } = lead();
+  for (const number of [1, 2]) set(number);
+  expect(reserve(3)).toBe(false);
+});
+
+it.each([true, false])(
+  'an activity for workers only runs on a server that replaces them: %s',
+  (replacesWorkers) => {
+    const { set, running, reserve, runner } = lead({ workerOnly: true }, { replacesWorkers });
+    expect(reserve(1)).toBe(replacesWorkers);
+    set(1);
+    runner.workers.onHeartbeat(heartbeatOf('w', { hasLeft: true }));
+    expect([running().length, runner.runningCount]).toEqual(replacesWorkers ? [1, 1] : [0, 0]);
+    set(1, null);
+    expect(runner.workers.waitingCount).toBe(0);
+  },
+);
+
+it.each([
+  [{ output: 1 }, undefined],
+  [{ error: { $error: { message: 'no' } } }, { message: 'no' }],
+  [
+    { lastError: { name: 'Error', message: 'no' }, retryInMs: 5 },
+    { message: 'no', retryInMs: 5 },
+  ],
+])(
+  'the outcome %j of a worker is reported once, with the duration of its claim',
+  (fields, failure) => {
+    const { set, runner, clock, onAttemptEnded } = lead();
+    for (const token of [6, 7, 7]) {
+      set(1, { claim: { ...remote.claim, token }, attempt: 2 });
+      clock.advance(10);
+    }
+    for (const token of [6, 7, 7])
+      runner.onOutcome({ kind: 'settle', number: 1, token, ...fields });
+    expect(onAttemptEnded.mock.calls).toMatchObject([
+      [{ address: 'm/1', attempt: 2, durationMs: 20, failure }],
+    ]);
+  },
+);
+
+it('a callback gets up to 1,000 events from before its start, and later ones once', () => {
+  const types: string[] = [];
+  const logic = fromCallback(({ receive }) => receive(({ type }) => void types.push(type)));
+  const { set, runner, running } = lead({}, { logicOf: () => logic, intercept: undefined });
+  runner.send(1, { type: 'unknown' });
+  set(1);
+  for (let n = 0; n <= 1_000; n++) runner.send(1, { type: `${n}` });
+  running();
+  runner.send(1, { type: 'later' });
+  running();
+  expect([types.slice(999), runner.isBusy]).toEqual([['999', 'later'], false]);
+});
+
+it.each([own, remote])('the attempt %j keeps its slot under new code, until it ends', (fields) => {
+  const { set, running, server, runner } = lead({ concurrency: 1 });
+  set(1, fields);
+  set(2);
+  Object.assign(server, {
+    code: { version: 2 },
+    logic: activity(async () => {}, { concurrency: 1 }),
+  });
+  expect(running()).not.toContain(2);
+  set(1, null);
+  expect([running(), runner.runningCount]).toEqual([[2], 1]);
+});
+
+it('new code takes over the activities that wait for a worker, with its own options', () => {
+  const { set, running, server, runner } = lead({ workerOnly: true });
+  set(1);
+  Object.assign(server, { code: { version: 2 }, logic: fromCallback(() => {}) });
+  expect([running(), runner.workers.waitingCount, runner.isBusy]).toEqual([[1], 0, false]);
+});
+
+it.each([{ source: 'old', input: 'b' }, { input: 'old' }])(
+  'a limit counts an attempt with %j once a deploy has adapted it',
+  (fields) => {
+    const { set, running, server, store, clock, runner } = lead({
+      concurrency: { key: String, limit: 1 },
+    });
+    set(1, { ...remote, ...fields });
+    store.upgradedFrom = 1;
+    const payloads = new Map([['m', { actors: { work: { input: !('source' in fields) } } }]]);
+    Object.assign(server, { code: { version: 3, earlier: { version: 2, payloads } } });
+    for (const [n, input] of ['b', 'c'].entries()) set(n + 2, { input });
+    expect([running(), clock.timers]).toEqual([[], 1]);
+    set(1, { ...remote, input: 'b' });
+    for (const each of Array.from(store.table.instances()))
+      put(store, each.address, { ...each, release: 2 });
+    clock.advance(100);
+    expect([running(), clock.timers]).toEqual([[3], 0]);
+    server.code = {
+      ...server.code,
+      ...{ payloads: new Map([['m', { actors: { work: { input: String } } }]]) },
+    };
+    running();
+    runner.stop();
+    expect(clock.timers).toBe(0);
+  },
+);
+
+it('in a shortage of memory, preferred instances go first, and the others wait in order', () => {
+  const admitted = new Set<string>();
+  const memoryGuard = {
+    isBeyondReserve: true,
+    preferred: () => ['m/1', 'm/5', 'm/gone'],
+    admitAttempt: (_: object, address: string) => admitted.has(address),
+  };
+  const { set, running, reserve, clock } = lead({}, { memoryGuard });
+  expect(reserve(1)).toBe(false);
+  for (const number of [1, 2, 3, 4, 5]) set(number);
+  expect([running(), clock.timers]).toEqual([[], 1]);
+  for (const number of [2, 4, 5]) admitted.add(`m/${number}`);
+  clock.advance(20);
+  expect(running()).toEqual([5, 2]);
+  memoryGuard.isBeyondReserve = false;
+  clock.advance(20);
+  expect([running(), clock.timers]).toEqual([[5, 2, 1, 3, 4], 0]);
 });

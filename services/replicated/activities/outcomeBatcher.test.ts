@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { commandLimits } from '../state/instanceCommand.js';
+import { scriptedLeader } from '../testSupport/stores.fixture.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 
 it('no entry has more outcomes than the servers accept, and none is empty', () => {
@@ -10,4 +11,16 @@ it('no entry has more outcomes than the servers accept, and none is empty', () =
     batcher.propose({ kind: 'settle', number, token: 1 }, () => {});
   clock.settle();
   expect(propose.mock.calls.map(([{ outcomes }]) => outcomes.length)).toEqual([eventsMax, 2]);
+});
+
+it('a long outcome ends its batch, and each caller hears of its own entry', () => {
+  const [{ leaderContext, clock, end }, settled] = [scriptedLeader(), [] as number[]];
+  const batcher = new OutcomeBatcher(leaderContext);
+  for (const [number, length] of [0, 256 * 1_024, 0].entries())
+    batcher.propose({ kind: 'settle', number, token: 1, output: 'x'.repeat(length) }, () =>
+      settled.push(number),
+    );
+  clock.settle();
+  expect([end().kind, settled]).toEqual(['settleAll', [0, 1]]);
+  expect([end(false).kind, settled]).toEqual(['settle', [0, 1, 2]]);
 });

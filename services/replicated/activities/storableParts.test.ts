@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { unpack } from '../packing/pack.js';
 import { retryDelayMs } from './activity.js';
 import { storablePartsOf } from './storableParts.js';
@@ -42,4 +43,28 @@ it('a result that cannot be inspected has no storable parts', () => {
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
   expect(storablePartsOf(proxy)).toBeUndefined();
+});
+
+it('storable parts end at a depth of 20, and may have exactly the length of a state', () => {
+  const nested = (depth: number, inner: unknown): unknown =>
+    depth ? { a: nested(depth - 1, inner) } : inner;
+  expect([20, 21].map((depth) => storablePartsOf(nested(depth, 1)))).toEqual([
+    nested(20, 1),
+    nested(20, {}),
+  ]);
+  onTestFinished(overrideLimits({ stateLengthMax: 14 }));
+  expect(['x'.repeat(12), ['x'.repeat(11)], { a: 1, b: 234 }].map(storablePartsOf)).toEqual([
+    'x'.repeat(12),
+    undefined,
+    { a: 1 },
+  ]);
+});
+
+it('delays grow up to their limit, unless `when` declines or throws', () => {
+  const retry = { attempts: 9, delayMs: 10, factor: 3, delayMsMax: 50, when: JSON.parse };
+  expect([1, 2, 3].map((failures) => retryDelayMs(retry, failures, 'true'))).toEqual([10, 30, 50]);
+  expect(['false', '{'].map((error) => retryDelayMs(retry, 1, error))).toEqual([
+    undefined,
+    undefined,
+  ]);
 });

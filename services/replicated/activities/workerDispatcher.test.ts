@@ -1,13 +1,23 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
+import {
+  allShardsBut,
+  chartsWith,
+  emptyStore,
+  heartbeatOf,
+  putActivity,
+  scriptedLeader,
+} from '../testSupport/stores.fixture.js';
 import {
   assignActivity,
   beginAttempt,
   findPendingActivity,
   replaceActivity,
 } from './activityClaims.js';
+import { canRun, isResponsible } from './workerCode.js';
 import { WorkerDispatcher } from './workerDispatcher.js';
 
 const host = { onWorkersChanged: () => {}, interruptionsMaxOf: () => 5 };
@@ -133,3 +143,189 @@ it('an assignment or an offer for other code than the active one does not take e
   });
   expect([beginAttempt(store, pending()), pending().activity.claim]).toEqual([false, undefined]);
 });
+
+/** Starts the dispatcher of term 2 on these activities. `known` has the ages of heartbeats. */
+function dispatch(
+  activities: object[],
+  known: Record<string, number> = {},
+  leaderFields: object = {},
+) {
+  const [store, leader] = [
+    Object.assign(emptyStore(), { charts: chartsWith() }),
+    scriptedLeader(2),
+  ];
+  const stored = activities.map((fields, n) => putActivity(store, n + 1, fields));
+  const knownWorkers = new Map(
+    Object.entries(known).map(([id, ageMs]) => [id, { heartbeat: heartbeatOf(id), atMs: -ageMs }]),
+  );
+  const onWorkersChanged = vi.fn();
+  const dispatcher = new WorkerDispatcher(
+    {
+      leaderContext: { ...leader.leaderContext, ...leaderFields },
+      getStore: () => store,
+      getLogTimeMs: () => 0,
+      knownWorkers,
+    },
+    { ...host, onWorkersChanged },
+  );
+  for (const pending of stored) dispatcher.add(pending);
+  const records = () => stored.map((_, n) => findPendingActivity(store, n + 1)?.activity);
+  /** Lets time pass, and applies all proposals. Returns the worker of each activity. */
+  const holders = (ms = 0): string => {
+    for (leader.clock.advance(ms); leader.pending.length > 0; leader.end()) {
+      for (const each of leader.pending[0].assignments) {
+        assignActivity(store, each, { term: 2, index: 100 + store.version, at: 0 });
+        dispatcher.add(findPendingActivity(store, each.number)!);
+      }
+    }
+    return records()
+      .map((record) => record?.claim?.worker ?? '-')
+      .join('');
+  };
+  const beat = (id: string, fields?: object) => dispatcher.onHeartbeat(heartbeatOf(id, fields));
+  const finish = (number: number): void => {
+    store.remove(store.get(`m/${number}`)!);
+    dispatcher.remove(number);
+  };
+  return { ...leader, store, dispatcher, stored, records, holders, beat, finish, onWorkersChanged };
+}
+
+it.each([
+  [3_000, true, 'w'],
+  [3_001, true, '-'],
+  [9_999, true, '-'],
+  [10_000, false, '-'],
+])(
+  'a worker last seen %i ms before the election is awaited (%s), and the holder is %s',
+  (ageMs, isAwaited, holder) => {
+    const { dispatcher, stored, holders } = dispatch([{}], { w: ageMs });
+    expect([dispatcher.hasWorkerFor(stored[0]!), holders()]).toEqual([isAwaited, holder]);
+  },
+);
+
+it('work goes to the least loaded worker with a free slot, in bounded commands', () => {
+  onTestFinished(overrideLimits({ assignmentsMax: 3 }));
+  const { holders, finish, clock, pending, store, dispatcher } = dispatch(
+    [{}, {}, {}, {}, {}, {}],
+    { a: 0, b: 0 },
+  );
+  store.setServed(allShardsBut('m/1'));
+  clock.settle();
+  expect(pending.map(({ assignments }) => assignments.length)).toEqual([3]);
+  expect([holders(), dispatcher.waitingCount]).toEqual(['-abab-', 2]);
+  finish(3);
+  expect(holders()).toBe('-a-abb');
+});
+
+it('different activities take turns for one slot', () => {
+  const { beat, holders, finish } = dispatch([{}, {}, { source: 'other' }]);
+  beat('w', { concurrency: 1, activities: { m: ['work', 'other'] } });
+  expect(holders()).toBe('w--');
+  finish(1);
+  expect(holders()).toBe('--w');
+});
+
+it.each([
+  [true, 'b', undefined],
+  [undefined, 'a', 1],
+])(
+  'with takesOffers %s, the claim of a silent worker belongs to %s, and moves with %s interruptions',
+  (takesOffers, holder, interruptions) => {
+    const { beat, holders, records } = dispatch([{}]);
+    beat('a', { takesOffers, leaseMs: 500 });
+    expect(holders()).toBe('a');
+    beat('b');
+    expect([holders(300), holders(200), records()[0]!.interruptions]).toEqual([
+      holder,
+      'b',
+      interruptions,
+    ]);
+  },
+);
+
+it.each([
+  [true, 1, undefined],
+  [true, 0, 1],
+  [false, 1, 1],
+])(
+  'after the transfer %s, the attempt of the leader of term %i has %s interruptions',
+  (isTransferred, term, interruptions) => {
+    const { holders, records } = dispatch(
+      [{ claim: { term, token: 1 } }],
+      { w: 0 },
+      { isTransferred },
+    );
+    expect([holders(), records()[0]!.interruptions]).toEqual(['w', interruptions]);
+  },
+);
+
+it.each([
+  ['has left', {}, 0, ['w', { hasLeft: true }], '-', 0],
+  ['is lost with an offer', { isOffer: true }, 0, ['x', { activities: {} }], '-', 0],
+  ['is lost', {}, 0, ['x', { activities: {} }], 'w', 0],
+  ['is lost beside a busy one', {}, 0, ['x', { concurrency: 0 }], 'w', 0],
+  ['is superseded', {}, 0, ['x', { keys: [] }], '-', 1],
+  ['is superseded after another loss', {}, 1, ['x', { keys: [] }], 'w', 1],
+] as const)(
+  'the claim of a worker that %s is released only if that is safe',
+  (_, fields, before, [id, heartbeat], holder, after) => {
+    const { beat, holders, records } = dispatch([
+      { claim: { term: 1, token: 1, worker: 'w', leaseMs: 500, ...fields }, interruptions: before },
+    ]);
+    beat(id, heartbeat);
+    holders(300);
+    expect([holders(200), records()[0]!.interruptions]).toEqual([holder, after]);
+  },
+);
+
+it('suspects start one probation apart, the likeliest first, and no two last attempts together', () => {
+  const { beat, holders, finish, dispatcher, store } = dispatch(
+    [2, 2, 4, 4].map((interruptions) => ({ interruptions })),
+  );
+  beat('w', { concurrency: 4 });
+  expect([holders(), holders(999)]).toEqual(['--w-', '--w-']);
+  dispatcher.add(findPendingActivity(store, 3)!);
+  expect([1, 249, 1, 250].map(holders)).toEqual(['w-w-', 'w-w-', 'www-', 'www-']);
+  finish(3);
+  expect(holders()).toBe('ww-w');
+});
+
+it('a dispatcher that stops leaves no timer and no proposal behind', () => {
+  const { holders, finish, dispatcher, clock, pending } = dispatch(
+    [2, 2, 2].map((interruptions) => ({ interruptions })),
+    { a: 0, b: 0 },
+  );
+  expect(holders()).toBe('ab-');
+  finish(1);
+  dispatcher.stop();
+  clock.settle();
+  expect([clock.timers, pending]).toEqual([0, []]);
+});
+
+it('the first heartbeat after a deploy makes the leader check who is responsible', () => {
+  const { beat, store, onWorkersChanged } = dispatch([]);
+  for (const count of [1, 2]) {
+    store.charts = chartsWith();
+    for (let n = 0; n < 2; n++) beat('w');
+    expect(onWorkersChanged).toHaveBeenCalledTimes(count);
+  }
+});
+
+it.each([
+  [{}, 'k', true, true],
+  [{ keys: ['other'] }, 'k', false, false],
+  [{ release: 1, keys: ['k'] }, 'k', false, true],
+  [{ release: 3 }, undefined, false, false],
+  [{ release: 3, keys: ['2 k'] }, undefined, true, true],
+  [{ hasLeft: true }, 'k', true, false],
+  [{ release: 1, activities: {} }, 'k', false, false],
+])(
+  'a worker with %j can run the key %s of version 2 (%s), and is responsible (%s)',
+  (fields, key, ...expected) => {
+    const [heartbeat, needed] = [
+      heartbeatOf('w', { release: 2, ...fields }),
+      { machine: 'm', name: 'work', release: 2, key },
+    ];
+    expect([canRun(heartbeat, needed), isResponsible(heartbeat, needed)]).toEqual(expected);
+  },
+);

@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { scriptedLeader } from '../testSupport/stores.fixture.js';
 import { WorkerLeases } from './workerLeases.js';
 
 it('a backlog in the log delays the loss of a dead worker, and loses no healthy one', () => {
@@ -19,4 +20,22 @@ it('a backlog in the log delays the loss of a dead worker, and loses no healthy 
   onHeartbeat();
   clock.advance(5 * backlogMs);
   expect([timeouts, [...leases.byWorker.keys()]]).toEqual([['dead', 'dead'], ['healthy']]);
+});
+
+it('a lost barrier is repeated, and a stop ends all timeouts', () => {
+  const [{ leaderContext, clock, end, pending }, onTimeout] = [scriptedLeader(), vi.fn()];
+  const leases = new WorkerLeases(leaderContext, onTimeout);
+  leases.renew('w', { heartbeat: undefined, leaseMs: 500, isSilent: false });
+  const areSilent = [false, true].map((isApplied) => {
+    clock.advance(300);
+    end(isApplied);
+    return leases.byWorker.get('w')!.isSilent;
+  });
+  leases.stop();
+  expect([areSilent, onTimeout.mock.calls, pending, clock.timers]).toEqual([
+    [false, true],
+    [['w']],
+    [],
+    0,
+  ]);
 });

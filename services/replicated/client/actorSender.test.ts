@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
+import type { Queued } from './sendQueue.js';
+import { SendQueue } from './sendQueue.js';
 
 function setUp(check: (batch: EventBatch) => void = () => {}) {
   const [batches, rejected]: [string[], string[]] = [[], []];
@@ -49,4 +51,44 @@ it('a rejected start is reported', async () => {
   queue.start({});
   await idle();
   expect(rejected).toEqual(['xstate.init']);
+});
+
+it.each([
+  [2, 9],
+  [9, 2],
+])('a request has up to %i items, a length of %i, and one trace', async (countMax, lengthMax) => {
+  const send = vi.fn(async (_: readonly Queued[]) => []);
+  const queue = new SendQueue({ countMax, lengthMax, send, onIdle: () => {} });
+  for (const trace of 'aaab') queue.push({ length: 1, trace });
+  await queue.drain();
+  expect(send.mock.calls.map(([items]) => items.length)).toEqual([2, 1, 1]);
+});
+
+it('the input is sent until it has arrived, and no event after the end of the instance', async () => {
+  const onRejected = vi.fn();
+  const execute = vi
+    .fn()
+    .mockRejectedValueOnce(new Error('lost'))
+    .mockResolvedValueOnce({ outcomes: [{ error: 'no', reason: 'threw' }] })
+    .mockResolvedValueOnce({ outcomes: [{ handled: true }], snapshot: { status: 'done' } });
+  const sender = new ActorSender({ address: 'm/k', execute, onRejected });
+  const events = ['a', 'b', 'c'].map((type) => ({ type }));
+  sender.start(7);
+  for (const event of events) sender.send(event);
+  events[2]!.type = 'changed';
+  await new Promise(setImmediate);
+  expect(execute.mock.calls.flat()).toEqual([
+    { events: [], start: { input: 7 } },
+    {
+      events: [{ type: 'a' }, { type: 'b' }, { type: 'c' }],
+      start: { input: 7 },
+      isDivisible: true,
+    },
+    { events: [{ type: 'b' }, { type: 'c' }], isDivisible: true },
+  ]);
+  expect(onRejected.mock.calls.slice(1)).toMatchObject([
+    [{ type: 'a' }, { reason: 'threw' }],
+    [{ type: 'c' }, { reason: 'ended' }],
+  ]);
+  expect(onRejected.mock.calls[1]![0]).toBe(events[0]);
 });

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import type { RaftError } from '../../../actors/raftError.js';
+import { RaftError } from '../../../actors/raftError.js';
 import { bootstrapServer, createServer } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { SimulatedInterrupter } from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
@@ -8,6 +8,8 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { clusterName, inMemory } from '../../../properties/testSupport/serverSearch/networks.js';
 import { nextEventLoopTick } from '../../../testing/nodeTick.js';
 import { interrupterOption, replicate } from '../replicate.js';
+import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
+import { withBatching } from './directConnection.js';
 
 const stepMs = 100;
 
@@ -74,3 +76,73 @@ it.each([
     expect(appliedCount).toBeGreaterThanOrEqual(timeoutMs ? (0.7 * timeoutMs) / stepMs : length);
   },
 );
+
+describe('concurrent commands', () => {
+  /** `first` is the result that has told the connection what the cluster supports. */
+  async function setUp(first: object = { at: 0, isBatchable: true }) {
+    const scripted = scriptedConnection({ isDirect: true });
+    const direct = () => withBatching(scripted.connection, scripted.clock);
+    const send = (key: string, fields: object = {}, options?: object) =>
+      direct()
+        .execute({ machine: 'm', key, ...fields } as never, options)
+        .catch(({ code }) => code);
+    const sent = () =>
+      scripted.pending.execute
+        .map(({ request }) => (request.commands ?? [request]).map(({ key }: any) => key).join(''))
+        .join(' ');
+    void send('first');
+    await scripted.respond('execute', first);
+    return { ...scripted, direct, send, sent };
+  }
+
+  it.each<[string, object | undefined, object, object]>([
+    ['a b c d', {}, {}, {}],
+    ['a bcd', { at: 0 }, {}, {}],
+    ['a bc d', { at: 0 }, { duty: 'send', events: [1] }, {}],
+    ['a bcd', undefined, { duty: 'send', events: [1] }, {}],
+    ['a bc d', undefined, { duty: 'send', events: [1, 2] }, {}],
+    ['a bc c', undefined, { key: 'c' }, {}],
+    ['a bcc', undefined, { key: 'c', machine: 'other' }, {}],
+    ['a bc d', undefined, {}, { timeoutMs: 9 }],
+    ['a bc d', undefined, {}, { signal: new AbortController().signal }],
+  ])(
+    'go ahead of a read as "%s" after %j, if the last has %j and %j',
+    async (expected, first, fields, options) => {
+      const { send, sent, direct } = await setUp(first);
+      for (const key of 'abc') void send(key);
+      void send('d', fields, options);
+      void direct().query({} as never);
+      expect(sent()).toBe(expected);
+    },
+  );
+
+  it.each([
+    ['RAFT_APPLY_THREW', true],
+    ['RAFT_TOO_LARGE', true],
+    ['RAFT_TIMEOUT', false],
+  ] as const)('whose batch fails with %s are sent again: %s', async (code, areResent) => {
+    const { send, respond, pending } = await setUp();
+    const results = Promise.all(['a', 'b', 'c'].map((key) => send(key)));
+    await respond('execute', {});
+    await respond('execute', new RaftError(code, 'unknown', 'no'));
+    while (pending.execute.length > 0) await respond('execute', {});
+    expect(await results).toEqual(areResent ? [{}, {}, {}] : [{}, code, code]);
+  });
+
+  it.each([
+    [100, {}],
+    [101, 'RAFT_OVERLOADED'],
+  ])('that a batch leaves over after %i of 300 ms end with %j', async (ms, expected) => {
+    const { send, respond, settle, pending } = await setUp();
+    const results = ['a', 'b', 'c'].map((key) => send(key, {}, { timeoutMs: 300 }));
+    await respond('execute', {});
+    await settle(ms);
+    expect(await respond('execute', { results: ['b'] })).toEqual({
+      duty: 'batch',
+      commands: expect.anything(),
+      workMsMax: 120,
+    });
+    pending.execute[0]?.end({});
+    expect(await Promise.all(results)).toEqual([{}, 'b', expected]);
+  });
+});

@@ -1,7 +1,9 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, emit, raise } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { entryHeaderBytes } from '../../../actors/wire/entryFormat.js';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { replicate } from '../replicate.js';
 import { limits } from '../sandbox/limits.js';
 import { attachSearch, type Searchable } from '../searchHooks.js';
@@ -10,9 +12,14 @@ import { SpeculativeStore } from '../speculation/speculativeStore.js';
 import { toStored } from '../state/commandCodec.js';
 import { InstanceStore } from '../state/instanceStore.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import type { Step } from '../stepRunner.js';
+import { Backpressure } from '../stepRunner.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
+import { emptyStore, put } from '../testSupport/stores.fixture.js';
 import { entryKeyOf } from './entryKey.js';
-import { recordStep } from './loggedStep.js';
+import { asLastStep, recordStep } from './loggedStep.js';
+import { ResultGate } from './resultGate.js';
+import { Seals } from './seals.js';
 
 async function start(actions: unknown, context: object = {}) {
   const machine = createMachine({ context, on: { go: { actions } } } as never);
@@ -177,4 +184,145 @@ it('the table of a speculation omits a removed instance, which the real table ke
   expect(listed(speculation)).toEqual([instance]);
   speculation.remove(instance);
   expect([listed(speculation), listed(store)]).toEqual([[], [instance]]);
+});
+
+describe('the gate before entry 2', () => {
+  const [command, step] = [{ machine: 'm' }, { seed: 1 } as Step];
+  const loggedAs = (value: string, seed = 1) =>
+    recordStep({ ...step, seed }, { hasThrown: false, value }).logged;
+
+  function setUp(commands: unknown[] = [command], fields: object = {}) {
+    const [store, stored] = [emptyStore(), [] as object[]];
+    const log = {
+      clock: new ManualClock(),
+      resume: vi.fn(),
+      commitIndex: () => 9,
+      term: () => 1,
+      role: () => 'following',
+      entryAt: (index: number) =>
+        index < 3 + stored.length ? { index, term: 1, stampMs: 0 } : undefined,
+      callsAt: () => ({ commands }),
+      decisionAt: (index: number) => stored[index - 3],
+    };
+    const host: any = {
+      log,
+      getStore: () => store,
+      rewriteHistoryBeforeMs: 0,
+      interrupter: {},
+      activate: vi.fn(),
+      ...fields,
+    };
+    const slowSteps = { tolerate: vi.fn(), onSlowEntry: vi.fn() };
+    const writer = { requestSeal: vi.fn(), evaluator: { ownSteps: vi.fn(), dropBefore: vi.fn() } };
+    const gate = new ResultGate(host, new Seals(host), slowSteps as never, writer);
+    const key = entryKeyOf(store, log.entryAt(2)!, { commands });
+    const seal = (steps: unknown[], more: object = {}) =>
+      stored.push({ duty: 'results', index: 2, entries: [[key, steps]], ...more });
+    return {
+      gate,
+      store,
+      stored,
+      log,
+      host,
+      key,
+      seal,
+      ...slowSteps,
+      ...writer,
+      run: () => gate.runStep(step, () => 'computed'),
+    };
+  }
+
+  it.each([
+    [undefined, [true, false, false]],
+    [{ duty: 'heartbeat' }, [true, false, false]],
+    [{ duty: 'results' }, [true, true, true]],
+    [{ duty: 'flush' }, [false, false, false]],
+  ])('admits %j unsealed when idle, in an upgrade, and with a due timer: %j', (call, expected) => {
+    const setUps = [setUp([call]), setUp([call]), setUp([call])] as const;
+    setUps[1].store.upgradedFrom = 1;
+    put(setUps[2].store, 'm/k', { timers: [{ dueMs: 0, number: 1 }] });
+    expect(setUps.map(({ gate }) => gate.admit(2))).toEqual(expected);
+  });
+
+  it.each([
+    ['deciding', {}, [1, [], 1]],
+    ['following', {}, [0, [[3, 70]], 1]],
+    ['following', undefined, [0, [], 0]],
+  ])(
+    'when %s with the interrupter %j, requests, tolerates and polls %j',
+    (role, interrupter, expected) => {
+      const { gate, log, stored, requestSeal, tolerate } = setUp([command], { interrupter });
+      log.role = () => role;
+      stored.push({ duty: 'notice', index: 2, silenceMs: 70 });
+      expect(gate.admit(2)).toBe(false);
+      expect([requestSeal.mock.calls.length, tolerate.mock.calls, log.clock.timers]).toEqual(
+        expected,
+      );
+    },
+  );
+
+  it('reads on in the next tick if the log is long', () => {
+    onTestFinished(overrideLimits({ entriesPerScanMax: 1 }));
+    const { gate, log, seal } = setUp();
+    seal([]);
+    expect(gate.admit(2)).toBe(false);
+    log.clock.settle();
+    expect([log.resume.mock.calls.length, gate.admit(2)]).toEqual([1, true]);
+  });
+
+  it('takes results from the first seal with its key, until one belongs to another step', () => {
+    const { gate, key, seal, run, store, evaluator } = setUp();
+    seal([], { entries: [[`${key}x`, [loggedAs('other calls')]]] });
+    seal([
+      loggedAs('a'),
+      asLastStep({ logged: loggedAs('b') } as never).logged,
+      loggedAs('c', 2),
+      loggedAs('d'),
+    ]);
+    seal([loggedAs('late')]);
+    gate.admit(2);
+    gate.beginCall(command);
+    expect([run(), store.isOverBudget, run(), store.isOverBudget]).toEqual(['a', false, 'b', true]);
+    for (let n = 0; n < 2; n++) expect(run).toThrow(Backpressure);
+    expect(evaluator.dropBefore).toHaveBeenCalledWith(2);
+  });
+
+  it.each([[[{}]], [[command, undefined, command]], [[]]])(
+    'has no results for the unexpected calls %j, or for a later entry',
+    (calls) => {
+      const { gate, seal, run } = setUp();
+      seal([loggedAs('a')]);
+      gate.admit(2);
+      if (calls.length === 0) gate.admit(3);
+      for (const call of calls) gate.beginCall(call);
+      expect(run()).toBe('computed');
+    },
+  );
+
+  it.each([
+    [2, 1],
+    [1, 0],
+  ])('acts on the activation and the slowness of a seal from entry %i %i times', (index, count) => {
+    const { gate, key, seal, host, onSlowEntry } = setUp();
+    seal([], { index, entries: Array(3 - index).fill([key, []]), activation: {}, wasSlow: true });
+    expect([gate.admit(2), host.activate.mock.calls.length, onSlowEntry.mock.calls.length]).toEqual(
+      [true, count, count],
+    );
+  });
+
+  it('checks the state even for an entry without steps, unless history may be rewritten', () => {
+    const { gate, seal, store, host } = setUp([]);
+    seal([]);
+    store.reserveVersion();
+    expect(() => gate.admit(2)).toThrow('another state');
+    host.rewriteHistoryBeforeMs = 1;
+    expect(gate.admit(2)).toBe(true);
+  });
+});
+
+it('the keys of entries never change, because stored logs have them', () => {
+  const keys = [[undefined], [{}]].map((commands) =>
+    entryKeyOf(emptyStore(), { index: 1, term: 2, stampMs: 3 }, { commands }),
+  );
+  expect(keys).toEqual(['16wqs3hbtwg2c', '16wqs3hc8ltjr']);
 });

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { ChangeRing } from '../changes/changeRing.js';
-import { IdleInstance, recentLengthMax } from './idleInstances.js';
+import { emptyStore, put, stateJson } from '../testSupport/stores.fixture.js';
+import { IdleInstance, IdleInstances, idleLengthMin, recentLengthMax } from './idleInstances.js';
+import { textHashOf } from './instance.js';
+import { bytesOf, roughBytesOf } from './instanceBytes.js';
+import { labelOf, labelOfInstance } from './instanceIndex.js';
 import { InstanceStore } from './instanceStore.js';
 
 const textOf = (note: string): string =>
@@ -41,4 +45,39 @@ it('a large store keeps a string only after a second change, and watchers get bo
   write(write(store, 'b'), 'c');
   const texts = ring.changesAfter('m/new', 0)!.changes.map((it) => JSON.stringify(it.snapshot));
   expect(texts).toEqual(['€', '$'].map(textOf));
+});
+
+it.each([
+  { failure: { timers: [], activities: [] }, reason: 'no' },
+  { pause: { atMs: 1, inbox: [] } },
+  { parent: { address: 'm/p', id: 'i' }, layout: 'b' },
+])('an idle instance keeps %j, its label and its size', (fields) => {
+  const store = emptyStore();
+  store.idle.lengthMax = 0;
+  const [plain, idle] = [put(store, 'm/k', { text: textOf('€'), ...fields }), store.get('m/k')!];
+  expect(idle).toBeInstanceOf(IdleInstance);
+  expect([{ ...idle }, labelOfInstance(idle), roughBytesOf(idle), textHashOf(idle)]).toEqual([
+    { ...plain },
+    labelOf(plain.text),
+    bytesOf(plain),
+    textHashOf(plain),
+  ]);
+});
+
+it.each([idleLengthMin - 1, idleLengthMin])(
+  'a state of %i characters is counted once',
+  (length) => {
+    const store = emptyStore();
+    expect(bytesOf(put(store, 'm/k', { text: stateJson().padEnd(length, '\n') }))).toBe(
+      store.bytes,
+    );
+  },
+);
+
+it('only the latest 10,000 changes keep their strings', () => {
+  const [asked, text] = [[] as string[], textOf('a')];
+  const idle = new IdleInstances({ get: (address: string) => void asked.push(address) } as never);
+  idle.lengthMax = Infinity;
+  for (let n = 0; n < 20_002; n++) idle.change(undefined, { address: `${n}`, text } as never);
+  expect([asked.length, asked.every((address, n) => address === `${n}`)]).toEqual([10_002, true]);
 });

@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { emptyStore, put, stateJson } from '../testSupport/stores.fixture.js';
 import type { Instance } from './instance.js';
-import { InstanceIndex } from './instanceIndex.js';
+import { InstanceIndex, labelOf, SortedAddresses } from './instanceIndex.js';
+import { headOf } from './stateText.js';
 
 function instanceIn(address: string, value: number): Instance {
   const text = JSON.stringify({ status: 'active', value: `${value}`, context: {} });
@@ -17,4 +19,74 @@ it('the counts survive the removal of states that no instance is in', () => {
     ['0', 1],
     ['1100', 1],
   ]);
+});
+
+it('a sorted set matches a sorted list, as it grows and shrinks', () => {
+  const set = new SortedAddresses();
+  let model: string[] = [];
+  for (const [round, removed] of [/^[1-6]/u, /7$/u, /./u, /^9/u].entries()) {
+    const added = Array.from({ length: 700 }, (_, n) => `${(n * 37) % 700}-${round}${n % 10}`);
+    for (const address of added) set.add(address);
+    model = [...model, ...added].sort();
+    expect([...set.from(model[100]!)].join()).toBe(model.slice(100).join());
+    for (const address of model) if (removed.test(address)) set.remove(address);
+    model = model.filter((address) => !removed.test(address));
+    expect([...set.from('')].join()).toBe(model.join());
+  }
+});
+
+it.each(['a', 'a",\\', { a: { b: '}],' }, c: 'd' }, {}])(
+  'the label of the value %j leaves out the context',
+  (value) => {
+    const head = { status: 'active', value };
+    for (const text of [stateJson({ a: [1, 2] }, value), JSON.stringify(head)])
+      expect([`${labelOf(text)}}`, headOf(text)]).toEqual([JSON.stringify(head), head]);
+  },
+);
+
+describe('an index of a field', () => {
+  function setUp() {
+    const store = emptyStore();
+    store.indexFields(new Map([['m', ['user.id']]]));
+    const set = (address: string, id: unknown, value?: string) =>
+      put(store, address, { text: stateJson({ user: { id } }, value) });
+    const find = (id: string, first = '') => [
+      ...store.fieldIndex!.addresses(store.index.buckets(), 'user.id', id, first),
+    ];
+    return { store, index: store.fieldIndex!, set, find };
+  }
+
+  it('merges the states in the order of addresses, and follows changes', () => {
+    const { store, index, set, find } = setUp();
+    for (const [key, value] of ['da', 'ab', 'cb', 'ba']) set(`m/${key}`, 7, value);
+    set('m/e', 77);
+    set('m/f', null, 'c');
+    set('other/a', 7);
+    expect([find('7'), find('7', 'm/c')]).toEqual([
+      ['m/a', 'm/b', 'm/c', 'm/d'],
+      ['m/c', 'm/d'],
+    ]);
+    set('m/a', { $bigint: '77' }, 'b');
+    set('m/b', undefined);
+    expect([find('7'), find('77'), index.bytes > 200]).toEqual([
+      ['m/c', 'm/d'],
+      ['m/a', 'm/e'],
+      true,
+    ]);
+    for (const each of Array.from(store.table.instances())) store.remove(each);
+    expect(index.bytes).toBe(0);
+  });
+
+  it.each([
+    [[], 'an array'],
+    [{}, 'an object'],
+    [{ $date: 1 }, 'a Date'],
+  ])('reports %j until no instance has it', (id, kind) => {
+    const { index, set } = setUp();
+    for (const address of ['m/a', 'm/b']) set(address, id);
+    set('m/a', 1);
+    expect(index.problemOf('m', 'user.id')).toContain(`holds ${kind}`);
+    set('m/b', null);
+    expect(index.problemOf('m', 'user.id')).toBeUndefined();
+  });
 });

@@ -1,10 +1,19 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
-import { LineReader } from './instancesSnapshot.js';
+import { chartsWith, put, putActivity, stateJson } from '../testSupport/stores.fixture.js';
+import { IdleInstance, recentLengthMax } from './idleInstances.js';
+import { checkpointOf } from './instance.js';
+import { InstanceStore } from './instanceStore.js';
+import {
+  InstancesSnapshotReader,
+  LineReader,
+  writeInstancesSnapshot,
+} from './instancesSnapshot.js';
+import { createMessage } from './outbox.js';
 
 const machine = createMachine(
   {
@@ -229,3 +238,62 @@ describe('LineReader', () => {
     expect(() => reader.push(new Uint8Array([0xff, 10]))).toThrow(TypeError);
   });
 });
+
+it.each([
+  [5, 1],
+  [6, 2],
+  [7, 3],
+])(
+  'under rules %i, a snapshot has format %i and restores all of a store',
+  (rules, formatVersion) => {
+    const counters = {
+      version: 9,
+      lastNumber: 8,
+      release: 3,
+      rules,
+      upgradedFrom: 2,
+      tokenOffset: 5,
+      lastMessage: 4,
+      charts: chartsWith(),
+    };
+    const [store, text] = [new InstanceStore(counters), stateJson('€'.repeat(25_000))];
+    expect(store.counters).toEqual(counters);
+    store.idle.lengthMax = 0;
+    put(store, 'm/a', { text, failure: { timers: [], activities: [] }, reason: 'no' });
+    put(store, 'm/b', {
+      text,
+      pause: { atMs: 1, inbox: [] },
+      parent: { address: 'm/a', id: 'i' },
+      layout: 'b',
+    });
+    putActivity(store, 1, { claim: { term: 1, token: 2 }, checkpoint: checkpointOf(1) });
+    store.outbox.add(createMessage('m/a', 'm/b', {}), 0);
+    store.outbox.restoreWatermark([1, 2, 3]);
+    store.histories.set('m/a', 'line\n');
+    store.receipts.add({ address: 'm/a', id: 'i', at: 1, index: 1, outcomes: [] });
+    const contentsOf = (of: InstanceStore) => {
+      const { table, receipts, histories, ...rest } = of.freeze();
+      return [
+        rest,
+        Array.from(table.instances(), (each) => ({ ...each })),
+        [...receipts],
+        [...histories],
+      ];
+    };
+    const [chunks, onRestored] = [[...writeInstancesSnapshot(store.freeze())], vi.fn()];
+    const releases = { hasMachine: () => true, newest: { indexes: new Map([['m', ['n']]]) } };
+    const reader = new InstancesSnapshotReader(releases as never, onRestored);
+    for (const chunk of chunks) reader.push(chunk);
+    reader.finish();
+    const restored: InstanceStore = onRestored.mock.lastCall![0];
+    expect(contentsOf(restored)).toEqual(contentsOf(store));
+    expect([chunks.length, restored.idle.lengthMax, restored.fieldIndex?.fields]).toEqual([
+      3,
+      recentLengthMax,
+      releases.newest.indexes,
+    ]);
+    expect(restored.get('m/a')).toBeInstanceOf(IdleInstance);
+    expect(Buffer.from(chunks[0]!).toString()).toContain(`"formatVersion":${formatVersion}`);
+    expect(() => reader.finish()).toThrow('is finished');
+  },
+);

@@ -2,6 +2,8 @@ import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { attachSearch } from '../searchHooks.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { emptyStore } from '../testSupport/stores.fixture.js';
+import { fitIntoBudget, fitsBeside } from './memoryBudget.js';
 
 const counter = createMachine({
   context: { n: 0 },
@@ -39,4 +41,28 @@ it('a server without that room drops the old copy, and shows nobody an empty sta
   restore.finish();
   const snapshot = { context: { n: 2 } };
   expect([updates, responses]).toMatchObject([[{ state: snapshot }], [{ snapshot }, { snapshot }]]);
+});
+
+const memory = {
+  limit: { bytes: 12_800, heapBytes: 6_400 },
+  used: { bytes: 12_000, heapBytes: 6_000 },
+  groupCount: 2,
+};
+
+it.each([
+  [400, 200, true],
+  [401, 200, false],
+  [400, 201, false],
+])('a copy of %i bytes, %i on the heap, fits for each group: %s', (bytes, heapBytes, fits) => {
+  expect(fitsBeside({ bytes, heldBytes: bytes, heapBytes }, memory)).toBe(fits);
+});
+
+it('histories give way to the budget, and recent states get their share after a restore', () => {
+  const store = emptyStore();
+  store.histories.set('m/k', 'line\n');
+  store.idle.lengthMax = 0;
+  fitIntoBudget(store, memory, emptyStore());
+  expect([store.histories.length, store.idle.lengthMax]).toEqual([0, 0]);
+  fitIntoBudget(store, memory);
+  expect(store.idle.lengthMax).toBe(50);
 });

@@ -1,13 +1,15 @@
 import { createHash } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { overrideLimits } from '../../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { Dice } from '../../../../properties/testSupport/runs/dice.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
+import { emptyStore, scriptedLeader } from '../../testSupport/stores.fixture.js';
 import { mixBits } from '../instance.js';
 import { shardOfAddress } from '../shardMapping.js';
-import { nextExpiry } from './idExpiry.js';
+import { IdExpiry, idStatistics, nextExpiry } from './idExpiry.js';
 import { hashOfId } from './idHash.js';
 import { ReceiptQueue } from './receiptQueue.js';
-import { plainRecordBytes, type Receipt, viewOf } from './receiptRecord.js';
+import { encodeReceipt, plainRecordBytes, type Receipt, viewOf } from './receiptRecord.js';
 import { Receipts, receiptLimits } from './receipts.js';
 
 const receiptOf = (id: string, fields: Partial<Receipt> = {}): Receipt => ({
@@ -178,4 +180,134 @@ it('an erasure keeps the ids of an instance, and the data of all others', () => 
     expect(receipts.get(other, id)?.outcomes).toEqual(outcomes);
   }
   expect([receipts.count, receipts.texts.count]).toEqual([4, 1]);
+});
+
+const serveAll = (): boolean => true;
+
+it('a shortage lasts through views, restores and expiries, until a command ends it', () => {
+  const receipts = new Receipts();
+  for (const at of [1, 2, 3]) receipts.add(receiptOf(`${at}`, { at }));
+  const command = { kind: 'expireIds', keptMs: 0, count: 1 } as const;
+  receipts.expire({ ...command, isEarly: true, isFull: true }, 9, serveAll);
+  for (const subject of [new Receipts(receipts), restored(receipts.freeze())]) {
+    subject.expire(command, 9, serveAll);
+    expect(() => subject.reserve()).toThrow('fill the memory');
+    expect(subject.checksum).toBe(3);
+    subject.expire({ ...command, count: 0, isFull: false }, 9, serveAll);
+    subject.reserve();
+    expect([10, 11].map((nowMs) => idStatistics(subject, 10, nowMs))).toEqual([
+      { count: 1, bytes: 56, keptMs: 9, isShortened: true },
+      { count: 1, bytes: 56, keptMs: 10, isShortened: false },
+    ]);
+  }
+});
+
+it('the receipts of a shard move in lines, with their memory', () => {
+  const [source, target, shard] = [new Receipts(), new Receipts(), shardOfAddress('m/k')];
+  const moved = [receiptOf('a'), receiptOf('b', { unknownType: 'x' }), receiptOf('c')];
+  for (const receipt of [...moved, receiptOf('a', { address: 'm/stays' })]) source.add(receipt);
+  source.texts.add(receiptOf('old'));
+  onTestFinished(overrideLimits({ bytesPerLine: 1 }));
+  target.adopt(restored(Array.from(source.linesOfShard(shard), (line) => line())));
+  expect(moved.map(({ id }) => target.get('m/k', id))).toEqual(moved);
+  expect([target.count, target.bytes]).toEqual([3, source.bytesOfShards(shard, shard)]);
+  source.dropShards((other) => other === shard);
+  expect([source.count, source.bytes, source.get('m/k', 'a')]).toEqual([1, 56, undefined]);
+});
+
+it.each([{}, { ids: [256, ''] }, { ids: [-1, ''] }, { ids: [0, 1] }, { receipt: { id: 'a' } }])(
+  'the line %j is no receipt',
+  (line) => {
+    expect(new Receipts().restore(line)).toBe(false);
+  },
+);
+
+it('expiry frees the buffers of a queue, except in a view', () => {
+  const queue = new ReceiptQueue();
+  for (let n = 0; n < 200; n++) queue.push(encodeReceipt(hashOfId('m/k', `${n}`), receiptOf('')));
+  expect([queue.compact(), queue.freeze().length]).toEqual([0, 1]);
+  for (let n = 0; n < 199; n++) queue.shift();
+  expect([new ReceiptQueue(queue).compact(), queue.compact()]).toEqual([0, plainRecordBytes]);
+  expect(queue.allocatedBytes).toBeLessThan(queue.bytes + 400);
+  expect(queue.find(hashOfId('m/k', '199'))).toBeDefined();
+});
+
+it.each([
+  [9.99, 60, undefined],
+  [10, 60, true],
+  [69.99, 60, true],
+  [70, 60, undefined],
+  [10, 10, undefined],
+])(
+  'in a shortage, ids of %d minutes with a retention of %i expire early: %s',
+  (age, kept, isEarly) => {
+    const memory = { usedBytes: 1_000, leastFreeBytes: 0 };
+    expect(
+      nextExpiry({ bytes: 500, count: 9, shortage: {} }, age * 60_000, kept * 60_000, memory)
+        ?.isEarly,
+    ).toBe(isEarly);
+  },
+);
+
+describe('the task that expires ids', () => {
+  function lead(ageMs: number, leastFreeBytes = 1e9, rules?: number) {
+    const [store, leader, onEarlyExpiry] = [emptyStore(rules), scriptedLeader(), vi.fn()];
+    const memory = { usedBytes: 200, leastFreeBytes };
+    for (const id of 'ab') store.receipts.add(receiptOf(id));
+    leader.clock.wallAheadMs = ageMs;
+    const task = new IdExpiry({
+      ...leader,
+      idKeptMs: 3_600_000,
+      getStore: () => store,
+      getMemory: () => memory,
+      onEarlyExpiry,
+    });
+    const commit = (): void => {
+      store.receipts.expire(leader.pending[0], leader.clock.wallMs(), serveAll);
+      task.reconcile();
+      leader.end();
+    };
+    return { ...leader, task, receipts: store.receipts, commit, onEarlyExpiry };
+  }
+
+  it('waits for the retention, works off a backlog at once, and then rests', () => {
+    onTestFinished(overrideLimits({ expiredPerEntryMax: 1 }));
+    const { clock, pending, commit, receipts, onEarlyExpiry } = lead(3_598_000);
+    clock.advance(1_999);
+    expect(pending).toEqual([]);
+    clock.advance(1);
+    for (let n = 0; n < 2; n++) commit();
+    expect([receipts.count, pending, clock.timers, onEarlyExpiry.mock.calls]).toEqual([
+      0,
+      [],
+      0,
+      [],
+    ]);
+  });
+
+  it('warns of early expiry once in ten minutes, and ends a refusal after the last id', () => {
+    const { clock, end, commit, receipts, onEarlyExpiry } = lead(600_000, -100);
+    for (const ms of [1_000, 599_000, 1_000]) {
+      end(false);
+      clock.stall(ms);
+      clock.wake();
+    }
+    commit();
+    expect([onEarlyExpiry.mock.calls, receipts.count, receipts.shortage.isFull]).toEqual([
+      [[601_000], [1_201_000]],
+      0,
+      true,
+    ]);
+    clock.advance(1_000);
+    commit();
+    expect([receipts.shortage.isFull, clock.timers]).toEqual([undefined, 0]);
+  });
+
+  it.each([0, 1_000])('does nothing after a stop at %i ms, or below feature level 7', (ms) => {
+    const { clock, task, end, pending } = lead(1e7);
+    clock.advance(ms);
+    task.stop();
+    end();
+    expect([clock.timers, pending, lead(1e7, 1e9, 6).clock.timers]).toEqual([0, [], 0]);
+  });
 });

@@ -57,3 +57,25 @@ it('a view drops the expired receipts that its base would drop, and leaves the b
   const idsIn = (receipts: TextReceipts) => ['old', 'new'].filter((id) => receipts.get('m/k', id));
   expect([idsIn(view), idsIn(base)]).toEqual([['new'], ['old', 'new']]);
 });
+
+it('the receipt with most outcomes counts, or else the later one, and outlives the other', () => {
+  const receipts = new TextReceipts();
+  for (const [index, count] of [2, 2, 1].entries())
+    receipts.add({
+      address: 'm/k',
+      id: 'i',
+      at: 0,
+      index,
+      outcomes: Array(count).fill({ handled: true }),
+    });
+  receipts.shift();
+  expect([receipts.get('m/k', 'i')?.index, new TextReceipts(receipts).bytes]).toEqual([1, 464]);
+});
+
+it('an entry drops at most 64 receipts, as in earlier releases', () => {
+  const receipts = new TextReceipts();
+  for (let n = 0; n < 66; n++)
+    receipts.add({ address: 'm/k', id: `${n}`, at: 0, index: n, outcomes: [] });
+  receipts.reserve(keptMsMax);
+  expect(Array.from(receipts.freeze(), ({ index }) => index)).toEqual([64, 65]);
+});

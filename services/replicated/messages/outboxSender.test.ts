@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import type { NumberedMessage, Watermark } from '../state/outbox.js';
+import { createMessage } from '../state/outbox.js';
+import { shardOfAddress } from '../state/shardMapping.js';
+import { emptyStore, scriptedLeader } from '../testSupport/stores.fixture.js';
+import { OutboxSender } from './outboxSender.js';
+
+/** The sender's group owns only `m/a`. `remote` stands for all other groups. */
+function lead(receivers: string, pauseMs = 0) {
+  const [store, leader, remote] = [emptyStore(), scriptedLeader(), scriptedLeader()];
+  store.setServed((shard) => shard === shardOfAddress('m/a'));
+  for (const to of receivers) store.outbox.add(createMessage('m/a', `m/${to}`, 0), 0);
+  const sender = new OutboxSender(
+    leader.leaderContext,
+    () => store,
+    remote.leaderContext.propose,
+    () => pauseMs,
+  );
+  leader.clock.settle();
+  const add = (to: string, fields: object = {}): void => {
+    store.outbox.add({ ...createMessage('m/a', to, 0), ...fields }, 0);
+    sender.reconcile();
+    leader.clock.settle();
+  };
+  const commit = (): number[] => {
+    for (const watermark of leader.pending[0].watermarks) store.outbox.confirm(watermark);
+    return leader.end().watermarks.map(([, , number]: Watermark) => number);
+  };
+  const inFlight = () =>
+    remote.pending.map(({ messages }) => messages.map(({ number }: NumberedMessage) => number));
+  return { ...leader, sender, remote, add, commit, inFlight };
+}
+
+it('each shard gets one batch at a time, and confirmations share entries', () => {
+  const { remote, add, commit, inFlight, pending } = lead('bbcd');
+  add('m/b', { create: false });
+  add('m/e', { from: 'm/moving' });
+  expect(inFlight()).toEqual([[1, 2], [3], [4]]);
+  for (let n = 0; n < 3; n++) expect(remote.end()).toMatchObject({ kind: 'deliver', release: 1 });
+  expect([commit(), commit(), pending, inFlight()]).toEqual([[2], [3, 4], [], [[5]]]);
+  expect(remote.end().kind).toBe('deliverExtended');
+});
+
+it.each([true, false])(
+  'an unconfirmed batch is resent after a pause; it has arrived: %s',
+  (hasArrived) => {
+    const { remote, end, clock, inFlight } = lead('b');
+    remote.end(hasArrived);
+    expect(end(false)?.kind).toBe(hasArrived ? 'delivered' : undefined);
+    clock.advance(99);
+    expect(inFlight()).toEqual([]);
+    clock.advance(1);
+    expect(inFlight()).toEqual([[1]]);
+  },
+);
+
+it('messages within the group get one flush at a time, with the requested pause', () => {
+  const { add, end, clock, pending, inFlight } = lead('a', 10);
+  add('m/a');
+  end();
+  clock.advance(9);
+  expect(pending).toEqual([]);
+  clock.advance(1);
+  expect([pending, inFlight()]).toEqual([[{ kind: 'flush' }], []]);
+});
+
+it('a former leader sends, confirms and retries nothing', () => {
+  const { sender, remote, add, clock, pending, inFlight } = lead('bc');
+  sender.stop();
+  for (const isApplied of [true, false]) remote.end(isApplied);
+  add('m/d');
+  expect([pending, inFlight(), clock.timers]).toEqual([[], [], 0]);
+});
