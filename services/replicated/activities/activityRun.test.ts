@@ -2,10 +2,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyActorLogic, fromCallback, fromPromise } from 'xstate';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { pack } from '../packing/pack.js';
 import { newestRules } from '../semanticsVersions.js';
 import { emptyStore, putActivity, scriptedLeader } from '../testSupport/stores.fixture.js';
+import { abortMessages } from './abortReason.js';
 import { activity, activityDefinitionOf } from './activity.js';
 import { ActivityRun, describeThrown, type OfferedAttempt } from './activityRun.js';
+import { logStrayRejections, runDetached } from './nodeActivityScope.js';
 import type { SystemCommand } from './systemCommand.js';
 
 /** Starts an attempt whose proposals never commit. */
@@ -222,4 +225,76 @@ it.each([
   [1n, 'unknown'],
 ])('the thrown value %o reads %s', (thrown, message) => {
   expect(describeThrown(thrown)).toEqual({ name: 'Error', message });
+});
+
+it.each([
+  [{ output: 1 }, []],
+  [{ error: 'no' }, ['no']],
+  [undefined, [abortMessages.ACTIVITY_CANCELLED]],
+])(
+  'the span of an attempt with the outcome %j ends once, with the errors %j',
+  (outcome, messages) => {
+    const [key, span] = [
+      Symbol.for('opentelemetry.js.api.1'),
+      { setStatus: vi.fn(), end: vi.fn() },
+    ];
+    const [before, context] = [Reflect.get(globalThis, key), { setValue: (): object => context }];
+    onTestFinished(() => void Reflect.set(globalThis, key, before));
+    Reflect.set(globalThis, key, {
+      trace: { getTracer: () => ({ startSpan: () => span }) },
+      context: { active: () => context },
+    });
+    const { run, clock, attempts } = start(retried);
+    clock.settle();
+    if (outcome) attempts[0]!.done(outcome);
+    run.stop('ACTIVITY_CANCELLED');
+    expect([
+      span.setStatus.mock.calls.map(([{ message }]) => message),
+      span.end.mock.calls,
+    ]).toEqual([messages, [[]]]);
+  },
+);
+
+it('an event without a checkpoint leaves the stored checkpoint alone', () => {
+  const { clock, attempts, proposed } = start(retried);
+  clock.settle();
+  void attempts[0]!.call.sendBack({ type: 'a' });
+  expect(Object(proposed[0]).reports).toEqual([{ kind: 'progress', event: { type: 'a' } }]);
+});
+
+it('an event for an actor in the input is packed only once', () => {
+  const [{ leaderContext, clock, pending }, event] = [
+    scriptedLeader(),
+    { type: 'a', at: new Date(1) },
+  ];
+  const claimed = putActivity(emptyStore(), 1, { claim: {}, input: { $actor: 2 } });
+  const logic = fromCallback(({ input }: any) => void input.send(event));
+  const run = new ActivityRun(leaderContext as never, claimed, logic);
+  clock.settle();
+  run.stop('ACTIVITY_CANCELLED');
+  expect(pending[0].reports).toEqual([
+    { kind: 'delivery', value: { event: pack(event, ''), to: 2 } },
+  ]);
+});
+
+it('a stray rejection is logged if a side effect has caused it, and is otherwise fatal', () => {
+  const keys = ['effectOwners', 'rejectionLog'].map((name) => Symbol.for(`raftchart.${name}`));
+  const saved = Object.fromEntries(keys.map((key) => [key, Reflect.get(globalThis, key)]));
+  const [on, count] = [
+    vi.spyOn(process, 'on').mockReturnThis(),
+    vi.spyOn(process, 'listenerCount').mockReturnValueOnce(2).mockReturnValueOnce(1),
+  ];
+  Reflect.deleteProperty(globalThis, keys[0]!);
+  onTestFinished(() => {
+    Reflect.get(globalThis, keys[0]!)?.disable();
+    Object.assign(globalThis, saved);
+    for (const spy of [on, count]) spy.mockRestore();
+  });
+  const log = vi.fn();
+  for (const each of [log, () => {}]) logStrayRejections(each);
+  const reject = () => on.mock.calls[0]![1](new Error('stray'));
+  runDetached(reject, 'the owner');
+  runDetached(() => runDetached(reject), 'an outer owner');
+  expect(reject).toThrow('stray');
+  expect(log.mock.calls).toEqual([[expect.stringContaining('the owner did not await')]]);
 });

@@ -1,5 +1,10 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { fromCallback } from 'xstate';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import {
+  burn,
+  SimulatedInterrupter,
+} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
@@ -21,6 +26,7 @@ import {
 } from './activityClaims.js';
 import type { OfferedAttempt } from './activityRun.js';
 import { ActivityRunner } from './activityRunner.js';
+import { keyOf, keysOf } from './concurrencyKeys.js';
 
 /** Returns a runner whose proposals are never applied, with two activities that wait. */
 function setUp() {
@@ -382,4 +388,85 @@ it('in a shortage of memory, preferred instances go first, and the others wait i
   memoryGuard.isBeyondReserve = false;
   clock.advance(20);
   expect([running(), clock.timers]).toEqual([[5, 2, 1, 3, 4], 0]);
+});
+
+it('a claim in the step starts its activity at once, even while another claim is in flight', () => {
+  const { set, attempts } = lead({ concurrency: { key: String, limit: 1 } });
+  set(1, { input: 'a' });
+  set(2, { ...own, input: 'b' });
+  expect(attempts.map(({ call }) => call.input)).toEqual(['b']);
+});
+
+it('a cancelled activity gives up its slot, or its place in the queue', () => {
+  const { set, running, runner, store } = lead({ concurrency: { key: String, limit: 1 } });
+  for (const number of [1, 2, 3]) set(number);
+  for (const number of [2, 1]) set(number, null);
+  expect(running()).toEqual([3]);
+  set(4, { input: 'old' });
+  runner.start(putActivity(store, 4, own));
+  expect(running()).toEqual([3]);
+});
+
+it.each([
+  [{}, 2],
+  [{ concurrency: 1 }, 1],
+  [undefined, 4],
+])('two machines with an activity %j run %i of four calls', (options, count) => {
+  onTestFinished(overrideLimits({ activitiesAtOnceMax: 1 }));
+  const { store, running } = lead(
+    options,
+    options ? {} : { logicOf: () => fromCallback(() => {}) },
+  );
+  for (const [number, address] of ['m/a', 'm/b', 'n/a', 'n/b'].entries())
+    put(store, address, { activities: [{ source: 'work', number }] });
+  expect(running()).toHaveLength(count);
+});
+
+it('the leader runs what has waited for a worker that has left', () => {
+  const { set, running, runner } = lead();
+  runner.workers.onHeartbeat(heartbeatOf('w', { concurrency: 0 }));
+  set(1);
+  expect(running()).toEqual([]);
+  runner.workers.onHeartbeat(heartbeatOf('w', { hasLeft: true }));
+  expect(running()).toEqual([1]);
+});
+
+it('the retry of a worker keeps its delay if the code switches in the same entry', () => {
+  const { set, running, server, clock } = lead();
+  set(1, remote);
+  server.code = { version: 2 };
+  set(1, { notBeforeMs: 50 });
+  expect(running()).toEqual([]);
+  clock.advance(50);
+  expect(running()).toEqual([1]);
+});
+
+it('a lower limit also holds for what has waited for a worker', () => {
+  const { set, server, runner } = lead({ workerOnly: true });
+  for (const number of [1, 2]) set(number);
+  Object.assign(server, {
+    code: { version: 2 },
+    logic: activity(async () => {}, { workerOnly: true, concurrency: 1 }),
+  });
+  runner.reconcile();
+  expect(runner.workers.waitingCount).toBe(1);
+});
+
+it('each call of a key function has the whole time limit, until one has exceeded it', () => {
+  const interrupter = Object.assign(new SimulatedInterrupter(), { onInterrupted: vi.fn() });
+  const slowKey = (ms: number): string => {
+    burn(ms);
+    return 'key';
+  };
+  const results = [400, 400, 501].map((input) =>
+    keysOf(slowKey, Array(2).fill({ source: 'work', input }), interrupter, 500),
+  );
+  expect(results).toMatchObject([['key', 'key'], ['key', 'key'], [{ code: 'ACTIVITY_KEY' }]]);
+  expect(interrupter.onInterrupted).toHaveBeenCalledOnce();
+});
+
+it('a key function that returns a rejected promise does not end the process', async () => {
+  const key = keyOf(() => Promise.reject(new Error('no')) as never, { source: 'work' });
+  await new Promise(setImmediate);
+  expect(String(key)).toContain('not a promise');
 });

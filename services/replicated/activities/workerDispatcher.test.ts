@@ -275,6 +275,7 @@ it.each([
     beat(id, heartbeat);
     holders(300);
     expect([holders(200), records()[0]!.interruptions]).toEqual([holder, after]);
+    expect('claim' in records()[0]!).toBe(holder !== '-');
   },
 );
 
@@ -329,3 +330,21 @@ it.each([
     expect([canRun(heartbeat, needed), isResponsible(heartbeat, needed)]).toEqual(expected);
   },
 );
+
+it.each([0, 2])(
+  'an activity with %i interruptions is forgotten once it is withdrawn or has ended',
+  (interruptions) => {
+    const { dispatcher, store, holders } = dispatch([{ interruptions }, {}], { w: 0 });
+    dispatcher.remove(1);
+    store.remove(store.get('m/2')!);
+    expect([holders(), dispatcher.waitingCount]).toEqual(['--', 0]);
+  },
+);
+
+it('a lost worker that returns in time keeps its attempt', () => {
+  const { dispatcher, holders, beat } = dispatch([{}], { w: 0 });
+  for (const ms of [0, 3_000, 7_000]) holders(ms);
+  expect(dispatcher.waitingCount).toBe(1);
+  beat('w');
+  expect([holders(), dispatcher.waitingCount]).toEqual(['w', 0]);
+});

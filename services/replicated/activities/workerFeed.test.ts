@@ -15,6 +15,7 @@ import {
   putActivity,
   scriptedLeader,
 } from '../testSupport/stores.fixture.js';
+import { abortCodeOf } from './abortReason.js';
 import { activity } from './activity.js';
 import type { OfferedAttempt } from './activityRun.js';
 import type { WorkerPort } from './groupWorker.js';
@@ -316,4 +317,25 @@ describe('a worker', () => {
       { id: 'unknown', running: 3, isLost: true },
     ]);
   });
+});
+
+it('an activity without an idempotency key is recognized by its number', () => {
+  const store = emptyStore();
+  const pending = putActivity(store, 1);
+  expect(
+    [1, 2].map((number) => abortCodeOf(store, 'm/1', { ...pending.activity, number })),
+  ).toEqual(['ACTIVITY_REASSIGNED', 'ACTIVITY_CANCELLED']);
+});
+
+it('a server remembers why claims have ended for a while, and not for ever', () => {
+  const store = emptyStore();
+  const feed = new WorkerFeed(() => store);
+  let number = 0;
+  const areKnown = [1, 1, 8_190, 8_192, 1].map((count) => {
+    for (let n = 0; n < count; n++)
+      store.activities.formerlyHeld.set({ number: ++number, claim } as never, 'm/k');
+    feed.reconcile();
+    return 1 in feed.read({ claimsOf: 'w', after: 0, known: [[1, 1, 0]] }).codes!;
+  });
+  expect(areKnown).toEqual([true, true, true, true, false]);
 });

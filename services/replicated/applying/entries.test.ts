@@ -8,6 +8,8 @@ import { overrideLimits } from '../../../properties/testSupport/actorSearch/limi
 import { activity } from '../activities/activity.js';
 import { HistoryRecorder, parseHistory } from '../admin/historyRecorder.js';
 import { Releases } from '../machineVersions.js';
+import { cancellationOf } from '../messages/links.js';
+import { reply } from '../messages/reply.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { Replica } from '../replica.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
@@ -33,6 +35,7 @@ const on = {
       ({ event }: any) => event.event,
     ),
   },
+  ask: { actions: reply('x'.repeat(5_000)) },
   work: '.working',
   end: '.ended',
 };
@@ -700,5 +703,188 @@ describe('a message', () => {
       changes.flatMap(({ address, rejected }) => (rejected ? address : [])),
     ]).toEqual(['failed', ['m/b', 'm/k']]);
     expect(changes.map(({ version }) => version)).toEqual([1, 2, 3, 4, 5, 6]);
+  });
+});
+
+it('the watchers of a sender hear of a rejection once, however often its return must wait', () => {
+  const { send, apply, errors, notes, changes } = setUp();
+  errors.set('note', new Error('no')).set('@undelivered', new Backpressure('full'));
+  send(tell('b'));
+  apply({ duty: 'flush' });
+  errors.clear();
+  apply({ duty: 'flush' });
+  expect([notes(), changes.map(({ rejected }) => rejected?.event.type)]).toEqual([
+    'threw',
+    [undefined, 'note', undefined],
+  ]);
+});
+
+const [long, link] = [
+  { type: 'other', text: 'x'.repeat(5_000) },
+  { kind: 'start', id: 'i' },
+];
+
+it.each<[string, object]>([
+  ['the reply to an event', { event: { type: 'ask' } }],
+  ['the reply to a list', { duty: 'send', events: [{ type: 'ask' }] }],
+  ['a sent message', { event: tell('far', long) }],
+  [
+    'a received message',
+    { duty: 'deliver', messages: [{ ...createMessage('m/far', 'm/k', long), number: 1 }] },
+  ],
+  [
+    'the failure of a child',
+    { duty: 'deliver', messages: [{ ...createMessage('m/far', 'm/c', {}), number: 1, link }] },
+  ],
+])('the budget of an entry includes %s', (_, command) => {
+  const { send, apply, store, errors } = setUp();
+  store.setServed(allShardsBut('m/far'));
+  send('other');
+  errors.set('xstate.init', new Error(long.text));
+  apply(command);
+  expect(store.work).toBeGreaterThan(5_000);
+});
+
+it('the leader learns whether a client has caused a step, and whether an id keeps its reply', () => {
+  const [{ send, sendAll, context }, steps] = [setUp(), [] as unknown[]];
+  send('other');
+  context.runner = {
+    runStep(step, compute) {
+      steps.push([context.isInEntry, context.isFromClient, Object(step).delivery.call]);
+      return compute(step);
+    },
+  };
+  sendAll([tell('k')], { id: 'i' });
+  expect(steps).toEqual([
+    [true, true, 'withId'],
+    [true, false, undefined],
+  ]);
+});
+
+it.each([
+  [{}, 'with a type'],
+  [{ type: '*' }, 'reserved'],
+])('the event %j creates no instance', (event, message) => {
+  const { send, notes } = setUp();
+  expect([send(event).error, notes()]).toEqual([expect.stringContaining(message), undefined]);
+});
+
+it('a batch gives an ignored event the version of its own instance, and takes no lists', () => {
+  const { apply } = setUp();
+  const event = { type: 'other' };
+  const commands = [
+    ...['a', 'b', 'a'].map((key) => ({ machine: 'm', key, event })),
+    { duty: 'send', events: [event, event] },
+  ];
+  expect(apply({ duty: 'batch', commands }).results).toMatchObject([
+    { version: 1 },
+    { version: 2 },
+    { version: 1 },
+    { error: expect.stringContaining('one event for each') },
+  ]);
+});
+
+it('a duplicate does not hide the end of a speculation in a timer', () => {
+  lower({ firedPerCommandMax: 0 });
+  const { sendAll, errors } = setUp();
+  const call = () => sendAll([arm('note', 0)], { id: 'i' });
+  call();
+  errors.set('note', endOfSpeculation);
+  expect(call).toThrow(endOfSpeculation);
+});
+
+it('a report that must wait is not confirmed, unlike a checkpoint that needs no more memory', () => {
+  const { apply, claim, errors } = setUpWork();
+  const save = (checkpoint: number, after: number) =>
+    apply({ duty: 'report', ...claim, after, reports: [{ kind: 'progress', checkpoint }] }).reports;
+  save(1, 0);
+  errors.set('xstate.replicated.checkpoint', new Backpressure('full'));
+  expect([save(2, 1), save(10, 2)]).toEqual([2, undefined]);
+});
+
+it('an activity keeps its trace through later steps', () => {
+  const { send, store } = setUpWork();
+  send('note', { trace: trace.replace('2', '3') });
+  expect(store.get('m/k')!.activities).toMatchObject([{ trace }]);
+});
+
+it('an erasure spares an instance that exists, and a purge needs its bound', () => {
+  const { send, apply, entry } = setUp();
+  send('other');
+  expect(['k', 'b'].map((key) => apply({ duty: 'erase', key }).exists)).toEqual([true, undefined]);
+  for (const resultsUntil of [undefined, 2]) apply({ duty: 'purge', resultsUntil });
+  expect(entry.purge.mock.calls).toEqual([[5, 2]]);
+});
+
+it('a new version drops the recent changes, and each upgrade and tick adapts instances', () => {
+  const {
+    send,
+    apply,
+    tick,
+    context,
+    parts: { upgrader },
+  } = setUp();
+  send('other');
+  upgrader.begin = () => {};
+  const spies = [vi.spyOn(context.watchers.recent, 'reset'), vi.spyOn(upgrader, 'sweep')];
+  for (const release of [1, 1, 2]) apply({ duty: 'upgrade', release });
+  tick(0);
+  expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 4]);
+});
+
+it('a message that waits for its channel causes no pause, and one that a flush has caused does', () => {
+  lower({ deliveredPerEntryMax: 1 });
+  const { send, apply, store, replica } = setUp();
+  store.outbox.add(createMessage('m/k', 'm/b', tell('c') as never), 0);
+  send(tell('b'));
+  expect(replica.flushPauseMs).toBe(0);
+  apply({ duty: 'flush' });
+  expect(replica.flushPauseMs).toBe(10);
+});
+
+describe('a child', () => {
+  it('takes the key of an expired instance, waits under backpressure, and starts once', () => {
+    lower({ firedPerCommandMax: 0 });
+    const { send, deliver, errors, entry, store } = setUp();
+    store.setServed(allShardsBut('m/far'));
+    send('end');
+    entry.at = 100;
+    errors.set('xstate.init', new Backpressure('full'));
+    expect(deliver([{ link }]).reason).toBe('overloaded');
+    errors.clear();
+    deliver([{ link }, {}, { link: { ...link, id: 'other' } }, { link, to: 'unknown/k' }]);
+    expect(store.get('m/k')).toMatchObject({
+      parent: { id: 'i' },
+      text: expect.stringContaining('["note"]'),
+    });
+    expect(store.outbox.messages().map(({ event }) => JSON.parse(event).error.message)).toEqual([
+      'm/k exists already',
+      expect.stringContaining('there is no machine'),
+    ]);
+  });
+
+  it('gets nothing from another link, and no cancellation after its end', () => {
+    const { send, deliver, history, notes } = setUp();
+    deliver([
+      { link },
+      ...['event', 'cancel', 'outcome'].map((kind) => ({ link: { kind, id: 'other' } })),
+    ]);
+    send('end');
+    expect(
+      deliver(['m/k', 'm/none'].map((to) => ({ to, link: { ...link, kind: 'cancel' } }))),
+    ).toEqual({ index: 3 });
+    expect([history(), notes('far')]).toEqual(['start event', undefined]);
+  });
+
+  it('waits for a group that lacks its machine, and can be cancelled without that machine', () => {
+    const { deliver, parts, store } = setUp();
+    expect(
+      ['m', 'new'].map(
+        (name) => deliver([{ link, to: `${name}/k`, handlers: name }], { charts: 'other' }).reason,
+      ),
+    ).toEqual([undefined, 'overloaded']);
+    store.setServed(() => false);
+    parts.outgoing.send('m/k', [cancellationOf({ address: 'removed/k', id: 'i' })]);
+    expect(parts.outgoing.take()).toMatchObject([{ to: 'removed/k' }]);
   });
 });

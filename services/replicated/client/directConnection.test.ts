@@ -146,3 +146,8 @@ describe('concurrent commands', () => {
     expect(await Promise.all(results)).toEqual([{}, 'b', expected]);
   });
 });
+
+it('a custom connection gets each command by itself', () => {
+  const { connection, clock } = scriptedConnection();
+  expect(withBatching(connection, clock)).toBe(connection);
+});

@@ -1,6 +1,6 @@
 /** Tests a client against responses that a healthy cluster rarely gives. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { replicate } from '../replicate.js';
@@ -106,6 +106,8 @@ it('a list checks its options before any request', async () => {
     await expect(machines.list(connection, options as never)).rejects.toThrow(
       Object.keys(options)[0],
     );
+  for (const method of ['list', 'count'] as const)
+    await expect(machines[method](connection, 'm' as never)).rejects.toThrow('takes an object');
   for (const limit of [1, 1_000]) void machines.list(connection, { limit });
   await settle();
   expect(pending.query).toHaveLength(2);
@@ -202,4 +204,38 @@ it('an unknown state is an error, except for a client that is tolerant or has no
   const chartless = access.actor(setUp().connection, 'm', 'k', false);
   expect(() => chartless.resolve(state).hasTag('a')).toThrow('need the statechart');
   expect(createActor(chartless, { input: {} }).getSnapshot().context).toEqual({});
+});
+
+it('an actor batches two waiting events, sends again after a pause, and ends when idle', async () => {
+  const { follow, respond, show } = setUp();
+  const [{ actor }, event] = [follow(), { type: 'a' }];
+  for (let n = 0; n < 3; n++) actor.send(event);
+  expect([await respond('execute', {}), await respond('execute', {})]).toMatchObject([
+    { event },
+    { events: [event, event] },
+  ]);
+  actor.send(event);
+  expect(await respond('execute', {})).toMatchObject({ event });
+  await show(viewOf(1, { status: 'done' }));
+  expect(actor.getSnapshot()).toMatchObject({ status: 'done', error: undefined });
+});
+
+it('a list pauses between slices of previews, and not for current states', async () => {
+  const { connection, respond, clock, settle } = setUp();
+  const newer = replicate({ m }, { version: 2 });
+  const instances = [1, 1, 1, 2, 2].map((release, n) => {
+    const stall = vi.fn().mockImplementationOnce(() => clock.stall(5));
+    return {
+      address: `m/${n}`,
+      release,
+      snapshot: Object.defineProperty({ ...viewOf(1).snapshot }, 'output', {
+        get: stall,
+        enumerable: true,
+      }),
+    };
+  });
+  const page = newer.list(connection);
+  await respond('query', { shards, instances });
+  await settle();
+  expect([(await page).instances.length, clock.scheduled]).toEqual([5, 1]);
 });

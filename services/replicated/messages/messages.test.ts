@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { assign, enqueueActions, setup } from 'xstate';
+import { inSandbox } from '../sandbox/sandbox.js';
+import { parseAddress } from '../state/instance.js';
 import { messageLimits } from '../state/outbox.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { createLink } from './links.js';
 import { sendToInstance } from './sendToInstance.js';
 
 type PeerEvent =
@@ -110,3 +113,19 @@ describe('a message', () => {
     expect(received('b', restored)).toMatchObject([{ number: 1 }, { number: 2 }, { number: 3 }]);
   });
 });
+
+it.each([
+  [200, undefined, 217],
+  [201, undefined, 16],
+  [1, 1_024, 1_024],
+])(
+  'a parent with a key of %i characters, which asks for %s, has a child with %i',
+  (parentLength, given, length) => {
+    const definition = { machine: 'c', key: given === undefined ? undefined : 'k'.repeat(given) };
+    const invocation = { parentAddress: `p/${'k'.repeat(parentLength)}`, actorNumber: 1, input: 0 };
+    const { address } = inSandbox({ at: 0, seed: 0 }, 'p', () =>
+      createLink(definition, invocation),
+    );
+    expect(parseAddress(address).key).toHaveLength(length);
+  },
+);

@@ -287,7 +287,7 @@ describe('the gate before entry 2', () => {
     expect(evaluator.dropBefore).toHaveBeenCalledWith(2);
   });
 
-  it.each([[[{}]], [[command, undefined, command]], [[]]])(
+  it.each([[[{}]], [[command, undefined]], [[]]])(
     'has no results for the unexpected calls %j, or for a later entry',
     (calls) => {
       const { gate, seal, run } = setUp();

@@ -9,15 +9,9 @@ import {
   stateJson,
 } from '../testSupport/stores.fixture.js';
 import type { Instance, Timer } from './instance.js';
-import {
-  checkpointOf,
-  conditionOf,
-  formatDigest,
-  payloadDigestOf,
-  withLargeMark,
-} from './instance.js';
+import { checkpointOf, formatDigest, payloadDigestOf, withLargeMark } from './instance.js';
 import { bytesOf, roughBytesOf } from './instanceBytes.js';
-import { InstanceStore, TimerQueue } from './instanceStore.js';
+import { InstanceStore, InstanceTable, TimerQueue } from './instanceStore.js';
 import { pageIndexOf } from './shardMapping.js';
 
 function instance(address: string, timers: readonly Timer[]): Instance {
@@ -133,9 +127,11 @@ it('the indexes and sums of a store depend only on its current instances', () =>
         .flatMap(({ timers }) => timers)
         .sort((a, b) => a.dueMs - b.dueMs || a.number - b.number),
       addresses: [...model.keys()].sort(),
-      conditions: ['failed', 'retrying', 'paused'].map((name) =>
-        all.flatMap((each) => (conditionOf(each) === name ? each.address : [])).sort(),
-      ),
+      conditions: [
+        all.filter((each) => each.failure),
+        live.filter((each) => !each.failure && each.activities[0]?.failures),
+        all.filter((each) => each.pause),
+      ].map((list) => list.map((each) => each.address).sort()),
     });
   }
 });
@@ -259,4 +255,17 @@ it('digests never change, because stored snapshots and other releases have them'
     'f9111bcae5bbca5a',
   ]);
   expect(['m/k', 'order/€'].map(pageIndexOf)).toEqual([3_522, 3_099]);
+});
+
+it('a table has readers only while a snapshot reads it', () => {
+  const table = new InstanceTable();
+  table.put(put(emptyStore(), 'm/k'));
+  expect([
+    Array.from(table.freeze().instances(), () => table.hasReaders),
+    table.hasReaders,
+  ]).toEqual([[true], false]);
+});
+
+it('actor systems begin with rules 4', () => {
+  expect([3, 4].map((rules) => emptyStore(rules).hasActorSystems)).toEqual([false, true]);
 });

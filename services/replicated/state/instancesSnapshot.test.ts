@@ -164,6 +164,15 @@ describe('a damaged snapshot', () => {
       text.replace('"formatVersion":1', '"formatVersion":4'),
       'a newer release',
     ],
+    ['with an invalid id', text.replace('"dueMs"', '"id":1,"dueMs"'), 'is not a valid instance'],
+    [
+      'with an invalid claim',
+      text.replace(
+        '"timers"',
+        '"activities":[{"id":"","source":"","number":1,"claim":{}}],"timers"',
+      ),
+      'is not a valid instance',
+    ],
     ['of something else', '{"format":"kv"}\n', 'it is not a snapshot of instances'],
     ['that is not JSON', 'KV\n', 'KV is not valid JSON'],
     [

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { readText, type StoredText, TextSegments } from './textSegments.js';
+import { readText, type StoredText, TextSegments, utf8Of } from './textSegments.js';
 
 it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('keeps %j', (text) => {
   const segments = new TextSegments();
@@ -21,4 +21,14 @@ it('counts bytes exactly, bounds its gaps, and never changes a text, even a rele
   }
   expect(segments.liveBytes).toBe(live.reduce((sum, it) => sum + all.get(it)!.length, 0));
   expect([...all].filter(([stored, text]) => readText(stored) !== text).length).toBe(0);
+});
+
+it('a released text that a snapshot still needs stays outside the heap', () => {
+  const segments = new TextSegments();
+  const lengths = [true, false].map((staysInUse) => {
+    const stored = segments.add('€');
+    segments.release(stored, staysInUse);
+    return utf8Of(stored)?.length;
+  });
+  expect([lengths, segments.gapBytes]).toEqual([[3, undefined], 6]);
 });

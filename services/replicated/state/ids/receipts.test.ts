@@ -311,3 +311,31 @@ describe('the task that expires ids', () => {
     expect([clock.timers, pending, lead(1e7, 1e9, 6).clock.timers]).toEqual([0, [], 0]);
   });
 });
+
+it('receipts of equal age expire by shard, and snapshots do not depend on their arrival', () => {
+  const addresses = ['m/a', 'm/b', 'm/c'].sort((a, b) => shardOfAddress(a) - shardOfAddress(b));
+  const [all, rest] = [addresses.toReversed(), addresses.slice(1)].map((list) => {
+    const receipts = new Receipts();
+    for (const address of list) receipts.add(receiptOf('i', { address }));
+    return receipts;
+  });
+  all!.expire({ kind: 'expireIds', keptMs: 0, count: 1 }, 0, serveAll);
+  expect([...all!.freeze()]).toEqual([...rest!.freeze()]);
+  expect([...all!.freeze()]).toHaveLength(2);
+});
+
+it('an erasure keeps an id of an earlier release, and an expiry compacts its queue', () => {
+  const [receipts, compact] = [new Receipts(), vi.spyOn(ReceiptQueue.prototype, 'compact')];
+  onTestFinished(() => compact.mockRestore());
+  receipts.texts.add(receiptOf('old'));
+  receipts.erase('m/k');
+  expire(receipts, -1);
+  expect([receipts.get('m/k', 'old'), compact.mock.calls]).toEqual([receiptOf('old'), [[]]]);
+});
+
+it('many short records fit behind a long one', () => {
+  const receipts = new Receipts();
+  receipts.add(receiptOf('long', { unknownType: 'x'.repeat(10_000) }));
+  for (let n = 0; n < 30; n++) receipts.add(receiptOf(`${n}`));
+  expect(['29', '30'].map((id) => receipts.get('m/k', id))).toEqual([receiptOf('29'), undefined]);
+});
