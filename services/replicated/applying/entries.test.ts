@@ -62,11 +62,11 @@ const tell = (to: string, event: string | object = 'note') => ({
 const lower = (overrides: LimitOverrides): void => onTestFinished(overrideLimits(overrides));
 const trace = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
 
-function setUp() {
+function setUp(rules: number = newestRules) {
   const replica = new Replica({ releases });
   const { context } = replica;
   const store = Object.assign(context.store, {
-    rules: newestRules,
+    rules,
     charts: chartsWith({ handlers: { note: 'h' } }),
   });
   /** By the type of its event, what a step throws instead of running. */
@@ -706,18 +706,28 @@ describe('a message', () => {
   });
 });
 
-it('the watchers of a sender hear of a rejection once, however often its return must wait', () => {
-  const { send, apply, errors, notes, changes } = setUp();
-  errors.set('note', new Error('no')).set('@undelivered', new Backpressure('full'));
-  send(tell('b'));
-  apply({ duty: 'flush' });
-  errors.clear();
-  apply({ duty: 'flush' });
-  expect([notes(), changes.map(({ rejected }) => rejected?.event.type)]).toEqual([
-    'threw',
-    [undefined, 'note', undefined],
-  ]);
-});
+it.each([
+  [6, undefined, 'note note note change'],
+  [newestRules, undefined, 'note change'],
+  [newestRules, new Error('no'), 'note @undelivered'],
+])(
+  'under rules %i, a bounce that waits twice and then throws %s shows watchers "%s"',
+  (rules, error, seen) => {
+    const { send, apply, errors, changes } = setUp(rules);
+    errors.set('note', new Error('no')).set('@undelivered', new Backpressure('full'));
+    send(tell('b'));
+    apply({ duty: 'flush' });
+    errors.clear();
+    if (error) errors.set('@undelivered', error);
+    apply({ duty: 'flush' });
+    expect(
+      changes
+        .slice(1)
+        .map(({ rejected }) => rejected?.event.type ?? 'change')
+        .join(' '),
+    ).toBe(seen);
+  },
+);
 
 const [long, link] = [
   { type: 'other', text: 'x'.repeat(5_000) },

@@ -34,6 +34,8 @@ interface EventSource {
   readonly cause: HistoryCause;
   /** The name of the activity whose progress the event is. */
   readonly sender?: string;
+  /** Called before the result or the failure is stored, unless the leader lets the step wait. */
+  readonly onAdmitted?: (() => void) | undefined;
   /** Fails the instance instead of running the step. `retry` then delivers the event. */
   readonly error?: Error | undefined;
 }
@@ -118,10 +120,13 @@ export class InstanceSteps {
   applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): boolean {
     const { number, activity, cause } = source;
     const [{ address }, { event }, writer] = [instance, delivery, this.#writer];
+    let { onAdmitted } = source;
     try {
       if (source.error !== undefined) throw source.error;
       const step = this.#stepOf(instance, delivery, seedOf(-number, address));
       const draft = this.context.runner.runStep(step, this.context.code.compute) as Draft;
+      onAdmitted?.();
+      onAdmitted = undefined;
       if (!draft.isChanged) writer.update(instance);
       writer.store(draft);
       writer.trace(address, cause, event, draft);
@@ -137,6 +142,7 @@ export class InstanceSteps {
       if (thrown instanceof CannotApply) throw thrown;
       if (thrown instanceof StepTimeout) this.chargeTimeout();
       if (this.mustWait(thrown)) return false;
+      onAdmitted?.();
       const error = asError(thrown);
       writer.trace(address, cause, event, error);
       writer.fail(instance, { delivery, error, activity });

@@ -22,7 +22,7 @@ import {
   watermarksOf,
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
-import { type Draft, madeBy } from '../stepResult.js';
+import { type Delivery, type Draft, madeBy } from '../stepResult.js';
 import { inboxEvent } from '../stepRunner.js';
 import { endLink, startChild } from './linkDelivery.js';
 import type { ReturnReason } from './outgoingMessages.js';
@@ -282,7 +282,6 @@ export class MessageDelivery {
     const { context, timers, steps, writer } = this.parts;
     const { store } = context;
     const { to: address, senders = [] } = message;
-    // Check for capacity first, because watchers must hear of the rejection only once.
     // The end of a link does not wait, because outcomes may be what fills the outbox.
     const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
     if (isFull && message.link === undefined) return false;
@@ -301,8 +300,9 @@ export class MessageDelivery {
     const bounce = JSON.parse(message.event) as Record<keyof UndeliveredEvent, string>;
     const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
     const rejection = new Rejection(rejectionReasons[bounce.reason as ReturnReason], problem);
-    if (instance !== undefined) writer.reportRejection(address, bounce.event, rejection);
+    const report = (): void => writer.reportRejection(address, bounce.event, rejection);
     if (instance === undefined || parseState(instance.text).status !== 'active') {
+      if (instance !== undefined) report();
       const error = new Error(`${problem}, and its sender ${address} has ended`);
       const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
       context.observer?.onDeadLetter(address, Object.assign(error, fields));
@@ -310,12 +310,14 @@ export class MessageDelivery {
     }
     const [to, ...ancestors] = senders;
     const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
-    const source = { number: store.version, cause: 'message' } as const;
-    return steps.applyInternalEvent(
-      instance,
-      madeBy(message.release, { event: bounce, ...route }),
-      source,
-    );
+    return this.applyBounce(instance, madeBy(message.release, { event: bounce, ...route }), report);
+  }
+
+  /** The step may wait for memory many times, but watchers must hear of the rejection only once. */
+  protected applyBounce(sender: Instance, delivery: Delivery, report?: () => void): boolean {
+    const { context, steps } = this.parts;
+    const source = { number: context.store.version, cause: 'message', onAdmitted: report } as const;
+    return steps.applyInternalEvent(sender, delivery, source);
   }
 }
 

@@ -187,6 +187,16 @@ class LegacyDelivery extends MessageDelivery {
     if (this.#isReliable) super.returnIgnored(message, draft);
   }
 
+  /** Each try reports the rejection, which takes a version. */
+  protected override applyBounce(
+    sender: Instance,
+    delivery: Delivery,
+    report: () => void,
+  ): boolean {
+    report();
+    return super.applyBounce(sender, delivery);
+  }
+
   /** Only an active root actor receives a bounce. */
   protected override deliverNotice(message: Message, heldSinceMs?: number): boolean {
     if (this.#isReliable) return super.deliverNotice(message, heldSinceMs);
