@@ -9,6 +9,7 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';
 import {
+  allShardsBut,
   emptyStore,
   heartbeatOf,
   put,
@@ -27,6 +28,7 @@ import {
 import type { OfferedAttempt } from './activityRun.js';
 import { ActivityRunner } from './activityRunner.js';
 import { keyOf, keysOf } from './concurrencyKeys.js';
+import { Lane } from './lane.js';
 
 /** Returns a runner whose proposals are never applied, with two activities that wait. */
 function setUp() {
@@ -469,4 +471,33 @@ it('a key function that returns a rejected promise does not end the process', as
   const key = keyOf(() => Promise.reject(new Error('no')) as never, { source: 'work' });
   await new Promise(setImmediate);
   expect(String(key)).toContain('not a promise');
+});
+
+it('a removed task neither waits in its lane nor blocks it, and brings no key from another', () => {
+  const lane = new Lane(activity(async () => {}, { concurrency: { key: String, limit: 1 } }));
+  const task = { key: new Error('of other code') };
+  lane.add(task);
+  lane.enqueue(task);
+  lane.remove(task);
+  expect([task.key, lane.waiting.size, lane.hasRoom]).toEqual([undefined, 0, true]);
+});
+
+it('an attempt that the leader has taken back from the workers is its own', () => {
+  const { set, runner, store, running } = lead({ workerOnly: true });
+  set(1);
+  runner.start(putActivity(store, 1, own));
+  expect(runner.isBusy).toBe(true);
+  runner.stop();
+  runner.start(putActivity(store, 2, own));
+  expect(running()).toEqual([]);
+});
+
+it('keys do not wait for the migration of a shard that is moving away', () => {
+  const { set, server, store, pending } = lead({ concurrency: { key: String, limit: 1 } });
+  const payloads = new Map([['m', { actors: { work: { input: String } } }]]);
+  Object.assign(server, { code: { version: 2, payloads } });
+  store.upgradedFrom = 1;
+  store.setServed(allShardsBut('m/1'));
+  set(1);
+  expect(pending).toHaveLength(1);
 });

@@ -307,7 +307,7 @@ it('the first heartbeat after a deploy makes the leader check who is responsible
   const { beat, store, onWorkersChanged } = dispatch([]);
   for (const count of [1, 2]) {
     store.charts = chartsWith();
-    for (let n = 0; n < 2; n++) beat('w');
+    for (let n = 0; n < 3; n++) beat('w');
     expect(onWorkersChanged).toHaveBeenCalledTimes(count);
   }
 });

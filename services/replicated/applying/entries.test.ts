@@ -10,10 +10,11 @@ import { HistoryRecorder, parseHistory } from '../admin/historyRecorder.js';
 import { Releases } from '../machineVersions.js';
 import { cancellationOf } from '../messages/links.js';
 import { reply } from '../messages/reply.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
+import { messageType, sendToInstance } from '../messages/sendToInstance.js';
 import { Replica } from '../replica.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
 import { firesAtMs } from '../state/instance.js';
+import { workOf } from '../state/instanceStore.js';
 import { createMessage, watermarksOf } from '../state/outbox.js';
 import { Backpressure, endOfSpeculation, inboxEvent, StepTimeout } from '../stepRunner.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
@@ -897,4 +898,46 @@ describe('a child', () => {
     parts.outgoing.send('m/k', [cancellationOf({ address: 'removed/k', id: 'i' })]);
     expect(parts.outgoing.take()).toMatchObject([{ to: 'removed/k' }]);
   });
+});
+
+it('an entry is charged for reading and for writing, and ends exactly at its budget', () => {
+  const { send, store, context, tick } = setUp();
+  send('other');
+  tick(0);
+  const workPerEntryMax = 2 * workOf(store.get('m/k')!) + '"note"'.length;
+  lower({ workPerEntryMax });
+  send('note');
+  expect([store.work, context.isOverBudget]).toEqual([workPerEntryMax, true]);
+});
+
+it('a timer at the very end of a hold is held too, as in earlier releases', () => {
+  const { send, tick, errors, store } = setUp();
+  for (const ms of [500, 0]) send(arm('note', ms));
+  errors.set('note', new Backpressure('wait'));
+  tick(0);
+  expect(store.get('m/k')!.timers).toMatchObject([{ heldUntilMs: 500 }, { heldUntilMs: 500 }]);
+});
+
+it('a message finds a renamed machine, and a higher outbox limit ends with its step', () => {
+  lower({ outboxLengthMax: 0, reservedLengthPerShard: 0 });
+  const { store, parts } = setUp();
+  store.charts = chartsWith({ publicName: 'new' });
+  const send = () =>
+    parts.outgoing.send('m/k', [
+      { type: messageType, machine: 'new', key: 'b', event: { type: 'a' } },
+    ]);
+  parts.outgoing.withOutboxLimit(Infinity, send);
+  expect(parts.outgoing.take()).toMatchObject([{ to: 'm/b' }]);
+  expect(send).toThrow(Backpressure);
+});
+
+it('a bounce whose step cannot be stored is published once', () => {
+  const { send, parts, changes, deliver } = setUp();
+  send('other');
+  parts.writer.store = () => JSON.parse('');
+  deliver([{ isBounce: true, event: '{"type":"@undelivered","event":{"type":"note"}}' }]);
+  expect(changes.flatMap(({ rejected }) => rejected?.event.type ?? [])).toEqual([
+    'note',
+    '@undelivered',
+  ]);
 });

@@ -44,6 +44,15 @@ it('a cluster without batches gets the events one by one', async () => {
   expect([batches, rejected]).toEqual([['a', 'b', 'c'], []]);
 });
 
+it('a single event that the cluster does not support is rejected', async () => {
+  const { queue, rejected } = setUp(() => {
+    throw new Error('there is no such duty: send');
+  });
+  queue.send({ type: 'a' });
+  await new Promise(setImmediate);
+  expect(rejected).toEqual(['a']);
+});
+
 it('a rejected start is reported', async () => {
   const { queue, rejected, idle } = setUp(() => {
     throw new Error('bad input');

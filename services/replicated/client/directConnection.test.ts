@@ -116,6 +116,14 @@ describe('concurrent commands', () => {
     },
   );
 
+  it('do not join one that can be aborted', async () => {
+    const { send, sent, settle } = await setUp();
+    for (const key of 'abc')
+      void send(key, {}, key === 'b' ? { signal: new AbortController().signal } : {});
+    await settle();
+    expect(sent()).toBe('a b c');
+  });
+
   it.each([
     ['RAFT_APPLY_THREW', true],
     ['RAFT_TOO_LARGE', true],

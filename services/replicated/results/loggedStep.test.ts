@@ -84,3 +84,15 @@ it('a result may have exactly the limit, in bytes of UTF-8', () => {
   onTestFinished(overrideLimits({ resultBytesMax: record('').bytes + 300 }));
   expect([100, 101].map((count) => record('€'.repeat(count)).hasThrown)).toEqual([false, true]);
 });
+
+it('the leader keeps a copy of what its machine may still change', () => {
+  const timer = { ...added };
+  const { value } = recordStep(step, { hasThrown: false, value: draftWith({ timers: [timer] }) });
+  timer.event = 'changed';
+  expect(value).toMatchObject({ timers: [added] });
+});
+
+it('the error of an activity keeps its own fields', () => {
+  const cause = Object.assign(new TypeError('inner'), { status: 7 });
+  expect(viaLog(new UnhandledActivityError('outer', { cause }), true).cause).toStrictEqual(cause);
+});

@@ -78,6 +78,12 @@ it.each<[string, object, object]>([
   },
 );
 
+it('a wrong start has the text by which clients recognize it', () => {
+  expect(() => parseSystemCommand({ duty: 'send', events: [], start: 1 })).toThrow(
+    'start must be an object',
+  );
+});
+
 it('a key has 1 to 1,024 characters', () => {
   const resolve = (length: number) =>
     resolveAddress({ machine: 'm', key: 'k'.repeat(length) }, new Map([['m', 1]]));

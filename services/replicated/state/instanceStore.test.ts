@@ -254,6 +254,10 @@ it('digests never change, because stored snapshots and other releases have them'
     '80412b9efe6bc6b1',
     'f9111bcae5bbca5a',
   ]);
+  const hashesAfter = ['a', 'b'].map(
+    (letter) => [letter.repeat(9), 'short'].map((text) => textHashOf({ text } as Instance))[1],
+  );
+  expect(hashesAfter[0]).toBe(hashesAfter[1]);
   expect(['m/k', 'order/€'].map(pageIndexOf)).toEqual([3_522, 3_099]);
 });
 

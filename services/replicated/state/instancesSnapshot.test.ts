@@ -4,7 +4,13 @@ import { assign, createMachine, raise } from 'xstate';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { Instances } from '../instances.js';
 import { replicate } from '../replicate.js';
-import { chartsWith, put, putActivity, stateJson } from '../testSupport/stores.fixture.js';
+import {
+  chartsWith,
+  emptyStore,
+  put,
+  putActivity,
+  stateJson,
+} from '../testSupport/stores.fixture.js';
 import { IdleInstance, recentLengthMax } from './idleInstances.js';
 import { checkpointOf } from './instance.js';
 import { InstanceStore } from './instanceStore.js';
@@ -306,3 +312,14 @@ it.each([
     expect(() => reader.finish()).toThrow('is finished');
   },
 );
+
+it('idle states of any length share a chunk', () => {
+  const chunks = [0, Infinity].map((lengthMax) => {
+    const store = emptyStore();
+    store.idle.lengthMax = lengthMax;
+    for (const length of [200, 2_000, 5_000])
+      put(store, `m/${length}`, { text: stateJson('€'.repeat(length)) });
+    return Buffer.concat([...writeInstancesSnapshot(store.freeze())]).toString();
+  });
+  expect(chunks[0]).toBe(chunks[1]);
+});

@@ -63,6 +63,10 @@ it('a chart inherits the conversions of its own machine, up to its version', () 
   expect([charts.hasConversions, chartsWith().hasConversions]).toEqual([true, false]);
 });
 
+it('charts know the stored name of a renamed machine', () => {
+  expect(chartsWith({ publicName: 'new' }).storedNames.get('new')).toBe('m');
+});
+
 it('charts have links if a nested or an earlier chart has one', () => {
   const skeleton = { config: {}, actors: { inner: { config: {}, actors: {}, links: ['child'] } } };
   expect([chartsWith().hasLinks, chartsWith({ skeleton }).with(setOf('b')).hasLinks]).toEqual([

@@ -8,7 +8,7 @@ import { mixBits } from '../instance.js';
 import { shardOfAddress } from '../shardMapping.js';
 import { IdExpiry, idStatistics, nextExpiry } from './idExpiry.js';
 import { hashOfId } from './idHash.js';
-import { ReceiptQueue } from './receiptQueue.js';
+import { ReceiptQueue, segmentBytesMax } from './receiptQueue.js';
 import { encodeReceipt, plainRecordBytes, type Receipt, viewOf } from './receiptRecord.js';
 import { Receipts, receiptLimits } from './receipts.js';
 
@@ -329,6 +329,7 @@ it('an erasure keeps an id of an earlier release, and an expiry compacts its que
   onTestFinished(() => compact.mockRestore());
   receipts.texts.add(receiptOf('old'));
   receipts.erase('m/k');
+  expect(receipts.texts.count).toBe(0);
   expire(receipts, -1);
   expect([receipts.get('m/k', 'old'), compact.mock.calls]).toEqual([receiptOf('old'), [[]]]);
 });
@@ -338,4 +339,14 @@ it('many short records fit behind a long one', () => {
   receipts.add(receiptOf('long', { unknownType: 'x'.repeat(10_000) }));
   for (let n = 0; n < 30; n++) receipts.add(receiptOf(`${n}`));
   expect(['29', '30'].map((id) => receipts.get('m/k', id))).toEqual([receiptOf('29'), undefined]);
+});
+
+it('a restore goes on behind a record that needs a segment of its own', () => {
+  const all = [segmentBytesMax / 2, 1].map((length) =>
+    receiptOf(`${length}`, { unknownType: 'x'.repeat(length) }),
+  );
+  const receipts = new Receipts();
+  for (const receipt of all) receipts.add(receipt);
+  const twin = restored(receipts.freeze());
+  expect([twin.count, twin.bytes, twin.get('m/k', '1')]).toEqual([2, receipts.bytes, all[1]]);
 });
