@@ -363,10 +363,9 @@ it.each([{ source: 'old', input: 'b' }, { input: 'old' }])(
       put(store, each.address, { ...each, release: 2 });
     clock.advance(100);
     expect([running(), clock.timers]).toEqual([[3], 0]);
-    server.code = {
-      ...server.code,
-      ...{ payloads: new Map([['m', { actors: { work: { input: String } } }]]) },
-    };
+    Object.assign(server, {
+      code: { version: 3, payloads: new Map([['m', { actors: { work: { input: String } } }]]) },
+    });
     running();
     runner.stop();
     expect(clock.timers).toBe(0);
@@ -461,7 +460,12 @@ it('each call of a key function has the whole time limit, until one has exceeded
     return 'key';
   };
   const results = [400, 400, 501].map((input) =>
-    keysOf(slowKey, Array(2).fill({ source: 'work', input }), interrupter, 500),
+    keysOf(
+      slowKey,
+      Array.from({ length: 2 }, () => ({ source: 'work', input })),
+      interrupter,
+      500,
+    ),
   );
   expect(results).toMatchObject([['key', 'key'], ['key', 'key'], [{ code: 'ACTIVITY_KEY' }]]);
   expect(interrupter.onInterrupted).toHaveBeenCalledOnce();

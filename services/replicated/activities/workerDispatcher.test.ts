@@ -229,7 +229,7 @@ it.each([
   [true, 'b', undefined],
   [undefined, 'a', 1],
 ])(
-  'with takesOffers %s, the claim of a silent worker belongs to %s, and moves with %s interruptions',
+  'with takesOffers %s, a silent worker leaves its claim to %s, with %s interruptions',
   (takesOffers, holder, interruptions) => {
     const { beat, holders, records } = dispatch([{}]);
     beat('a', { takesOffers, leaseMs: 500 });
@@ -279,7 +279,7 @@ it.each([
   },
 );
 
-it('suspects start one probation apart, the likeliest first, and no two last attempts together', () => {
+it('suspects start one probation apart, the likeliest first, and last attempts alone', () => {
   const { beat, holders, finish, dispatcher, store } = dispatch(
     [2, 2, 4, 4].map((interruptions) => ({ interruptions })),
   );

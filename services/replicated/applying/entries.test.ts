@@ -191,7 +191,7 @@ describe('a step', () => {
     ]).toEqual([expected, expected, '']);
   });
 
-  it('of an event that times out fails even a new instance, which resumes without the event', () => {
+  it('of an event that times out fails even a new instance, which resumes without it', () => {
     const { send, errors, store, changes, repair, notes, history } = setUp();
     errors.set('note', new StepTimeout('slow'));
     expect([send('note').reason, store.isOverBudget]).toEqual(['timedOut', true]);
@@ -505,7 +505,10 @@ it.each([
   (workPerEntryMax, begun, count) => {
     const { apply, claim, notes } = setUpWork();
     lower({ workPerEntryMax });
-    const reports = Array(2).fill({ kind: 'delivery', value: { event: { type: 'note' } } });
+    const reports = Array.from({ length: 2 }, () => ({
+      kind: 'delivery',
+      value: { event: { type: 'note' } },
+    }));
     expect([
       apply({ duty: 'begin', claims: [{ number: 1, token: 9 }, claim] }).begun,
       apply({ duty: 'report', ...claim, after: 0, reports }).reports,
@@ -662,7 +665,7 @@ describe('a message', () => {
     expect([notes(), notes('c')]).toEqual(['note', 'note']);
   });
 
-  it('may have exactly the longest event, and may cause another although the outbox is full', () => {
+  it('may have exactly the longest event, and may cause another in a full outbox', () => {
     lower({
       eventLengthMax: '{"type":"note"}'.length,
       outboxLengthMax: 0,
@@ -756,7 +759,7 @@ it.each<[string, object]>([
   expect(store.work).toBeGreaterThan(5_000);
 });
 
-it('the leader learns whether a client has caused a step, and whether an id keeps its reply', () => {
+it('the leader learns whether a step is that of a client, and has an id', () => {
   const [{ send, sendAll, context }, steps] = [setUp(), [] as unknown[]];
   send('other');
   context.runner = {
@@ -804,7 +807,7 @@ it('a duplicate does not hide the end of a speculation in a timer', () => {
   expect(call).toThrow(endOfSpeculation);
 });
 
-it('a report that must wait is not confirmed, unlike a checkpoint that needs no more memory', () => {
+it('a report that must wait is not confirmed, and a checkpoint waits only to grow', () => {
   const { apply, claim, errors } = setUpWork();
   const save = (checkpoint: number, after: number) =>
     apply({ duty: 'report', ...claim, after, reports: [{ kind: 'progress', checkpoint }] }).reports;
@@ -843,7 +846,7 @@ it('a new version drops the recent changes, and each upgrade and tick adapts ins
   expect(spies.map(({ mock }) => mock.calls.length)).toEqual([1, 4]);
 });
 
-it('a message that waits for its channel causes no pause, and one that a flush has caused does', () => {
+it('a waiting message causes a pause only if a delivery has sent it', () => {
   lower({ deliveredPerEntryMax: 1 });
   const { send, apply, store, replica } = setUp();
   store.outbox.add(createMessage('m/k', 'm/b', tell('c') as never), 0);

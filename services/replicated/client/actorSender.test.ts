@@ -1,7 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
-import type { Queued } from './sendQueue.js';
 import { SendQueue } from './sendQueue.js';
 
 function setUp(check: (batch: EventBatch) => void = () => {}) {
@@ -66,14 +65,14 @@ it.each([
   [2, 9],
   [9, 2],
 ])('a request has up to %i items, a length of %i, and one trace', async (countMax, lengthMax) => {
-  const send = vi.fn(async (_: readonly Queued[]) => []);
+  const send = vi.fn().mockResolvedValue([]);
   const queue = new SendQueue({ countMax, lengthMax, send, onIdle: () => {} });
   for (const trace of 'aaab') queue.push({ length: 1, trace });
   await queue.drain();
   expect(send.mock.calls.map(([items]) => items.length)).toEqual([2, 1, 1]);
 });
 
-it('the input is sent until it has arrived, and no event after the end of the instance', async () => {
+it('the input is sent until it has arrived, and no event after the end', async () => {
   const onRejected = vi.fn();
   const execute = vi
     .fn()

@@ -84,7 +84,7 @@ describe('an instance that awaits its migration', () => {
     expect(seen).toEqual([1, '@compacted', ...shown]);
   });
 
-  it('is listed as migrated, or as read again, unless it is gone or of an unknown machine', async () => {
+  it('is listed as migrated, or as read again, unless it is gone or unknown', async () => {
     const { connection, respond } = setUp();
     const page = machines.list(connection);
     const instances = [
@@ -157,7 +157,7 @@ it('an actor sends the input that it was created with, and ends its watch when i
   ]);
 });
 
-it('a result without a state gives the initial one, whose guards see the time of the cluster', async () => {
+it('a result without a state gives the initial one, with the time of the cluster', async () => {
   const { logic, respond, clock } = setUp();
   const result = logic.execute({ type: 'a' }, { id: 'i' });
   await respond('execute', { at: 999, outcomes: [] });
@@ -206,7 +206,7 @@ it('an unknown state is an error, except for a client that is tolerant or has no
   expect(createActor(chartless, { input: {} }).getSnapshot().context).toEqual({});
 });
 
-it('an actor batches two waiting events, sends again after a pause, and ends when idle', async () => {
+it('an actor batches two waiting events, sends again later, and ends when idle', async () => {
   const { follow, respond, show } = setUp();
   const [{ actor }, event] = [follow(), { type: 'a' }];
   for (let n = 0; n < 3; n++) actor.send(event);

@@ -16,7 +16,11 @@ it('a scan reads each entry once, until the log is truncated', () => {
 /** Entry 10 and those after it hold seals, each given by its first entry and its length. */
 function decisionsWith(...seals: [number, number][]) {
   const stored = [
-    ...seals.map(([index, count]) => ({ duty: 'results', index, entries: Array(count).fill([]) })),
+    ...seals.map(([index, count]) => ({
+      duty: 'results',
+      index,
+      entries: Array.from({ length: count }, () => []),
+    })),
     { duty: 'results' },
     { duty: 'notice', index: 1, silenceMs: 1 },
   ];

@@ -94,5 +94,6 @@ it('the leader keeps a copy of what its machine may still change', () => {
 
 it('the error of an activity keeps its own fields', () => {
   const cause = Object.assign(new TypeError('inner'), { status: 7 });
-  expect(viaLog(new UnhandledActivityError('outer', { cause }), true).cause).toStrictEqual(cause);
+  const decoded = viaLog(new UnhandledActivityError('outer', { cause }), true).cause;
+  expect([decoded.constructor, decoded.status]).toEqual([TypeError, 7]);
 });

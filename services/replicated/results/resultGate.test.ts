@@ -304,7 +304,12 @@ describe('the gate before entry 2', () => {
     [1, 0],
   ])('acts on the activation and the slowness of a seal from entry %i %i times', (index, count) => {
     const { gate, key, seal, host, onSlowEntry } = setUp();
-    seal([], { index, entries: Array(3 - index).fill([key, []]), activation: {}, wasSlow: true });
+    seal([], {
+      index,
+      entries: Array.from({ length: 3 - index }, () => [key, []]),
+      activation: {},
+      wasSlow: true,
+    });
     expect([gate.admit(2), host.activate.mock.calls.length, onSlowEntry.mock.calls.length]).toEqual(
       [true, count, count],
     );

@@ -9,7 +9,13 @@ import {
   stateJson,
 } from '../testSupport/stores.fixture.js';
 import type { Instance, Timer } from './instance.js';
-import { checkpointOf, formatDigest, payloadDigestOf, withLargeMark } from './instance.js';
+import {
+  checkpointOf,
+  formatDigest,
+  payloadDigestOf,
+  textHashOf,
+  withLargeMark,
+} from './instance.js';
 import { bytesOf, roughBytesOf } from './instanceBytes.js';
 import { InstanceStore, InstanceTable, TimerQueue } from './instanceStore.js';
 import { pageIndexOf } from './shardMapping.js';
@@ -199,7 +205,7 @@ it('a scan by pages finds each instance once', () => {
   ]);
 });
 
-it('a view inherits the backlog and the shards of its base, and the activities that it keeps', () => {
+it('a view inherits the backlog, the shards and the remaining activities of its base', () => {
   const base = emptyStore();
   for (const number of [1, 2]) putActivity(base, number);
   put(base, 'm/k', { pause: { inbox: [{ event: long }] } });

@@ -5,7 +5,10 @@ type Method = 'execute' | 'query' | 'watch';
 
 export function scriptedConnection(fields: object = {}) {
   const clock = new ManualClock();
-  const pending: Record<Method, { request: any; options: any; end(response: unknown): void }[]> = {
+  const pending: Record<
+    Method,
+    { request: any; options: any; end: (response: unknown) => void }[]
+  > = {
     execute: [],
     query: [],
     watch: [],

@@ -66,7 +66,7 @@ it('the receipt with most outcomes counts, or else the later one, and outlives t
       id: 'i',
       at: 0,
       index,
-      outcomes: Array(count).fill({ handled: true }),
+      outcomes: Array.from({ length: count }, () => ({ handled: true })),
     });
   receipts.shift();
   expect([receipts.get('m/k', 'i')?.index, new TextReceipts(receipts).bytes]).toEqual([1, 464]);
