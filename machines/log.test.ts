@@ -228,3 +228,10 @@ function boundaryIndexes(log: Log): readonly number[] {
   ];
   return [...bounds, log.lastIndex + 1, log.lastIndex + 300, ...chunkEnds];
 }
+
+it('a log counts the bytes from an index to its end', () => {
+  const log = Log.empty(base).append(
+    [1, 2, 4].map((length, n) => entry(n + 8, 3, new Uint8Array(length))),
+  );
+  expect([0, 9, 10, 11].map((from) => log.bytesFrom(from))).toEqual([7, 6, 4, 0]);
+});

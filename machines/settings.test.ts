@@ -45,3 +45,7 @@ describe('settings', () => {
     expect(validate(settings)).toMatch(pattern),
   );
 });
+
+it('settings may be exactly at their bounds', () => {
+  expect(validate({ heartbeatMs: 100, commitNoticeMs: 100 })).toBeUndefined();
+});

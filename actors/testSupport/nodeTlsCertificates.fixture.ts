@@ -17,20 +17,28 @@ export interface Claims {
   readonly ipv4Addresses?: readonly string[];
   /** First and last year of validity. Default: 2000 to 2100. */
   readonly years?: readonly [number, number];
+  /** Extended key usages: 1 is serverAuth, and 2 is clientAuth. Default: any. */
+  readonly usages?: readonly number[];
 }
 
 /** A test certificate authority. */
 export interface Authority {
   readonly cert: string;
+  readonly issuer: { readonly name: string; readonly key: KeyObject };
   issue(claims: Claims): CertificateWithKey;
 }
 
-/** Creates a self-signed certificate authority. */
-export function createAuthority(name: string, ownClaims: Claims = {}): Authority {
+/** Creates a certificate authority, which is self-signed unless it has a `parent`. */
+export function createAuthority(
+  name: string,
+  ownClaims: Claims = {},
+  parent?: Authority,
+): Authority {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: keys.privateKey };
   return {
-    cert: certificate(issuer, name, keys.publicKey, ownClaims, true),
+    issuer,
+    cert: certificate(parent?.issuer ?? issuer, name, keys.publicKey, ownClaims, true),
     issue(claims) {
       const leafKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       return {
@@ -44,10 +52,10 @@ export function createAuthority(name: string, ownClaims: Claims = {}): Authority
 let lastSerial = 0;
 
 function certificate(
-  issuer: { readonly name: string; readonly key: KeyObject },
+  issuer: Authority['issuer'],
   subject: string,
   publicKey: KeyObject,
-  { uris = [], dnsNames = [], ipv4Addresses = [], years = [2000, 2100] }: Claims,
+  { uris = [], dnsNames = [], ipv4Addresses = [], years = [2000, 2100], usages }: Claims,
   isCa: boolean,
 ): string {
   const ecdsaWithSha256 = der(0x30, der(0x06, [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2]));
@@ -58,6 +66,8 @@ function certificate(
   ];
   const constraints = extension(19, der(0x30, isCa ? der(0x01, [0xff]) : []));
   const altNames = names.length === 0 ? [] : extension(17, der(0x30, names.flat()));
+  const usageIds = usages?.flatMap((usage) => der(0x06, [0x2b, 6, 1, 5, 5, 7, 3, usage]));
+  const keyUsages = usageIds === undefined ? [] : extension(37, der(0x30, usageIds));
   const signed = der(0x30, [
     ...der(0xa0, der(0x02, [2])),
     ...der(0x02, [0x40, ++lastSerial >> 8, lastSerial & 0xff]),
@@ -69,7 +79,7 @@ function certificate(
     ),
     ...distinguishedName(subject),
     ...publicKey.export({ type: 'spki', format: 'der' }),
-    ...der(0xa3, der(0x30, [...constraints, ...altNames])),
+    ...der(0xa3, der(0x30, [...constraints, ...altNames, ...keyUsages])),
   ]);
   const signature = sign('sha256', Uint8Array.from(signed), issuer.key);
   const encoded = der(0x30, [...signed, ...ecdsaWithSha256, ...der(0x03, [0, ...signature])]);

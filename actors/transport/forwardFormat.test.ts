@@ -158,3 +158,27 @@ it('decodes the cancellation of a watch', () => {
     expect(() => decodeWatchCancellation(Uint8Array.of(...body, 0))).toThrow(WireError);
   }
 });
+
+it.each([
+  ['command', 1.6, true, 2],
+  ['command', -5, true, 0],
+  ['command', Number.POSITIVE_INFINITY, true, 2 ** 32 - 1],
+  ['command', 5, false, undefined],
+  ['query', 5, true, undefined],
+] as const)('a %s with a timeout of %d ms (supported: %s) has %s', (kind, ms, isRead, expected) => {
+  const writer = new ByteWriter();
+  const sent = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes: Uint8Array.of(7) };
+  encodeForwardRequest(writer, 1, 1, { ...sent, timeoutMs: ms }, true, isRead);
+  expect(decodeForwardRequest(writer.finish())).toMatchObject({ ...sent, timeoutMs: expected });
+});
+
+it.each([
+  [0, 'wire version 99'],
+  [1, 'unknown response type 99'],
+  [14, 'after the response'],
+])('a response with a wrong byte %i is refused: %s', (position, message) => {
+  const writer = new ByteWriter();
+  encodeForwardResponse(writer, 1, { type: 'notDone', reason: '' });
+  const body = Uint8Array.from([...writer.finish()].toSpliced(position, 1, 99));
+  expect(() => decodeForwardResponse(body)).toThrow(message);
+});

@@ -137,3 +137,14 @@ describe('the two frames of a handshake', () => {
     );
   });
 });
+
+it('a refusal names the other cluster, and unknown codes are refused', () => {
+  const [replyWriter, helloWriter] = [new ByteWriter(), new ByteWriter()];
+  const refusal = { type: 'refused', reason: 'no', cause: 'otherCluster', clusterId: 'x' } as const;
+  encodeReply(replyWriter, refusal);
+  encodeHello(helloWriter, fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!);
+  expect(decodeReply(replyWriter.finish())).toEqual(refusal);
+  expect(() => decodeReply(replyWriter.finish().with(0, 9))).toThrow('not a handshake');
+  expect(() => decodeReply(replyWriter.finish().with(4, 9))).toThrow('unknown reply code');
+  expect(() => decodeHello(helloWriter.finish().with(6, 9))).toThrow('unknown connection kind');
+});

@@ -44,3 +44,16 @@ describe('ByteAccumulator', () => {
     expect(joined.length).toBe(1_300_000);
   });
 });
+
+it.each([
+  [1, 0],
+  [5_000, 0],
+  [2 ** 17, 2 ** 20],
+])('nothing remains of %i cleared bytes out of %i', (length, expected) => {
+  const accumulator = new ByteAccumulator();
+  accumulator.add(new Uint8Array(length), expected);
+  accumulator.clear();
+  accumulator.add(Uint8Array.of(7));
+  const joined = accumulator.take();
+  expect([[...joined], joined.buffer.byteLength]).toEqual([[7], 1]);
+});

@@ -130,3 +130,23 @@ describe('bytes', () => {
     expect(new ByteReader(writer.finish()).text()).toBe('\uFEFFa');
   });
 });
+
+it('a writer frees a buffer above 1 MiB after 64 small uses in a row', () => {
+  const writer = new ByteWriter();
+  const isLargeAfter = (length: number, count: number): boolean => {
+    for (let n = 0; n < count; n++) {
+      writer.bytes(new Uint8Array(length));
+      writer.reset();
+    }
+    return writer.finish().buffer.byteLength > 2 ** 20;
+  };
+  for (let n = 0; n < 2; n++)
+    expect([isLargeAfter(2 ** 20 + 1, 1), isLargeAfter(1, 63)]).toEqual([true, true]);
+  expect(isLargeAfter(2 ** 20, 1)).toBe(false);
+});
+
+it.each(['\u007f', '\u0080', 'x'.repeat(65)])('the text %j survives', (text) => {
+  const writer = new ByteWriter();
+  writer.text(text);
+  expect(new ByteReader(writer.finish()).text()).toBe(text);
+});

@@ -85,3 +85,12 @@ describe('FragmentAssembler', () => {
     expect([message[0], message.at(-1)]).toEqual([7, 8]);
   });
 });
+
+it('a message that is dropped twice returns its memory once', () => {
+  const budget = new MemoryBudget(3);
+  const assembler = new FragmentAssembler(3, budget);
+  assembler.add(Uint8Array.of(1));
+  assembler.drop();
+  assembler.drop();
+  expect([budget.tryReserve(4), budget.tryReserve(3)]).toEqual([false, true]);
+});

@@ -103,3 +103,28 @@ describe('FrameQueue', () => {
     expect(queue.oldestTag).toBe(Number.POSITIVE_INFINITY);
   });
 });
+
+it('dropped frames and shared payloads leave the other frames in order', () => {
+  const queue = new FrameQueue();
+  enqueue(queue, Uint8Array.of(1));
+  queue.beginFrame(0).u8(9);
+  expect(queue.frameBytes).toBe(1);
+  queue.dropFrame();
+  queue.beginFrame(0).u8(2);
+  queue.endLongFrame(Uint8Array.of(3));
+  enqueue(queue, Uint8Array.of(4));
+  expect(drain(queue).map((body) => [...body])).toEqual([[1], [2, 3], [4]]);
+});
+
+it.each([3, frameBytesMax + 1])('a message of exactly the limit %i is sent', (length) => {
+  const queue = new FrameQueue();
+  queue.beginFrame(0).bytes(bodyOf(length, 1));
+  queue.endFrame(length);
+  expect(drain(queue).map((body) => body.length)).toEqual([length]);
+});
+
+it('small frames leave in parts of 64 KiB, so that urgent ones can pass', () => {
+  const queue = new FrameQueue();
+  for (let n = 0; n < 65; n++) enqueue(queue, bodyOf(1_020, n), n);
+  expect([queue.shift()[0]!.length, queue.oldestTag]).toEqual([65_536, 64]);
+});

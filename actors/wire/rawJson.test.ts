@@ -6,3 +6,8 @@ it.each(['text', '\u0000raw', '"\u0000raw'])('encodes %j beside a raw part', (te
   const value = [text, rawJson('{"a":1}', ['a'], {}), { [text]: 2 }];
   expect(JSON.parse(stringifyWithRawJson(value))).toEqual([text, { a: 1 }, { [text]: 2 }]);
 });
+
+it('a raw part is copied unparsed, and its other fields are parsed on demand', () => {
+  const raw = rawJson<{ a: number; b: number }>('{"a":1, "b":2}', ['a', 'b'], { a: 1 });
+  expect([stringifyWithRawJson([raw]), raw.a, raw.b]).toEqual(['[{"a":1, "b":2}]', 1, 2]);
+});

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Entry, entryKinds } from '../../machines/entry.js';
+import { type Entry, entryKinds, proposal } from '../../machines/entry.js';
 import type { AppendEntriesRequest, Message } from '../../machines/messages.js';
 import { ByteReader, ByteWriter } from './bytes.js';
-import { decodeMessage, encodeMessage, mayCarryEntries } from './wire.js';
+import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
 import { WireError } from './wireError.js';
 
 const number = fc.maxSafeNat();
@@ -286,4 +286,26 @@ describe('malformed bytes on the wire', () => {
     expect(() => decoded(bytes)).toThrow(WireError);
     expect(() => decoded(bytes)).toThrow(pattern);
   });
+});
+
+it.each([
+  [[], false],
+  [[0], false],
+  [[65_535], false],
+  [[65_536], true],
+  [[65_536, 1], false],
+])('entries of %j bytes arrive, with a separate payload: %s', (lengths, isSeparate) => {
+  const [header] = fc.sample(appendEntriesRequest, { seed: 1, numRuns: 1 });
+  const sized = lengths.map((length, n) => ({
+    ...proposal('command', new Uint8Array(length).fill(7)),
+    index: n + 1,
+    term: 1,
+    stampMs: 0,
+  }));
+  const message = { ...header!, prevLogIndex: 0, entries: sized };
+  const [writer, payload] = [new ByteWriter(), largePayloadOf(message)];
+  encodeMessage(writer, message, payload === undefined);
+  if (payload !== undefined) writer.bytes(payload);
+  expect(decodeMessage(new ByteReader(writer.finish()), 's1')).toEqual(message);
+  expect(payload !== undefined).toBe(isSeparate);
 });

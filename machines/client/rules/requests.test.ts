@@ -8,6 +8,7 @@ import {
   refused,
   threw,
 } from '../../../properties/testSupport/harnesses/clientHarness.js';
+import { overloadRefusal } from '../../outcome.js';
 import { openRequestId } from '../clientRequests.js';
 
 describe('a command', () => {
@@ -214,4 +215,21 @@ describe('a command', () => {
     tell({ type: 'abort', number: next });
     expect(outcomes).toHaveLength(3);
   });
+});
+
+it.each([0, 1])('overload is final only if the earlier attempt is refused too (%i)', (count) => {
+  const { command, answer, advance, outcomes } = harnessWithSession({ patienceMs: 100 });
+  command();
+  advance(100);
+  if (count === 1) answer(0, refused('notDone'));
+  answer(1, overloadRefusal);
+  expect(outcomes).toEqual(count === 1 ? ['2 notDone overloaded'] : []);
+});
+
+it('a session that is refused for overload is requested again', () => {
+  const { command, answer, advance, sent, outcomes } = clientHarness();
+  command();
+  answer(0, overloadRefusal);
+  advance(20);
+  expect([sent(), outcomes]).toEqual([['openSession', 'openSession'], []]);
 });

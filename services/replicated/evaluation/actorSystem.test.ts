@@ -6,20 +6,32 @@ import {
   emit,
   enqueueActions,
   fromCallback,
+  fromObservable,
   fromPromise,
   fromTransition,
+  raise,
   sendParent,
   sendTo,
   spawnChild,
   stopChild,
 } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import {
+  type LimitOverrides,
+  overrideLimits,
+} from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { activity } from '../activities/activity.js';
 import { withClusterTime } from '../client/clusterTime.js';
+import { reply } from '../messages/reply.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
 import { pack } from '../packing/pack.js';
 import { withActors } from '../packing/packExtensions.js';
-import { describeEvent, resolveSnapshot, withChildViews } from '../packing/packedState.js';
+import {
+  describeEvent,
+  packedChildrenOf,
+  resolveSnapshot,
+  withChildViews,
+} from '../packing/packedState.js';
 import { replicate } from '../replicate.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
@@ -368,4 +380,175 @@ it('under rules 2, a step that spawns a child is refused', () => {
   const actions = enqueueActions(({ enqueue }: any) => enqueue.spawnChild('work', { id: 'c' }));
   const instance = instanceOf({ on: { go: { actions } } }, { work: activity(async () => {}) }, 2);
   expect(() => instance.send(go)).toThrow('child actor c would run');
+});
+
+describe('a limit holds exactly', () => {
+  const times = (count: number, action: (id: string) => unknown) =>
+    Array.from({ length: count }, (_, n) => action(`${n}`)).flat();
+  const nested = (depth: number): unknown =>
+    depth === 0 ? [] : spawnChild(machineOf({ entry: nested(depth - 1) }), { id: 'c' });
+  const idle = machineOf({});
+  const link = machineOf({
+    context: ({ input }: any) => ({ next: input }),
+    on: { go: { actions: sendTo(({ context }: any) => context.next, go) } },
+  });
+  const chain = (length: number) => [
+    assign(({ spawn }: any) => ({
+      first: times(length - 1, String).reduce((input) => spawn('link', { input }), spawn('idle')),
+    })),
+    sendTo(({ context }: any) => context.first, go),
+  ];
+  const emptyLength = instanceOf({ context: { text: '' } }).stored.text.length;
+
+  it.each<[LimitOverrides, number, (count: number) => unknown]>([
+    [{ actorsMax: 2 }, 2, (n) => times(n, (id) => spawnChild('idle', { id }))],
+    [{ actorsMax: 2 }, 4, (n) => times(n, (id) => [spawnChild('idle', { id }), stopChild(id)])],
+    [{ depthMax: 2 }, 2, nested],
+    [{ depthMax: 2 }, 4, chain],
+    [
+      { sendsMax: 6, depthMax: 1 },
+      5,
+      (n) => [spawnChild('idle', { id: 'c' }), ...times(n, () => sendTo('c', go))],
+    ],
+    [{ timersPerInstanceMax: 2 }, 2, (n) => times(n, () => raise(go, { delay: 1 }))],
+    [{ activitiesPerInstanceMax: 2 }, 2, (n) => times(n, (id) => spawnChild('work', { id }))],
+    [{ replyLengthMax: 5 }, 3, (n) => reply(() => 'x'.repeat(n))],
+    [{ stateLengthMax: emptyLength + 3 }, 3, (n) => assign({ text: 'x'.repeat(n) })],
+  ])('%j allows %i', (limits, count, actionsOf) => {
+    onTestFinished(overrideLimits(limits));
+    const actors = { idle, link, work: activity(async () => {}) };
+    const step = (n: number) =>
+      instanceOf({ on: { go: { actions: actionsOf(n) } } }, actors).deliver({
+        event: go,
+        call: 'plain',
+      });
+    expect(step(count).handled).toBe(true);
+    expect(() => step(count + 1)).toThrow(expect.objectContaining({ reason: 'tooLarge' }));
+  });
+});
+
+describe('a running activity', () => {
+  const [callback, work] = [fromCallback(() => {}), activity(async () => {})];
+  const childIn = ({ self }: any) => self.getSnapshot().children.c;
+  function startWith(src: unknown, actions: unknown, fields: object = {}) {
+    const instance = instanceOf({
+      context: { n: 0 },
+      invoke: { id: 'c', src, ...fields },
+      on: { go: { actions } },
+    });
+    return { instance, running: instance.stored.activities[0]! };
+  }
+
+  it.each(['secret', new Set(['secret'])])('shows its input %o only to steps', (input) => {
+    const tell = emit((args) => ({ type: 'seen', input: childIn(args).getSnapshot().input }));
+    const { emitted, text } = startWith(callback, tell, { input }).instance.send(go);
+    expect([emitted, text.includes('secret')]).toEqual([[{ type: 'seen', input }], false]);
+  });
+
+  it.each(['done', 'error'] as const)('reports %s once, which the state does not keep', (kind) => {
+    const counted = { actions: counting };
+    const { instance, running } = startWith(work, [], { onDone: counted, onError: counted });
+    const { state, text } = instance.report(running, kind, 'secret');
+    expect([state.context, text.includes('secret')]).toEqual([{ n: 1 }, false]);
+    expect(instance.report(running, kind, 'secret').isChanged).toBe(false);
+  });
+
+  it('fails its step with the data of an error that nothing handles', () => {
+    const { instance, running } = startWith(work, []);
+    expect(() => instance.report(running, 'error', { message: 'no', status: 409 })).toThrow(
+      expect.objectContaining({ cause: expect.objectContaining({ status: 409 }) }),
+    );
+  });
+
+  it.each([false, true])('sends events until it is stopped (still referred to: %s)', (isKept) => {
+    const keep = assign((args) => (isKept ? { ref: childIn(args) } : {}));
+    const { instance, running } = startWith(callback, [counting, keep, stopChild('c')]);
+    expect(instance.report(running, 'event', go)).toMatchObject({
+      state: { context: { n: 1 } },
+      activities: [],
+    });
+    expect(instance.report(running, 'event', go).isChanged).toBe(false);
+  });
+
+  it('can answer through a reference in an event', () => {
+    const ask = sendTo('c', ({ self }) => ({ type: 'ask', self }));
+    const { effects, activityEvents } = startWith(callback, ask).instance.send(go);
+    const send = vi.fn();
+    for (const effect of effects) effect(send);
+    (activityEvents[0]!.event as any).self.send(go);
+    expect(send.mock.calls).toEqual([[{ event: go }]]);
+  });
+
+  it('keeps the latest value of an observable', () => {
+    const { instance, running } = startWith(fromObservable(vi.fn()), []);
+    instance.report(running, 'snapshot', 7);
+    expect(instance.snapshot.children.c.getSnapshot().context).toBe(7);
+  });
+});
+
+it.each([
+  ['reducer', [1, 0, 0]],
+  ['child', [0, 1, 0]],
+  ['root', [0, 0, 1]],
+  ['unknown', [0, 0, 0]],
+])('an event with fallbacks ends at the first actor that handles it: %s', (type, counts) => {
+  const counter = (...types: string[]) => ({
+    context: { n: 0 },
+    on: Object.fromEntries(types.map((name) => [name, { actions: counting }])),
+  });
+  const reducer = fromTransition((old, it) => (it.type === 'reducer' ? { n: 1 } : old), { n: 0 });
+  const invoke = [{ src: reducer }, { src: machineOf(counter('reducer', 'child')) }];
+  const instance = instanceOf({ ...counter('reducer', 'child', 'root'), invoke });
+  expect(instance.deliver({ event: { type }, to: 9, fallbacks: [1, 2, 0] }).handled).toBe(
+    type !== 'unknown',
+  );
+  const children = Object.values<any>(instance.snapshot.children).map((it) => it.getSnapshot());
+  expect([...children, instance.snapshot].map(({ context }) => context.n)).toEqual(counts);
+});
+
+it('a grandchild and the root can refer to each other, and a client can only read them', () => {
+  const inputOf = ({ event }: any) => event.input;
+  const entry = [
+    sendToInstance('m', 'to', go),
+    sendTo(inputOf, ({ self }) => ({ type: 'here', self })),
+  ];
+  const leaf = machineOf({ tags: 'leaf', context: ({ input }: any) => ({ root: input }), entry });
+  const child = machineOf({ invoke: { id: 'l', src: 'leaf', input: inputOf } }, { leaf });
+  const here = { actions: assign(({ event }: any) => ({ ref: event.self })) };
+  const instance = instanceOf({
+    invoke: { id: 'c', src: child, input: ({ self }: any) => self },
+    on: { here },
+  });
+  expect(instance.draft.emitted).toMatchObject([{ senders: [2, 1] }]);
+  const [{ state }, { snapshot }] = [instance.send(go), instance];
+  const { ref } = snapshot.context;
+  expect([ref.toJSON().id, ref.src, ref.getSnapshot().hasTag('leaf')]).toEqual(['l', 'leaf', true]);
+  expect(ref.getSnapshot().context.root.getSnapshot()).toBe(snapshot);
+  expect(() => ref.send(go)).toThrow('send the event to the instance');
+  expect(packedChildrenOf(snapshot)).toEqual({ childIds: [['c', 1]], actors: state.actors });
+});
+
+it('custom logic is stored in its persisted form, also if a named action spawns it inline', () => {
+  const logic = {
+    ...fromTransition((pattern) => new RegExp(`${pattern.source}b`, 'u'), /a/u),
+    getPersistedSnapshot: (snapshot: any) => ({ ...snapshot, context: snapshot.context.source }),
+    restoreSnapshot: (stored: any) => ({ ...stored, context: new RegExp(stored.context, 'u') }),
+  };
+  const config = { entry: 'start', on: { go: { actions: sendTo('c', go) } } };
+  const machine = createMachine(
+    config as never,
+    { actions: { start: spawnChild(logic, { id: 'c' }) } } as never,
+  );
+  expect(new DraftedInstance(releaseOf(machine)).send(go).state.actors).toMatchObject([
+    { snapshot: { context: 'ab' } },
+  ]);
+});
+
+it.each<[string, unknown]>([
+  ['must be an object with a type', emit(() => ({}) as never)],
+  ["'s' already exists", ['a', 'b'].map((id) => spawnChild(machineOf({}), { id, systemId: 's' }))],
+])('a step that fails with "%s" leaves the sandbox', (message, actions) => {
+  const { random } = Math;
+  expect(() => instanceOf({ on: { go: { actions } } }).send(go)).toThrow(message);
+  expect([Math.random, Date.now() === 1_000]).toEqual([random, false]);
 });

@@ -1,8 +1,20 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
-import { depthMax, NotPackable, pack, unpack } from './pack.js';
+import { withBarePaths, withBareTags, withoutBareTags } from './barePaths.js';
+import { withBufferPaths, withBuffers, withoutBuffers } from './bufferPaths.js';
+import {
+  copyJson,
+  copyPacked,
+  depthMax,
+  NotPackable,
+  pack,
+  type SharedArray,
+  setSharedArrays,
+  unpack,
+} from './pack.js';
+import { withErrors } from './packExtensions.js';
 import { encodeTree, materialize } from './sharedState.js';
 
 function throughJson(value: unknown): unknown {
@@ -151,3 +163,80 @@ it.each(['$set', '__proto__'])(
     expect([tree.children, JSON.stringify(materialize(tree, []))]).toEqual([undefined, json]);
   },
 );
+
+it('the longest bigint and an invalid date are packed as JSON', () => {
+  expect(throughJson(10n ** 9_999n)).toBe(10n ** 9_999n);
+  expect(pack([new Date(Number.NaN), new Date(1), -0], '')).toEqual([
+    { $date: null },
+    { $date: 1 },
+    { $number: '-0' },
+  ]);
+});
+
+it('a copy of packed data shares no object with it', () => {
+  const packed = { lines: [{ sizes: [1] }], none: null };
+  const copy = copyPacked(packed);
+  expect(copy).toEqual(packed);
+  expect(copy.lines[0]!.sizes).not.toBe(packed.lines[0]!.sizes);
+});
+
+it.each([pack, unpack])('a getter that calls %o leaves the extension in force', (inner) => {
+  const value = {
+    get first() {
+      return inner(1, '');
+    },
+    error: new Error('no'),
+  };
+  expect(pack(value, '', withErrors)).toMatchObject({ error: { $error: { message: 'no' } } });
+});
+
+it.each([0, 63, 699])('a shared list is checked for a new item at %i, and for its depth', (at) => {
+  const arrays: SharedArray[] = [];
+  const list = materialize(
+    encodeTree(Array.from({ length: 700 }, () => [[1]])).tree,
+    arrays,
+  ) as unknown[];
+  setSharedArrays(arrays);
+  onTestFinished(() => setSharedArrays([]));
+  const packed = pack(list.with(at, 7n), '') as unknown[];
+  expect([packed[at], (unpack(packed, '') as unknown[])[at]]).toEqual([{ $bigint: '7' }, 7n]);
+  const deepest = Array.from({ length: depthMax - 3 }).reduce((inner) => [inner], list);
+  expect(pack(deepest, '')).toBe(deepest);
+  expect(() => pack([deepest], '')).toThrow('nested deeper');
+});
+
+describe('a command in the form that earlier releases read', () => {
+  const bare = (fields: object) => Object.assign(Object.create(null), fields);
+
+  it.each<[string, unknown, unknown]>([
+    ['plain data', { a: [null] }, { a: [null] }],
+    ['a Buffer in a list', [Buffer.of(1)], [{ $bytes: 'AQ==' }]],
+    ['nested bare objects', bare({ a: [bare({ b: null })] }), { a: [{ b: null }] }],
+    ['a Buffer in a bare object', bare({ a: Buffer.of(1) }), { a: { $bytes: 'AQ==' } }],
+    ['a bare object in a Set', new Set([bare({ a: 1 })]), { $set: [{ a: 1 }] }],
+    ['a field like a tag', { $object: { a: 1 } }, { $object: { $object: { a: 1 } } }],
+    ['a bare object in such a field', { $x: bare({ a: 1 }) }, { $object: { $x: { a: 1 } } }],
+  ])('carries %s', (_, value, readable) => {
+    const event = pack(value, '');
+    const sent = copyJson(withBufferPaths(withBarePaths({ event })));
+    expect([sent.event, withoutBuffers(withoutBareTags(event))]).toEqual([readable, readable]);
+    expect(withBareTags(withBuffers(sent)).event).toEqual(event);
+  });
+
+  it('ignores a bare path that leads to no plain object', () => {
+    const command = {
+      n: 1,
+      list: [],
+      date: { $date: 1 },
+      bare: [7, ['n'], ['list'], ['date'], ['x', 'y'], ['__proto__']],
+    };
+    expect(withBareTags(command)).toEqual(command);
+  });
+
+  it('keeps the tag of a bare object with a type, except for the event itself', () => {
+    expect(pack(bare({ type: 'a', inner: bare({ type: 'b' }) }), '')).toEqual({
+      type: 'a',
+      inner: { $object: { type: 'b' } },
+    });
+  });
+});

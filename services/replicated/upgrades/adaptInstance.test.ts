@@ -4,18 +4,25 @@ import {
   type AnyStateMachine,
   assign,
   createMachine,
+  fromCallback,
+  fromPromise,
+  fromTransition,
   raise,
   sendParent,
   sendTo,
   spawnChild,
+  stopChild,
 } from 'xstate';
 import { activeStateNodes } from '../../../machines/xstateInternals.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
 import type { Migrate } from '../machineVersions.js';
+import { type PayloadMigrations, Releases } from '../machineVersions.js';
+import { StoredCharts } from '../state/storedCharts.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily, eventTypes } from '../testSupport/randomCharts.fixture.js';
 import { upgradeDraft } from './adaptInstance.js';
+import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
 const work = activity(() => new Promise(() => {}));
 
@@ -508,4 +515,251 @@ describe('an upgrade is refused', () => {
     expect(() => upgrade(running(parentOf('a')), parentOf('a'))).not.toThrow();
     expect(() => upgrade(running(parentOf('a')), parentOf('b'))).toThrow('its new chart lacks');
   });
+});
+
+/** Adapts an instance as a leader does that knows the old chart only from the log. */
+function deploy(
+  instance: DraftedInstance,
+  machine: AnyStateMachine,
+  migrate?: Migrate,
+  payloads?: PayloadMigrations,
+) {
+  const { version } = instance.release;
+  const release = {
+    ...releaseOf(machine, version + 1, migrate),
+    ...(payloads && { payloads: new Map([['m', payloads]]) }),
+  };
+  const charts = StoredCharts.first(JSON.parse(JSON.stringify(chartSetOf(instance.release))), true);
+  const previous = previousReleaseOf(
+    instance.stored as never,
+    { release: version, charts },
+    new Releases([release]),
+  );
+  const options = {
+    ...instance.options(),
+    stepContext: { at: instance.nowMs, seed: 0, runsOnce: true },
+  };
+  const draft = instance.store(upgradeDraft({ previous, release }, instance.stored, options));
+  instance.release = release;
+  return draft;
+}
+
+describe('a deploy', () => {
+  const open = (state: object, implementations?: object) => chart({ open: state }, implementations);
+  const named = (limit: unknown) => open({ after: { limit: 'over' } }, { delays: { limit } });
+  const after = (timers: object) => open({ after: { ...timers, 9000: 'over' } });
+  const [reminded, guarded] = [
+    after({ 10: {} }),
+    after({ 10: { guard: () => false, target: 'over' } }),
+  ];
+
+  it.each<[string, AnyStateMachine, AnyStateMachine, number[]]>([
+    ['two computed delays', named(() => 9_000), named(() => 7_000), [10_000]],
+    ['a computed delay that becomes a number', named(() => 9_000), named(7_000), [8_000]],
+    ['a number that becomes computed', named(9_000), named(() => 7_000), [8_000]],
+    ['a fired reminder that moves to the present', reminded, after({ 4000: {} }), [10_000]],
+    ['a fired reminder that moves to the future', reminded, after({ 4001: {} }), [5_001, 10_000]],
+    ['a fired reminder that becomes two', reminded, after({ 20: {}, 30: {} }), [1_030, 10_000]],
+    ['a fired timer with a guard', guarded, guarded, [10_000]],
+    ['a fired timer that stays in its state', reminded, after({ 10: 'open' }), [10_000]],
+  ])('sets the deadlines for %s', (_, before, next, expected) => {
+    const { timers, lastNumber } = deploy(running(before), next);
+    expect(timers.map(({ dueMs }) => dueMs)).toEqual(expected);
+    expect(new Set(timers.map(({ number }) => number).filter((n) => n <= lastNumber)).size).toBe(
+      expected.length,
+    );
+  });
+
+  const [a, b, c] = [activity(async () => 1), activity(async () => 2), activity(async () => 3)];
+  const [x, y] = [4, 5].map((n) => activity(async () => n));
+  const invoking = (...all: unknown[]) => ({ invoke: all.map((src) => ({ src })) });
+  const spawning = (byId: object) => ({
+    entry: Object.entries(byId).map(([id, logic]) => spawnChild(logic, { id })),
+  });
+  const withInputs = (byInput: object) => ({
+    entry: Object.entries(byInput).map(([input, logic]) => spawnChild(logic, { input } as never)),
+  });
+  const twins = [
+    { src: x, onDone: { actions: assign({ n: () => 1 }) } },
+    { src: y, onDone: { actions: assign({ n: () => 2 }) } },
+  ];
+  const keep = assign(({ self }: any) => ({ ref: self.getSnapshot().children.p }));
+
+  it.each<[string, object, object, unknown[] | string]>([
+    ['its text', invoking(a, b), invoking(b, a), [a, b]],
+    ['its actions', { invoke: twins }, { invoke: twins.toReversed() }, [x, y]],
+    ['its input', withInputs({ p: x, q: y }), withInputs({ q: y, p: x }), [x, y]],
+    ['being the only edited one', invoking(a, b), invoking(c, a), [a, c]],
+    ['its id', spawning({ p: a, q: b }), spawning({ q: y, p: x }), [x, y]],
+    [
+      'its id and trigger',
+      { ...spawning({ p: a }), exit: spawning({ p: b }).entry },
+      { ...spawning({ q: c, p: x }), exit: spawning({ p: y }).entry },
+      [x],
+    ],
+    [
+      'its id in another state',
+      spawning({ p: a }),
+      { initial: 's', states: { s: spawning({ q: c, p: b }) } },
+      [b],
+    ],
+    ['its id although it was shared', spawning({ p: a, q: a }), spawning({ p: b, q: c }), [b, c]],
+    [
+      'nothing if it has ended',
+      { ...spawning({ p: a }), after: { 1: { actions: [keep, stopChild('p')] } } },
+      {},
+      [],
+    ],
+    ['no other id', spawning({ p: a }), spawning({ q: a }), 'ambiguous'],
+    ['no position', invoking(a, b), invoking(c, x), '`id`'],
+    ['no place if they split', withInputs({ p: a, q: a }), withInputs({ p: a, q: b }), 'ambiguous'],
+  ])('finds inline logic by %s', (_, before, next, expected) => {
+    const instance = running(open(before));
+    const run = () =>
+      deploy(instance, open(next)).activities.map(({ source }) =>
+        instance.release.machines.get('m')!.activityLogic(source),
+      );
+    if (typeof expected === 'string') expect(run).toThrow(expected);
+    else expect(run()).toEqual(expected);
+  });
+
+  it.each([
+    ['ab', 'ba', 'a1 b0'],
+    ['aa', 'aa', 'a0 a1'],
+    ['aa', 'bb', 'a0 a1'],
+    ['ab', 'b', 'b0'],
+    ['aa', 'a', 'ambiguous'],
+    ['a', 'ba', 'ambiguous'],
+  ])('pairs invocations of one src with the inputs %s and %s: %s', (before, next, expected) => {
+    const edition = (inputs: string) =>
+      open({ invoke: inputs.split('').map((input) => ({ src: 'charge', input })) });
+    const run = () =>
+      deploy(running(edition(before)), edition(next))
+        .activities.map(({ input, id }) => `${input as string}${id[0]}`)
+        .join(' ');
+    if (expected === 'ambiguous') expect(run).toThrow(expected);
+    else expect(run()).toBe(expected);
+  });
+
+  it('takes the inline logic that `migrate` names', () => {
+    const migrate: Migrate = (old) => ({
+      ...old,
+      children: { '0.m.open': { status: 'active', src: 'xstate.invoke.1.m.open' } },
+    });
+    const { activities } = deploy(running(open(invoking(a))), open(invoking(b, c)), migrate);
+    expect(activities.map(({ id }) => id)).toEqual(['1.m.open', '0.m.open']);
+  });
+
+  it('renames, removes and adds the children of a child', () => {
+    const edition = (...invoke: object[]) => open({ invoke: { id: 'c', src: open({ invoke }) } });
+    const instance = running(edition({ id: 'old', src: 'charge' }, { id: 'gone', src: 'refund' }));
+    const ids = () => Object.keys(instance.snapshot.children.c.getSnapshot().children);
+    deploy(instance, edition({ id: 'new', src: 'charge' }));
+    expect(ids()).toEqual(['new']);
+    deploy(instance, edition({ id: 'new', src: 'charge' }, { id: 'added', src: 'refund' }));
+    expect(ids()).toEqual(['new', 'added']);
+  });
+
+  it('gives the key of the instance to a new invocation', () => {
+    const next = open({ invoke: { src: 'charge', input: ({ self }: any) => self.id } });
+    expect(deploy(running(open({})), next).activities).toMatchObject([{ input: 'k' }]);
+  });
+
+  it('refuses another kind of logic for a child, and a final state for it', () => {
+    const edition = (job: unknown) => open(invoking('job'), { actors: { job } });
+    const swap = (old: unknown, next: unknown) => () =>
+      deploy(running(edition(old)), edition(next));
+    const [reducer, promise] = [fromTransition(() => 0, 0), fromPromise(async () => {})];
+    expect(swap(promise, work)).not.toThrow();
+    expect(swap(work, reducer)).toThrow('another kind');
+    expect(swap(reducer, open({}))).toThrow('another kind');
+    expect(swap(open({}), open({ type: 'final' }))).toThrow('which is final');
+  });
+
+  it('needs a handler for a pending event only in its receiver', () => {
+    const src = open({ entry: raise({ type: 'ring' }, { delay: 9_000 }) });
+    const edition = (on: object) => open({ on, invoke: { src } });
+    expect(deploy(running(edition({ ring: {} })), edition({})).timers).toHaveLength(1);
+  });
+
+  it('does not remove an ended instance that `migrate` has revived', () => {
+    const draft = deploy(running(open({ type: 'final' })), open({}), (old) => ({
+      ...old,
+      status: 'active',
+    }));
+    expect([draft.state.status, draft.timers]).toEqual(['active', []]);
+  });
+
+  it.each([
+    [{ type: 'xstate.after.8000.m.open' }, { type: 'xstate.after.7000.m.open' }, [10_000]],
+    [
+      { type: 'xstate.done.actor.old', actorId: 'old' },
+      { type: 'xstate.done.actor.new', actorId: 'new' },
+      [8_000, 10_000],
+    ],
+    [{ type: 'note', actorId: 'old' }, { type: 'note', actorId: 'old' }, [8_000, 10_000]],
+    [undefined, undefined, [8_000, 10_000]],
+  ])('keeps an instance failed by %j, and adapts what a retry resumes', (event, renamed, times) => {
+    const edition = (ms: number, id: string) =>
+      open({ after: { [ms]: 'over', 9000: 'over' }, invoke: { id, src: 'charge' } });
+    const instance = running(edition(8_000, 'old'));
+    const { text, timers, activities } = instance.stored;
+    const failure = { event, timers: timers.filter(({ id }) => id !== event?.type), activities };
+    Object.assign(instance.stored, {
+      text: text.replace('active', 'error'),
+      timers: [],
+      activities: [],
+      failure,
+    });
+    expect(deploy(instance, edition(7_000, 'new'))).toMatchObject({
+      state: { status: 'error' },
+      timers: [],
+      activities: [],
+      failure: {
+        event: renamed,
+        timers: times.map((dueMs) => ({ dueMs })),
+        activities: [{ id: 'new' }],
+      },
+    });
+  });
+
+  it('converts pending events, inputs, checkpoints and the outputs of ended children', () => {
+    const actors = {
+      ended: chart({ open: { type: 'final' } }, {}, { output: 4 }),
+      listen: fromCallback(() => {}),
+    };
+    const entry = [
+      raise({ type: 'pay', sum: 1 } as never, { delay: 9_000 }),
+      assign(({ spawn }: any) => ({ ref: spawn('ended') })),
+    ];
+    const invoke = ['charge', 'refund', 'listen'].map((src) => ({ src, input: 2 }));
+    const machine = open({ entry, invoke }, { actors });
+    const instance = running(machine);
+    for (const attempt of instance.stored.activities)
+      Object.assign(attempt, { claim: {}, checkpoint: { value: 3 } });
+    const cents = (euros: number) => 100 * euros;
+    const { timers, activities } = deploy(instance, machine, undefined, {
+      events: { pay: (old) => ({ ...old, sum: cents(old.sum) }) },
+      actors: {
+        charge: { input: cents, checkpoint: cents },
+        ended: { output: cents, error: cents },
+      },
+    });
+    const { output, error } = instance.snapshot.context.ref.getSnapshot();
+    expect([timers[0]!.event, output, error]).toEqual([{ type: 'pay', sum: 100 }, 400, undefined]);
+    expect(activities.map((it) => [it.input, it.checkpoint!.value, it.claim])).toEqual([
+      [200, 300, { release: 1, input: 2 }],
+      [2, 3, { release: 1 }],
+      [2, 3, undefined],
+    ]);
+  });
+});
+
+it('an upgrade that every server runs pairs inline invocations by their positions', () => {
+  const invoke = [{ src: work }, { src: activity(async () => {}) }];
+  const { activities } = upgrade(
+    running(chart({ open: { invoke } })),
+    chart({ open: { invoke: invoke.toReversed() } }),
+  );
+  expect(activities.map(({ id }) => id)).toEqual(['0.m.open', '1.m.open']);
 });

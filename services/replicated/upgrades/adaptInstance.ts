@@ -215,7 +215,6 @@ class InstanceUpgrade {
     const invoke = () => hosted.createSystem(this.#key).invoke(stepBase, this.#newInvocations);
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const result = inSandbox(options.stepContext, salt, invoke, options.semantics.enterSandbox);
-    if (result.state.status === 'error') throw new Error('a new invocation fails at its start');
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
   }

@@ -2,13 +2,21 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine, fromCallback, raise, setup, spawnChild } from 'xstate';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { type MachineRelease, type PayloadMigrations } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { toStored } from '../state/commandCodec.js';
+import { StoredCharts } from '../state/storedCharts.js';
+import { activityDelivery } from '../stepResult.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
+import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { createWebClient } from '../web/webClient.js';
 import { createWebHandler } from '../web/webHandler.js';
+import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
+import { assertKeepsConversions, ConversionCheck } from './droppedConversions.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
+import { assertClientVersion, senderVersionOf, versionOfSender } from './payloadVersions.js';
+import { chartSetOf } from './skeleton.js';
 
 const times100 = (amount: number) => 100 * amount;
 const book = (old: any) => ({ type: 'book', amount: times100(old.amount) });
@@ -347,5 +355,105 @@ it('the check reports a renamed activity that `before` converts, or workers lack
   expect(await check('pay')).toMatchObject({
     unfit: [{ reason: expect.stringContaining('first upgrade to that version') }],
     removedActivities: ['m/charge'],
+  });
+});
+
+describe('the conversions of several versions', () => {
+  const job = activity(async () => {});
+  const edition = (
+    version: number,
+    own: PayloadMigrations,
+    earlier?: MachineRelease,
+    name = 'job',
+  ): MachineRelease => ({
+    ...releaseOf(createMachine({}, { actors: { [name]: job } }), version),
+    payloads: new Map([['m', own]]),
+    earlier,
+  });
+  const mark = (old: string, from: number) => `${old} ${from}`;
+  const parts = { input: mark, output: mark, error: mark, checkpoint: mark };
+  const all = { input: mark, events: { book }, actors: { job: parts } };
+  const second = edition(2, all);
+  const converterOf = (release: MachineRelease) =>
+    new PayloadConverter(release, 'm/k', { at: 0, seed: 0 });
+  const eventOf = (kind: 'done' | 'error' | 'event', value: object = {}) =>
+    activityDelivery({ id: 'job' }, kind, value as never).event;
+
+  it('run in order, each with the version that has made its argument', () => {
+    const converter = converterOf(edition(3, all, second));
+    expect([1, 2, 3].map((from) => converter.startInput('x', from))).toEqual(['x 1 2', 'x 2', 'x']);
+    expect(
+      converter.event(eventOf('event', { type: 'book', amount: 1 }), 1, () => undefined),
+    ).toMatchObject({ value: { amount: 10_000 } });
+    expect([1, 2].map((from) => convertsPayloads(second, from))).toEqual([true, false]);
+  });
+
+  it('refuse a claim from before a conversion whose activity may have been renamed', () => {
+    const convert = (release: number) => () =>
+      converterOf(edition(3, {}, second, 'task')).activity(
+        { source: 'task', claim: { release } } as never,
+        2,
+        { src: 'task' } as never,
+      );
+    expect(convert(1)).toThrow('job, which may be task');
+    expect(convert(2)).not.toThrow();
+  });
+
+  const failedBy = (event: unknown) => ({
+    failure: { event, from: 1, timers: [], activities: [] },
+  });
+
+  it.each<[string, object]>([
+    ['events.book', { pause: { inbox: [{ event: '{"type":"book"}', release: 1 }] } }],
+    ['events.book', { release: 1, timers: [{}, { event: { type: 'book' } }] }],
+    ['output', failedBy(eventOf('done'))],
+    ['error', failedBy(eventOf('error'))],
+    ['input', { release: 1, activities: [{}] }],
+    ['checkpoint', { release: 1, activities: [{ checkpoint: {} }] }],
+    ['output', { activities: [{ claim: { release: 1 } }] }],
+  ])('must keep %s for %j', (path, fields) => {
+    const instance = { address: 'm/k', release: 2, timers: [], activities: [], ...fields };
+    const charts = StoredCharts.first(chartSetOf(edition(2, all)), true);
+    const check = (own: PayloadMigrations, name: string) => () =>
+      assertKeepsConversions(instance as never, charts, edition(3, own, undefined, name));
+    for (const name of ['job', 'renamed']) {
+      expect(check({ actors: { [name]: { ...parts, [path]: undefined } } }, name)).toThrow(
+        `${path} in`,
+      );
+      expect(check({ ...all, actors: { [name]: parts } }, name)).not.toThrow();
+    }
+  });
+
+  it.each([
+    [0, undefined, 'give the client'],
+    [2, second, 'keep input'],
+  ])('refuse an input of version %i without its function', (from, earlier, remedy) => {
+    const charts = StoredCharts.first(chartSetOf(edition(3, all)), true);
+    expect(() =>
+      new ConversionCheck(charts, edition(4, {}, earlier), 'm/k').startInput(from),
+    ).toThrow(remedy);
+  });
+
+  it.each<[object, object, number, number?]>([
+    [{}, {}, 3],
+    [{}, { start: false }, 3],
+    [{}, { start: { input: 1 } }, 3, 2],
+    [{}, { events: [{ type: 'book' }] }, 3, 2],
+    [{}, { events: [{ type: 'toString' }] }, 3],
+    [{ withoutCode: 'versioned' }, {}, 3, 3],
+    [{ withoutCode: 'versioned', version: 1 }, {}, 1],
+    [{ withoutCode: 'unversioned' }, {}, 0],
+  ])('make a client with %j send %j as version %i', (client, command, version, releaseMin) => {
+    const sender = senderVersionOf({ ...edition(3, {}, second), ...client }, 'm', {
+      events: [],
+      ...command,
+    } as never);
+    expect([versionOfSender(sender), sender.releaseMin]).toEqual([version, releaseMin]);
+    expect(sender.release).toBe(version || 3);
+  });
+
+  it('need a client whose version is a positive integer', () => {
+    for (const version of [undefined, 1]) expect(() => assertClientVersion(version)).not.toThrow();
+    for (const version of [0, 1.5]) expect(() => assertClientVersion(version)).toThrow(RangeError);
   });
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { replicate } from '../replicate.js';
+import { previewMigration } from './previewMigration.js';
 
 /** Returns what a client of version 2 makes of a state of version 1. */
 function preview(change: (context: any) => object) {
@@ -28,4 +29,17 @@ it('a preview lacks what depends on chance or on the clock, and keeps the rest',
 it('a state that is drawn by lot stays as stored, even if the first draws agree', () => {
   let runs = 0;
   expect(preview(() => ({ value: Math.random() + runs++ < 5 ? 'b' : 'c' })).value).toBe('a');
+});
+
+it('a preview treats children alike, and restores Math.random', () => {
+  const { random } = Math;
+  const stateWith = (context: object, value: string): any => ({
+    status: 'active',
+    value: 'a',
+    context,
+    actors: [{ state: { status: 'active', value, context } }, { snapshot: { context } }],
+  });
+  const migrate = (ms: number) => stateWith({ fixed: 1, ms, kind: ms === 0 ? {} : [] }, `${ms}`);
+  expect(previewMigration(stateWith({}, 'old'), migrate)).toEqual(stateWith({ fixed: 1 }, 'old'));
+  expect(Math.random).toBe(random);
 });

@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { definitionOf, replicate } from '../replicate.js';
 import { StoredCharts } from '../state/storedCharts.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
-import { chartSetOf, previousReleaseOf } from './skeleton.js';
+import { chartSetOf, isSameChart, previousReleaseOf } from './skeleton.js';
 
 function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
   const parcel = createMachine({ initial: 'driving', states: { driving } });
@@ -59,4 +59,21 @@ it('a stored chart keeps an initial transition, and a machine that invokes itsel
     releasesWith(),
   );
   expect(chartSetOf(placeholder).charts).toEqual(set.charts);
+});
+
+it('a stored chart tells which events have other transitions', () => {
+  const chartWith = (on: object) => chartSetOf(releasesWith({ open: { on } }).newest).charts[0]!;
+  const [old, edited] = [
+    chartWith({ send: 'sent', stay: {} }),
+    chartWith({ send: 'open', stay: {} }),
+  ];
+  expect(edited.handlers).toEqual({ stay: old.handlers!['stay'], send: expect.any(String) });
+  expect(edited.handlers).not.toEqual(old.handlers);
+  expect([edited, chartWith({})].map((other) => isSameChart(old, other))).toEqual([true, false]);
+});
+
+it('a server that has the code of a stored chart uses that code', () => {
+  const [releases, charts] = [releasesWith(), StoredCharts.first(original, true)];
+  const instance = { address: 'order/1', release: 1 } as never;
+  expect(previousReleaseOf(instance, { release: 1, charts }, releases)).toBe(releases.newest);
 });
