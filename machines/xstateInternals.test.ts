@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   type AnyStateMachine,
   and,
@@ -20,6 +20,7 @@ import {
   stopChild,
 } from 'xstate';
 import * as internals from './xstateInternals.js';
+import { canSetActorFields, changedXstateInternal, keepsBehaviour } from './xstateSelfTest.js';
 
 const work = fromPromise(async () => 1);
 
@@ -219,4 +220,43 @@ it('tells the guard operators, and the arguments of built-ins, without their nam
     undefined,
   ]);
   expect([{}, createMachine({}), { root: {} }].map(internals.majorVersionOf)).toEqual([4, 5, 6]);
+});
+
+it('the self-test accepts this XState, and rejects a fast path that behaves differently', () => {
+  expect([changedXstateInternal(), canSetActorFields()]).toEqual([undefined, true]);
+  const edits = [
+    {},
+    { output: 1 },
+    { context: { n: 0 } },
+    { states: { b: {} }, initial: undefined },
+  ];
+  expect(
+    edits.map((edit) => keepsBehaviour((machine) => internals.withConfigChanges(machine, edit))),
+  ).toEqual([true, false, false, false]);
+});
+
+it.each([false, true])('a hosted actor has its options (fast path: %s)', (setsFields) => {
+  const system = new internals.HostedSystem(
+    { nextSessionId: () => 'x', onCreated() {}, onMicrostep() {} } as never,
+    setsFields,
+  );
+  const machine = createMachine({ context: ({ input }) => ({ input }) });
+  const parent = system.createRoot(machine, 'root', 7);
+  const child = system.createActor(machine, { id: 'c', src: 'job', parent, syncSnapshot: true });
+  const { parentOf, isSynced } = internals.hostedActor;
+  expect([parent.getSnapshot().context, parentOf(parent), isSynced(parent)]).toEqual([
+    { input: 7 },
+    undefined,
+    false,
+  ]);
+  expect([child.src, parentOf(child) === parent, isSynced(child)]).toEqual(['job', true, true]);
+});
+
+it('an inert scope can register a systemId twice, and reports who finds it', () => {
+  const machine = createMachine({ on: { go: { actions: spawnChild(work, { systemId: 's' }) } } });
+  const [{ before, scope }, onFound] = [stepOnce(machine), vi.fn()];
+  internals.allowRepeatedSystemIds(scope, onFound);
+  machine.transition(before, { type: 'go' }, scope);
+  expect(scope.system.get('other')).toBeUndefined();
+  expect(onFound.mock.calls).toEqual([['s', scope.system.get('s')]]);
 });

@@ -9,11 +9,13 @@ import { appendEntries, requestVote } from '../../../properties/testSupport/char
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
+import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import type { Forwarded } from '../transport.js';
 import { withCancellation } from '../watchCancellation.js';
 import { lookup } from './nodeHostResolver.js';
 import type { TcpClientOptions } from './nodeTcpClient.js';
 import { tcpClientPort } from './nodeTcpClientPort.js';
+import { describeSocketError } from './nodeTcpError.js';
 import type { TcpOptions } from './nodeTcpOptions.js';
 import { tcpTransport } from './nodeTcpTransport.js';
 
@@ -319,4 +321,92 @@ describe('a native client', () => {
     port.close();
     expect(vi.getTimerCount()).toBe(0);
   });
+});
+
+it.each([
+  ['tls cannot be used', { ca: 'no PEM' }],
+  ['needs a certificate', { ca: createAuthority('the servers').cert }],
+])('does not listen if it says "%s"', async (problem, tls) => {
+  const { open, sockets } = startNetwork();
+  await expect(open('a', { tls })).rejects.toThrow(problem);
+  expect(sockets.openCount).toBe(0);
+});
+
+it('can be opened again after an invalid address or a taken port', async () => {
+  const [a, transport] = [await startNetwork().open('a'), tcpTransport()];
+  onTestFinished(() => new Promise<void>((done) => transport.close(done)));
+  const open = promisify(transport.open.bind(transport));
+  await expect(open({ ...identityOf('a'), servers: { ...servers, b: '' } })).rejects.toThrow(
+    'of server b',
+  );
+  await expect(open(identityOf('a'))).rejects.toThrow('is taken');
+  await a.close();
+  await open(identityOf('a'));
+});
+
+it('sends nothing to an unknown server or for another group', async () => {
+  const { open, deliver } = startNetwork();
+  const [b, a, done] = [await open('b'), await open('a'), vi.fn()];
+  a.transport.forward('c', 1).request(query, done);
+  a.transport.send('b', 1, requestVote({ term: 1 }));
+  await deliver();
+  expect([done.mock.calls, b.terms, a.errors]).toMatchObject([
+    [[{ type: 'notDone' }]],
+    [],
+    [expect.stringContaining('not group 1')],
+  ]);
+});
+
+it('replaces the connection of a peer that dials again, without reporting its end', async () => {
+  const { open, deliver } = startNetwork();
+  const [b, old, onEnd] = [await open('b'), await open('a'), vi.fn()];
+  b.transport.endings$!.subscribe(onEnd);
+  const next = await open('a', { listen: '127.0.0.1:3' });
+  for (const [term, { transport }] of [old, next].entries())
+    transport.send('b', 0, requestVote({ term }));
+  await deliver();
+  expect([b.terms, onEnd.mock.calls]).toEqual([[1], []]);
+});
+
+it.each([
+  ['query', 100],
+  ['watch', 150],
+] as const)('a client gives up a silent %s after %i ms', async (kind, silenceMs) => {
+  const { open, deliver } = startNetwork();
+  (await open('a')).transport.clients$!.subscribe(() => {});
+  const port = tcpClientPort({
+    cluster: 'c',
+    servers: [servers.a],
+    silenceMs: 100,
+    watchHoldMs: 50,
+  });
+  onTestFinished(() => port.close());
+  const types: string[] = [];
+  vi.advanceTimersByTime(1_000);
+  port.request({ ...query, kind }, ({ type }) => types.push(type));
+  await deliver();
+  vi.advanceTimersByTime(silenceMs - 1);
+  expect(types).toEqual([]);
+  vi.advanceTimersByTime(1);
+  expect(types).toEqual(['unknown']);
+});
+
+it.each([
+  ['needs the address', { servers: [] }],
+  ['of a server', { servers: [''] }],
+  ['a token must have', { servers: [servers.a], token: '' }],
+])('a client refuses its options with "%s"', (problem, options) => {
+  expect(() => tcpClientPort({ cluster: 'c', ...options })).toThrow(problem);
+});
+
+it.each([
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'does not speak TLS'],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'does not accept our certificate'],
+  ['CERT_HAS_EXPIRED', 'not accepted here'],
+  ['EAI_AGAIN', 'DNS'],
+  ['', 'the message'],
+])('explains the socket error %j', (code, explanation) => {
+  expect(describeSocketError(Object.assign(new Error('the message'), { code }))).toContain(
+    explanation,
+  );
 });

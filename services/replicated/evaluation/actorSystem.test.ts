@@ -552,3 +552,21 @@ it.each<[string, unknown]>([
   expect(() => instanceOf({ on: { go: { actions } } }).send(go)).toThrow(message);
   expect([Math.random, Date.now() === 1_000]).toEqual([random, false]);
 });
+
+it('a step that has met a removed actor can still spawn and send, and not to that actor', () => {
+  const actions = [
+    sendTo(({ event }: any) => event.ref, go),
+    spawnChild('echo', { id: 'c' }),
+    sendTo('c', go),
+  ];
+  const echo = machineOf({ context: { n: 0 }, on: { go: { actions: counting } } });
+  const warn = vi.spyOn(console, 'warn');
+  onTestFinished(() => warn.mockRestore());
+  const instance = instanceOf({ on: { go: { actions } } }, { echo });
+  instance.deliver({ event: { ...go, ref: { $actor: 9 } } });
+  expect([instance.snapshot.children.c.getSnapshot().context, warn.mock.calls]).toEqual([
+    { n: 1 },
+    [],
+  ]);
+  expect(instance.deliver({ event: go, to: 9 }).isChanged).toBe(false);
+});

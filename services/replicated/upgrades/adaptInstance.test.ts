@@ -763,3 +763,21 @@ it('an upgrade that every server runs pairs inline invocations by their position
   );
   expect(activities.map(({ id }) => id)).toEqual(['0.m.open', '1.m.open']);
 });
+
+it.each([
+  ['b a2', 'a b'],
+  ['b2 a2', '`id`'],
+])('the inline logic of the regions a and b follows them to %s: %s', (keys, expected) => {
+  const edition = (names: string) => {
+    const states = Object.fromEntries(
+      names.split(' ').map((key) => [key, { invoke: { src: work } }]),
+    );
+    return createMachine({ id: 'm', type: 'parallel', states } as never);
+  };
+  const run = () =>
+    deploy(running(edition('a b')), edition(keys), moveTo({}))
+      .activities.map(({ id }) => id[4])
+      .join(' ');
+  if (expected === '`id`') expect(run).toThrow(expected);
+  else expect(run()).toBe(expected);
+});

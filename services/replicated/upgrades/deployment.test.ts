@@ -14,7 +14,7 @@ import { Deployment } from './deployment.js';
 import { ConversionCheck } from './droppedConversions.js';
 import { FitCheck } from './fitCheck.js';
 import { IncompatibilityList, upgrade } from './requestUpgrade.js';
-import { Rollout } from './rollout.js';
+import { Rollout, serverStatus } from './rollout.js';
 import { chartSetOf } from './skeleton.js';
 import { VersionUse } from './versionUse.js';
 
@@ -341,4 +341,172 @@ it('conversions may name the activity of a child, and need a version above 1', (
     );
   expect([...validate(2).keys()]).toEqual(['m']);
   expect(() => validate(1)).toThrow('above 1');
+});
+
+describe('a server with other charts', () => {
+  const setOf = (id: string, version = 1) => chartSetOf(releaseOf(createMachine({ id }), version));
+
+  function startServer(code: object = {}) {
+    const [store, clock] = [new InstanceStore(), new ManualClock()];
+    const activate = (id: string) => (store.charts = StoredCharts.first(setOf(id), true));
+    Object.assign(store, { release: 1, rules: newestRules, charts: activate('old') });
+    const text = '{"status":"active","value":{},"context":{}}';
+    const change = () =>
+      store.change({ address: 'm/a', text, timers: [], activities: [], release: 1, lastNumber: 0 });
+    change();
+    const releases = new Releases([{ ...releaseOf(createMachine({ id: 'new' })), ...code }]);
+    const servers = new Map([['s1', { chartSets: [chartSetOf(releases.newest).id] }]]);
+    const log = {
+      clock,
+      term: () => 1,
+      commitIndex: () => 2_000,
+      handOver: vi.fn(() => true),
+      pollVersions: vi.fn((done: (all: unknown) => void) =>
+        clock.schedule(30, () => done(servers)),
+      ),
+    };
+    const host = {
+      log,
+      releases,
+      getStore: () => store,
+      onUnfit: vi.fn(),
+      getOwnMemory: vi.fn(),
+      isReplaying: () => false,
+      checkInstance: vi.fn(),
+    };
+    const deployment = new Deployment(host as never);
+    const statusAfter = (ms: number) => {
+      deployment.reconcile();
+      clock.advance(ms);
+      return deployment.describe({ summary: '' } as never, false);
+    };
+    return { ...host, store, clock, servers, deployment, activate, change, statusAfter };
+  }
+
+  it('is ready once it has caught up and checked the instances', () => {
+    const { deployment, statusAfter, clock } = startServer();
+    deployment.onEntry(975);
+    for (let n = 0; n < 2; n++) deployment.reconcile();
+    expect(clock.timers).toBe(1);
+    expect([statusAfter(250).notReady, deployment.unfit]).toEqual([
+      expect.stringContaining('is checking'),
+      undefined,
+    ]);
+    deployment.onEntry(976);
+    expect([statusAfter(250).notReady, deployment.unfit]).toEqual([undefined, []]);
+    deployment.releaseStore();
+    expect(statusAfter(0).notReady).toContain('is checking');
+    expect(deployment.describe({} as never, true).needsOldCode).toBe(true);
+  });
+
+  it('warns once in each deploy that an instance does not fit', () => {
+    const { checkInstance, statusAfter, onUnfit, change, activate } = startServer();
+    checkInstance.mockImplementation(() => JSON.parse('{'));
+    for (const count of [1, 2]) {
+      activate('old');
+      expect(statusAfter(0).notReady).toContain('is checking');
+      expect(statusAfter(250).notReady).toContain('cannot take over 1 instance:');
+      change();
+      statusAfter(100);
+      expect([checkInstance.mock.calls.length, onUnfit.mock.calls.length]).toEqual([
+        2 * count,
+        count,
+      ]);
+      activate('new');
+      expect(statusAfter(0)).toEqual({ summary: '' });
+    }
+  });
+
+  it.each([
+    [-1, false],
+    [0, true],
+  ])('stays ready if they were replaced %i ms after its start: %s', (atMs, isReady) => {
+    const { deployment, activate, statusAfter } = startServer();
+    activate('new');
+    deployment.beforeActivation(atMs);
+    activate('old');
+    expect(statusAfter(0).notReady === undefined).toBe(isReady);
+  });
+
+  it.each([
+    ['needs feature level 7', { rules: 6 }],
+    ['deploy version 3', { release: 3 }],
+  ])('checks nothing if it says "%s"', (remedy, fields) => {
+    const { store, statusAfter, onUnfit, checkInstance } = startServer({
+      version: 2,
+      payloads: new Map([['m', {}]]),
+    });
+    Object.assign(store, fields);
+    expect(statusAfter(250).notReady).toContain(remedy);
+    expect([onUnfit.mock.calls.length, checkInstance.mock.calls.length]).toEqual([1, 0]);
+  });
+
+  it('switches an idle group that it leads, and stops when it is deposed', () => {
+    const { deployment, clock, log, change, statusAfter } = startServer();
+    const propose = vi.fn();
+    const stepDown = deployment.lead(propose);
+    const counts = () => [
+      propose.mock.calls.length,
+      log.pollVersions.mock.calls.length,
+      deployment.role.isLeading,
+    ];
+    clock.advance(50);
+    expect([deployment.plan(), ...counts()]).toMatchObject([{ adapts: true }, 1, 1, true]);
+    change();
+    expect(deployment.plan()).toBe('wait');
+    clock.advance(250);
+    stepDown();
+    statusAfter(1_000);
+    expect([...counts(), clock.timers]).toEqual([2, 2, undefined, 0]);
+  });
+
+  it('offers its leadership to each member with the active code in turn', () => {
+    const { deployment, servers, clock, log } = startServer();
+    for (const id of ['s2', 's3']) servers.set(id, { chartSets: [setOf('old').id] });
+    deployment.lead(() => {});
+    clock.advance(100);
+    expect(log.handOver.mock.calls.flat()).toEqual(['s2', 's3', 's2']);
+  });
+
+  it('refuses a migration that needs more than the reserve of its memory', () => {
+    const { deployment, servers, clock, checkInstance, getOwnMemory, statusAfter } = startServer();
+    const size = { bytes: 1e6, heapBytes: 1e6 };
+    Object.assign(servers.get('s1')!, { fittedCharts: setOf('new').id });
+    checkInstance.mockReturnValue(size);
+    getOwnMemory.mockReturnValue({ limit: size, used: size, groupCount: 1 });
+    deployment.plan();
+    clock.advance(30);
+    expect([deployment.plan(), statusAfter(0).blockedBy]).toEqual([
+      undefined,
+      expect.stringContaining('--maxmemory'),
+    ]);
+  });
+
+  it.each([0, 1])('records them at once in a log of version %i that has none', (release) => {
+    const { deployment, store, activate } = startServer();
+    Object.assign(store, { release, charts: undefined });
+    expect(deployment.plan()).toEqual({ set: setOf('new'), release: 1, adapts: false });
+    activate('new');
+    expect(deployment.plan()).toBeUndefined();
+  });
+});
+
+it.each([
+  [0, 2, 0, 'this server has the code of version 2'],
+  [2, 2, 2, 'version 2 is active'],
+  [1, 2, 1, 'version 1 is active; this server has the code of version 2'],
+  [2, 2, 1, 'version 2 is active; this server still needs version 1'],
+])(
+  'a follower at version %i, with code %i and a need for %i, says: %s',
+  (active, deployed, oldestNeeded, summary) => {
+    expect(serverStatus({ active, deployed, oldestNeeded }).summary).toBe(summary);
+  },
+);
+
+it('a log that has only logged results needs no old code, also after a restore', () => {
+  const [use, store] = [new VersionUse(), { release: 1, logsResults: true, version: 0 }];
+  use.update(store as InstanceStore, 1);
+  expect([use.needsSnapshot(0), use.replaysWithCode(0)]).toEqual([false, false]);
+  use.reset({ ...store, logsResults: false } as InstanceStore);
+  expect(use.replaysWithCode(9)).toBe(true);
 });

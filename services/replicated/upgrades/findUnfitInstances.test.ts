@@ -4,10 +4,12 @@ import { createCluster } from '../../../actors/cluster.js';
 import { backup } from '../../operations/backup/backup.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Migrate } from '../machineVersions.js';
-import { replicate } from '../replicate.js';
+import { definitionOf, replicate } from '../replicate.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
+import { StoredCharts } from '../state/storedCharts.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
+import { chartSetOf } from './skeleton.js';
 
 const order = createMachine({
   initial: 'open',
@@ -111,4 +113,55 @@ it('gives up after three migrations that time out', async () => {
     { version: 2, before: replicate({ m: order }), migrate },
   );
   expect((await findUnfitInstances(machines, admin)).unfit).toHaveLength(3);
+});
+
+/** Returns an admin whose groups each have one instance, and these fields in their dumps. */
+async function groupsWith(...groups: object[]) {
+  const log = new InstancesLog(order).adoptNewestRules();
+  log.send({ type: 'look' });
+  const dump = await actorAdmin({
+    query: async (query: never) => log.instances.query(query),
+  } as never).dump();
+  const pageAt = (n: number) => ({
+    ...dump,
+    ...groups[n],
+    cursor: n + 1 < groups.length ? `${n + 1}` : undefined,
+  });
+  return { dump: async ({ cursor = '0' }) => pageAt(Number(cursor)) } as never;
+}
+
+const room = { bytes: 1_500, heapBytes: 1e6 };
+
+it.each([
+  ['two groups', [{ room }, { release: 0 }, { room }], false],
+  ['two pages of one group', [{}, { room }], true],
+])('compares the growth of %s with the free memory', async (_, groups, isShort) => {
+  const migrate: Migrate = (old) => ({ ...old, context: { text: 'x'.repeat(1_000) } });
+  const machines = replicate(
+    { m: order },
+    { version: 2, before: replicate({ m: order }), migrate },
+  );
+  const report = await findUnfitInstances(machines, await groupsWith(...groups));
+  expect([report.version, 'shortage' in report]).toEqual([1, isShort]);
+});
+
+it.each([
+  [1, false, 'finish the deploy of version 2'],
+  [1, true, 'fits'],
+  [2, false, 'fits'],
+])('with a group at version %i and a kept conversion (%s): %s', async (version, isKept, ending) => {
+  const edition = (n: number, converts: boolean) =>
+    replicate(
+      { m: order },
+      { version: n, ...(converts && { migratePayloads: { m: { input: String } } }) },
+    );
+  const groupAt = (release: number) => {
+    const { newest } = definitionOf(edition(release, release === 2)).releases;
+    return { release, lines: [], charts: StoredCharts.first(chartSetOf(newest), true).packed };
+  };
+  const report = findUnfitInstances(
+    edition(3, isKept),
+    await groupsWith(groupAt(2), groupAt(version)),
+  );
+  expect(await report.then(() => 'fits', String)).toContain(ending);
 });

@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
-import { createMachine, fromPromise } from 'xstate';
+import { expect, it, vi } from 'vitest';
+import { createMachine, fromPromise, fromTransition } from 'xstate';
+import { instance as linkTo } from '../messages/instanceLogic.js';
 import type { Instance } from '../state/instance.js';
 import { StoredCharts } from '../state/storedCharts.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
@@ -55,4 +56,48 @@ it('tries each instance of a shape that does not fit', () => {
     throw new Error('unfit');
   });
   for (const instance of instances.slice(0, 2)) expect(() => check(instance)).toThrow('unfit');
+});
+
+const [first, second] = [fromPromise(async () => 1), fromPromise(async () => 2)];
+
+it.each<[string, object, object, number]>([
+  ['nothing else', {}, {}, 2],
+  [
+    'a new region',
+    { type: 'parallel', states: { a: {} } },
+    { type: 'parallel', states: { a: {}, b: {} } },
+    3,
+  ],
+  [
+    'swapped inline logic',
+    { invoke: [{ src: first }, { src: second }] },
+    { invoke: [{ src: second }, { src: first }] },
+    3,
+  ],
+  [
+    'a reducer that becomes a link',
+    { invoke: { src: fromTransition(() => 0, 0) } },
+    { invoke: { src: linkTo('m') } },
+    3,
+  ],
+])('with %s, instances of two shapes are tried as needed', (_, before, after, count) => {
+  const charts = StoredCharts.first(
+    chartSetOf(releaseOf(createMachine({ ...before, on: { gone: {} } }))),
+    true,
+  );
+  const onSkipped = vi.fn();
+  const check = oncePerShape(
+    { charts },
+    chartSetOf(releaseOf(createMachine(after))),
+    () => 'growth',
+    onSkipped,
+  );
+  const running = ['a', 'a', 'b'].map((source, id) => ({
+    ...instances[0]!,
+    activities: [{ source, id }] as never,
+  }));
+  expect([running.filter(check).length, onSkipped.mock.calls]).toEqual([
+    count,
+    count === 2 ? [['growth']] : [],
+  ]);
 });

@@ -12,6 +12,7 @@ import type { Migrate } from '../machineVersions.js';
 import { definitionOf, interrupterOption, replicate } from '../replicate.js';
 import { attachSearch } from '../searchHooks.js';
 import { encodeRelease } from '../semanticsVersions.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { Backpressure } from '../stepRunner.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { upgrade } from './requestUpgrade.js';
@@ -233,5 +234,49 @@ describe('the second check of an upgrade', () => {
         throw new Backpressure('full');
       }),
     ).toThrow(Backpressure);
+  });
+});
+
+describe('the sweep of an upgrade', () => {
+  const plain = createMachine({ initial: 'open', states: { open: {} } });
+
+  it.each([
+    [{}, 300],
+    [{ workPerEntryMax: 1 }, 40],
+  ])('with the limits %j divides %i instances among entries', async (limits, count) => {
+    const { log, request } = setUp(5, plain, { m: plain });
+    const { store } = log.instances[attachSearch]();
+    for (let n = 1; n < count; n++) log.send({ type: 'look' }, 0, `${n}`);
+    onTestFinished(overrideLimits(limits));
+    const countOld = () =>
+      [...store.table.instances()].filter(({ release }) => release === 1).length;
+    log.apply({ duty: 'upgrade', release: 2 });
+    expect([countOld() > 0, countOld() < count, store.upgradedFrom]).toEqual([true, true, 1]);
+    await request();
+    expect([countOld(), store.upgradedFrom]).toEqual([0, 0]);
+  });
+
+  it('leaves a shard that is not served, and stays open for it', async () => {
+    const { log, request } = setUp(5, plain, { m: plain });
+    const { store } = log.instances[attachSearch]();
+    log.instances.whenServing((shard) => shard !== shardOfAddress('m/k'));
+    await request();
+    expect([store.get('m/k')!.release, store.upgradedFrom]).toEqual([1, 1]);
+  });
+
+  it('forgets the ended instances of a removed machine', async () => {
+    const { log, request } = setUp(5, chart({}), { other: plain });
+    await expect(request()).rejects.toThrow('lacks the machine m');
+    log.send({ type: 'end' });
+    await request();
+    expect(log.instances[attachSearch]().store.instanceCount).toBe(0);
+  });
+
+  it('does not begin without the code, or if a changed instance cannot be adapted', () => {
+    const { log } = setUp(5, chart({ invoke: { src: 'work' } }), {
+      m: chart({ invoke: { src: 'child' } }),
+    });
+    expect(() => log.instances.query({ upgrade: 3, page: 0 } as never)).toThrow('deploy version 3');
+    expect(() => log.apply({ duty: 'upgrade', release: 2, since: 0 })).toThrow('invokes child');
   });
 });
