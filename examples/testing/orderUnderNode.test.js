@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { replicate } from 'raftchart';
 import { createTestCluster } from 'raftchart/testing';
-import { coverageText, testPaths } from 'raftchart/testing/charts';
+import { testPaths } from 'raftchart/testing/charts';
 import { createActor } from 'xstate';
 import { orderMachine } from '../order/orderMachine.js';
 
@@ -27,7 +27,7 @@ void test('an order follows its chart, on every transition', async () => {
       };
     },
   });
-  assert.match(coverageText(coverage), /^6 of 6 \w+ taken/u);
+  assert.equal(Object.keys(coverage.transitions).length, 6);
 });
 
 void test('a reminder fires on time, although every server has crashed meanwhile', async () => {

@@ -9,15 +9,15 @@ import { defaultSettings } from '../../machines/settings.js';
 /** All that a newcomer imports. To add a name, move the material of another to the reference. */
 export const recommendedNames: Readonly<Record<string, string>> = {
   raftchart:
-    'replicate activity sendToInstance createCluster ' +
+    'replicate activity instance reply WithReply sendToInstance createCluster ' +
     'fromReducer bootstrapServer createServer createClient',
   'raftchart/node':
     'serveMachines createMonitoringHandler tlsFiles directoryStore tcpTransport tcpClientPort',
   'raftchart/client': 'connect RaftError',
   'raftchart/web': 'createWebClient createWebHandler WebHandlerOptions',
-  'raftchart/recipes': 'lock acquire election lead cron every runCron queue queueOf',
+  'raftchart/recipes': 'lock acquire election lead cron every runCron',
   'raftchart/testing': 'createTestCluster',
-  'raftchart/testing/charts': 'testPaths paths propertyTest coverageText checkChart',
+  'raftchart/testing/charts': 'testPaths paths propertyTest checkChart',
   'raftchart/properties': 'assertActorLaws assertLaws assertProtocol assertRaftAsync',
   'raftchart/sim': 'reducerModel',
   'raftchart/mapreduce/node': 'runMapReduce',

@@ -1,5 +1,5 @@
 /** Tests the component alone, from its chart, and writes the result into the page. */
-import { coverageText, testPaths } from 'raftchart/testing/charts';
+import { testPaths } from 'raftchart/testing/charts';
 import { act } from 'react';
 import { createRoot } from 'react-dom/client';
 import { SearchBox } from './searchBox.jsx';
@@ -33,5 +33,6 @@ async function sut() {
 }
 
 const result = testPaths(searchChart, { events, sut, lateResults: true, strict: true });
-const text = await result.then(coverageText, String);
+const summarize = ({ transitions }) => `${Object.keys(transitions).length} transitions taken`;
+const text = await result.then(summarize, String);
 document.body.appendChild(document.createElement('pre')).textContent = text;

@@ -78,5 +78,5 @@ for (const path of paths(searchChart, {
 
 void test('the component follows its chart', async () => {
   await page.goto(`${url}componentTest.html`);
-  assert.match(await page.locator('pre').textContent(), /^6 of 6 transitions taken/u);
+  assert.match(await page.locator('pre').textContent(), /^6 transitions taken/u);
 });

@@ -94,7 +94,7 @@ export function reply<
   E extends EventObject,
 >(
   value:
-    | NoInfer<ReplyValue<Trigger>>
+    | ReplyValue<Trigger>
     | ((args: ActionArgs<C, Trigger, E>, params: P) => NoInfer<DeclaredReply<Trigger, unknown>>),
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
   // biome-ignore lint/complexity/noArguments: a rest parameter would be part of the public type
