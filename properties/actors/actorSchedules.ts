@@ -18,10 +18,20 @@ export interface CallFields {
   readonly create?: boolean | undefined;
 }
 
+/** A command that only starts its instance. */
+export interface StartCommand<Name = string> extends CallFields {
+  readonly machine: Name;
+  readonly key: string;
+  readonly start: NonNullable<CallFields['start']>;
+  readonly event?: undefined;
+}
+
+type Command = (ActorCommand<any> & CallFields) | StartCommand;
+
 export interface ActorScheduleOptions {
   readonly machines: Replicated<any>;
   readonly release: MachineRelease;
-  readonly command: fc.Arbitrary<ActorCommand<any> & CallFields>;
+  readonly command: fc.Arbitrary<Command>;
   readonly activityNames: readonly string[];
   readonly groupCount: number;
   readonly servers: readonly number[] | undefined;
@@ -62,7 +72,7 @@ export function actorSchedules(
     servers,
     faults,
     shardCount: machines.shardCount,
-    busyShards: samples.flatMap((sample) => machines.shardsOf(sample)),
+    busyShards: samples.map(({ machine, key }) => machines.shardOf(machine, key)),
     mayRecover: false,
   });
   const request = fc.record({ time: draftTime(), client: fc.nat(clientCount - 1), command });
@@ -87,11 +97,12 @@ export function actorSchedules(
   });
 }
 
-function encodeCommand(command: ActorCommand<any> & CallFields, release: MachineRelease): object {
+function encodeCommand(command: Command, release: MachineRelease): object {
   const { key, start, create } = command;
   const [machine, event] = [storedNameOf(release, command.machine), pack(command.event, 'event')];
   if (!start && create !== false) return { machine, key, event, release: release.version };
   const input = start?.input === undefined ? {} : { input: pack(start.input, 'input') };
-  const fields = { events: [event], start: start ? input : false, release: release.version };
+  const events = start && command.event === undefined ? [] : [event];
+  const fields = { events, start: start ? input : false, release: release.version };
   return toStored({ kind: 'send', machine, key, ...fields });
 }

@@ -44,7 +44,7 @@ import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload } from '../shards/machineWorkload.js';
 import { type OptionNames, unreachedWarnings, Warnings } from '../warnings.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
-import { actorSchedules, type CallFields } from './actorSchedules.js';
+import { actorSchedules, type CallFields, type StartCommand } from './actorSchedules.js';
 import { ChartCoverage, type Unreached } from './chartCoverage.js';
 import {
   type ActorInvariants,
@@ -84,7 +84,7 @@ export interface PlayedSearch<Ms extends MachinesByName> {
   readonly wrap?: (machine: AnyShardable, server: GroupServer) => AnyShardable;
 }
 
-export interface ActorSearch<Ms extends MachinesByName>
+export interface ActorSearch<Ms extends MachinesByName, OtherCommand = never>
   extends PlayedSearch<Ms>,
     Pick<
       Search,
@@ -92,9 +92,10 @@ export interface ActorSearch<Ms extends MachinesByName>
     > {
   /**
    * Generates the events that clients send, each with the machine and key of its instance. With
-   * `start: { input }` the client starts it first, and with `create: false` it creates none.
+   * `start: { input }` the client starts it first, and the event is optional. With
+   * `create: false` it creates none.
    */
-  readonly command: fc.Arbitrary<ActorCommand<Ms> & CallFields>;
+  readonly command: fc.Arbitrary<(ActorCommand<Ms> & CallFields) | OtherCommand>;
   /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
   readonly groups?: number;
   /** The size of each group, or the sizes to choose from. Default: mostly 3. */
@@ -140,7 +141,7 @@ const optionNames: OptionNames<ActorSearch<MachinesByName>> = {
 
 /** Searches for a schedule in which replicated actors violate an invariant. */
 export function searchActors<Ms extends MachinesByName>(
-  search: ActorSearch<Ms>,
+  search: ActorSearch<Ms, StartCommand<keyof Ms & string>>,
 ): ActorSearchResult {
   const { machines, command, groups = 1, servers, faults, settleMs = defaultSettleMs } = search;
   const warnings = new Warnings(search, optionNames);
@@ -226,7 +227,7 @@ export function searchActors<Ms extends MachinesByName>(
  * ```
  */
 export function assertActorLaws<Ms extends MachinesByName>(
-  search: ActorSearch<Ms>,
+  search: ActorSearch<Ms, StartCommand<keyof Ms & string>>,
 ): ActorSearchResult {
   const result = searchActors(search);
   if (result.found === undefined) return result;

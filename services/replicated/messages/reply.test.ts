@@ -173,6 +173,10 @@ it('types a reply by its event', async () => {
   setup({ types }).createMachine({ context, on: { take: { actions: reply('1') } } });
   // @ts-expect-error The same holds for a function.
   setup({ types }).createMachine({ context, on: { take: { actions: reply(() => '1') } } });
+  const events = {} as { type: 'take' } & WithReply<{ seat: number } | { error: 'soldOut' }>;
+  setup({ types: { events } }).createMachine({
+    on: { take: { actions: reply({ error: 'soldOut' }) } },
+  });
   // @ts-expect-error The event has no such field.
   await settled(logic.execute({ type: 'take', length: 1 }));
   const wrap = <M extends AnyStateMachine>(inner: ReplicatedLogic<M>): ReplicatedLogic<M> => ({

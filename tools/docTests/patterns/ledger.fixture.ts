@@ -27,6 +27,10 @@ export class Account {
   #responsesMax = 0;
   #eventCount = 0;
 
+  get openCount(): number {
+    return this.#withheld.length;
+  }
+
   /** Responds to this many further calls. A new account responds to none. */
   allow(count = Infinity): void {
     this.#responsesMax = this.#responseCount + count;
@@ -44,7 +48,11 @@ export class Account {
   }
 
   #respond(): void {
-    for (; this.#withheld.length > 0 && this.#responseCount < this.#responsesMax; this.#responseCount++)
+    for (
+      ;
+      this.#withheld.length > 0 && this.#responseCount < this.#responsesMax;
+      this.#responseCount++
+    )
       this.#withheld.shift()!();
   }
 
@@ -73,7 +81,8 @@ export interface Ledger {
 
 export async function startLedger(): Promise<Ledger> {
   const accounts = new Map<string, Account>();
-  const account = (name: string) => accounts.get(name) ?? accounts.set(name, new Account()).get(name)!;
+  const account = (name: string) =>
+    accounts.get(name) ?? accounts.set(name, new Account()).get(name)!;
   const server = createServer({ keepAliveTimeout: 0 }, ({ url }, response) => {
     const [, name, item, pid] = url!.split('/');
     account(name!).record(Number(item), Number(pid), () => response.end());

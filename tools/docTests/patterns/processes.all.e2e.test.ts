@@ -7,14 +7,23 @@ import { outputOf } from '../../../cli/testSupport/processes.fixture.js';
 import { projectWith, save } from '../../../cli/testSupport/project.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { connect } from '../../../services/replicated/server/client/nodeConnect.js';
-import { patient, stoppedLater } from '../../../services/replicated/server/testSupport/localServer.fixture.js';
+import {
+  patient,
+  stoppedLater,
+} from '../../../services/replicated/server/testSupport/localServer.fixture.js';
 import { guideFiles } from './guide.fixture.js';
 import { startLedger } from './ledger.fixture.js';
-import { heldAccounts, runPatterns, startBatch, untilCalled, type World } from './workloads.fixture.js';
+import {
+  heldAccounts,
+  runPatterns,
+  startBatch,
+  untilCalled,
+  type World,
+} from './workloads.fixture.js';
 
 const jobCount = 10_000;
 /** The guide's limit for a tenant in one group. */
-const tenantLimit = 4;
+const tenantLimit = 25;
 
 const modules = {
   'v1.ts': `
@@ -69,7 +78,9 @@ it('the patterns give exact results on two groups, through kills and a rolling d
   /** Reads the logs, because a request would delay the kill until the calls have ended. */
   const leaderOf = (group: string): number => {
     const pattern = new RegExp(String.raw` ${group}: leader in term (\d+)`, 'gu');
-    const terms = cluster.runs.map((run) => Number([...run.output().matchAll(pattern)].at(-1)?.[1] ?? 0));
+    const terms = cluster.runs.map((run) =>
+      Number([...run.output().matchAll(pattern)].at(-1)?.[1] ?? 0),
+    );
     expect(Math.max(...terms), cluster.runs[0]!.output()).toBeGreaterThan(0);
     return terms.indexOf(Math.max(...terms));
   };
@@ -87,30 +98,31 @@ it('the patterns give exact results on two groups, through kills and a rolling d
   const finishBatch = await startBatch(world, 'large', jobCount);
   await untilCalled(large);
   await killLeader('main');
-  const renderingCount = async () => (await client.count({ machine: 'job', ...patient })).byState['rendering'] ?? 0;
+  const renderingCount = async () =>
+    (await client.count({ machine: 'job', ...patient })).byState['rendering'] ?? 0;
   await eventually(async () => expect(await renderingCount()).toBe(jobCount));
-console.log('DBG grown', process.uptime());
 
   // Another tenant's job ends before the first of the 10,000.
   await (await startBatch(world, 'small', 1))();
   expect(await renderingCount()).toBe(jobCount);
 
-  /** Each fault also meets running jobs of the large batch. */
-  const during = async (name: string, fault: () => Promise<void>) => {
-    const callCount = large.calls.length;
-    await runPatterns(world, name, fault, () => large.allow(jobCount / 5));
-    await untilCalled(large, callCount + 100);
+  /** Each fault also meets running jobs of the large batch, of which up to `endingCount` end. */
+  const during = async (name: string, fault: () => Promise<void>, endingCount = 2_000) => {
+    large.allow(0);
+    await eventually(() => expect(large.openCount).toBeGreaterThanOrEqual(2 * tenantLimit));
+    await runPatterns(world, name, fault, () => large.allow(endingCount));
     expect(await renderingCount()).toBeGreaterThan(0);
-console.log('DBG', name, process.uptime(), large.calls.length, heldAccounts(world,name).map(a=>a.calls.length));
   };
   await during('firstLeader', () => killLeader('main'));
   await during('secondLeader', () => killLeader('main/2'));
-  await during('workers', async () => {
+  const killWorkers = async () => {
     await Promise.all(workers.map((worker) => worker.kill()));
     workers = await startWorkers('v1.ts');
     await untilTakenOver(world, 'workers');
-  });
-  expect(large.calls.length).toBeGreaterThan(large.lastCalls().length);
+    // The ledger still withholds the calls of the dead workers, beside their repetitions.
+    await eventually(() => expect(large.openCount).toBeGreaterThanOrEqual(4 * tenantLimit));
+  };
+  await during('workers', killWorkers, 0);
   await during('deploy', async () => {
     const previous = workers;
     workers = await startWorkers('v2.ts');
@@ -126,7 +138,8 @@ console.log('DBG', name, process.uptime(), large.calls.length, heldAccounts(worl
   await finishBatch();
   expect(large.concurrencyMax()).toBe(2 * tenantLimit);
   expect((await client.actor('batch', 'large').read(patient)).context.isMigrated).toBe(true);
-  expect((await client.count({ machine: 'job', prefix: 'large', ...patient })).byState).toEqual({ ended: jobCount });
+  expect((await client.count({ machine: 'job', prefix: 'large', ...patient })).byState).toEqual({
+    ended: jobCount,
+  });
   for (const run of [...cluster.runs, ...workers]) run.assertRunning();
-console.log('DBG', process.uptime(), large.calls.length, [...cluster.runs,...workers].map(r=>r.output()).join('\n'));
 });

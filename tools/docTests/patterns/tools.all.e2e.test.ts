@@ -21,8 +21,13 @@ interface GuideModule {
 let loading: Promise<GuideModule> | undefined;
 
 function loadGuide(): Promise<GuideModule> {
-  const jiti = createJiti(import.meta.url, { virtualModules: { raftchart, xstate }, fsCache: false });
-  return (loading ??= jiti.import<GuideModule>(path.join(projectWith(guideFiles).folder, 'machines.ts')));
+  const jiti = createJiti(import.meta.url, {
+    virtualModules: { raftchart, xstate },
+    fsCache: false,
+  });
+  return (loading ??= jiti.import<GuideModule>(
+    path.join(projectWith(guideFiles).folder, 'machines.ts'),
+  ));
 }
 
 it.each(patternFiles)('%s has at most 40 lines, and no timer or client', (file) => {
@@ -34,13 +39,15 @@ it.each(patternFiles)('%s has at most 40 lines, and no timer or client', (file) 
 
 it('lint --strict finds nothing, and diagram draws each machine', async () => {
   const project = projectWith(guideFiles);
-  expect(await outputOf(project.run('lint', '--strict', ...patternFiles))).toContain('machines: 7, findings: 0, accepted: 0');
+  expect(await outputOf(project.run('lint', '--strict', ...patternFiles))).toContain(
+    'machines: 7, findings: 0, accepted: 0',
+  );
   await outputOf(project.run('diagram', ...patternFiles, '--out=charts'));
   const folder = path.join(project.folder, 'charts');
   const pictures = readdirSync(folder).filter((name) => name.endsWith('.svg'));
   expect(pictures).toHaveLength(7);
   const text = pictures.map((name) => readFileSync(path.join(folder, name), 'utf8')).join();
-  for (const label of ['@cancelled', 'shipping', 'reply', 'copied', 'token', 'render', 'waiting'])
+  for (const label of ['@cancelled', 'shipping', 'hasSeat', 'copied', 'token', 'render', 'waiting'])
     expect(text.includes(label), label).toBe(true);
 });
 
@@ -51,26 +58,45 @@ it.each<[string, object]>([
   ['shipment', { events: [{ type: 'sign', name: 'Ann' }] }],
   ['show', { input: { seats: 2 } }],
   ['copy', { events: [{ type: 'copied', rows: 5 }], abstract: ({ value }: any) => value }],
-  ['agent', { events: ['ask', 'token'].map((type) => ({ type, text: 'a' })), abstract: ({ value }: any) => value }],
+  [
+    'agent',
+    {
+      events: ['ask', 'token'].map((type) => ({ type, text: 'a' })),
+      abstract: ({ value }: any) => value,
+    },
+  ],
   ['job', { input: { tenant: 'a', document: 1 }, events: [done('0.(machine).rendering', 2)] }],
-  ['batch', { input: { tenant: 'a', from: 0, to: 2 }, events: ['part0', 'part1'].map((id) => done(id, { pages: 2, failures: 0 })) }],
+  [
+    'batch',
+    {
+      input: { tenant: 'a', from: 0, to: 2 },
+      events: ['part0', 'part1'].map((id) => done(id, { pages: 2, failures: 0 })),
+    },
+  ],
 ])('testPaths takes every transition of %s', async (name, options) => {
   const chart = (await loadGuide()).charts[name]!;
   const pending = xstate.fromPromise(() => new Promise(() => {}));
-  const actors = Object.fromEntries(Object.keys(chart.implementations.actors).map((src) => [src, pending]));
+  const actors = Object.fromEntries(
+    Object.keys(chart.implementations.actors).map((src) => [src, pending]),
+  );
   const sut = () => {
     const actor = xstate.createActor(chart.provide({ actors }), options).start();
     return {
       send: (event: xstate.AnyEventObject) => actor.send(event),
-      check: ({ value, context }: xstate.AnyMachineSnapshot) => expect(actor.getSnapshot()).toMatchObject({ value, context }),
+      check: ({ value, context }: xstate.AnyMachineSnapshot) =>
+        expect(actor.getSnapshot()).toMatchObject({ value, context }),
     };
   };
   const { untaken, paths } = await testPaths(chart, { ...options, sut, strict: true });
   expect([untaken, paths > 0]).toEqual([[], true]);
 });
 
-/** Without events, the command only starts its instance. */
-function commands(machine: string, events: readonly object[], start?: object): fc.Arbitrary<any> {
+/** A command without an event only starts its instance. */
+function commands(
+  machine: string,
+  events: readonly (object | undefined)[],
+  start?: object,
+): fc.Arbitrary<any> {
   return fc
     .record({ key: fc.constantFrom('a', 'b', 'c', 'd'), event: fc.constantFrom(...events) })
     .map((command) => ({ machine, ...command, ...(start && { start }) }));
@@ -79,7 +105,9 @@ function commands(machine: string, events: readonly object[], start?: object): f
 /** Returns a condition on each instance of a machine. */
 function each(name: string, holds: (snapshot: any, key: string, state: ActorsState) => boolean) {
   return (state: ActorsState) =>
-    state.instances.every(({ machine, key, snapshot }) => machine !== name || holds(snapshot, key, state));
+    state.instances.every(
+      ({ machine, key, snapshot }) => machine !== name || holds(snapshot, key, state),
+    );
 }
 
 /** Models an activity that sends these events, and goes on from its checkpoint. */
@@ -88,12 +116,16 @@ function resuming(events: readonly xstate.AnyEventObject[]) {
   return { progress: ({ checkpoint = 0 }) => fc.constant(steps.slice(checkpoint)) };
 }
 
-const noEvent = { type: '@none' };
-
 const searches: Readonly<Record<string, Omit<ActorSearch<any>, 'machines'>>> = {
   'order shipment': {
-    command: fc.oneof(commands('order', [noEvent, noEvent, { type: 'cancel' }], {}), commands('shipment', [{ type: 'sign', name: 'Ann' }])),
+    command: fc.oneof(
+      commands('order', [undefined, undefined, { type: 'cancel' }], {}),
+      commands('shipment', [{ type: 'sign', name: 'Ann' }]),
+    ),
     activities: { recall: {} },
+    unreachable: {
+      'order.shipping: xstate.error.actor.0.(machine).shipping line 1': 'no shipment fails',
+    },
     eventually: {
       'an order learns of its delivery': each('order', ({ value, context }, key, { instances }) => {
         const child = instances.find((it) => it.machine === 'shipment' && it.key === key)!;
@@ -106,32 +138,47 @@ const searches: Readonly<Record<string, Omit<ActorSearch<any>, 'machines'>>> = {
     invariants: { 'no seat is sold twice': each('show', ({ context }) => context.free >= 0) },
   },
   copy: {
-    command: commands('copy', [noEvent], {}),
+    command: commands('copy', [undefined], {}),
     activities: { pages: resuming([1, 10, 100].map((rows) => ({ type: 'copied', rows }))) },
     invariants: {
-      'each page counts once': each('copy', ({ value, context }) => (value === 'done' ? [111] : [0, 1, 11, 111]).includes(context.rows)),
+      'each page counts once': each('copy', ({ value, context }) =>
+        (value === 'done' ? [111] : [0, 1, 11, 111]).includes(context.rows),
+      ),
     },
   },
   agent: {
     command: commands('agent', [{ type: 'ask', text: '' }, { type: 'stop' }]),
     activities: { llm: resuming(['a', 'b', 'c'].map((text) => ({ type: 'token', text }))) },
     invariants: {
-      'no token is lost or repeated': each('agent', ({ context }) => [...context.chat, context.draft].every((text) => 'abc'.startsWith(text))),
+      'no token is lost or repeated': each('agent', ({ context }) =>
+        [...context.chat, context.draft].every((text) => 'abc'.startsWith(text)),
+      ),
     },
   },
   'batch job': {
-    command: commands('batch', [noEvent], { input: { tenant: 't', from: 0, to: 11 } }),
+    command: commands('batch', [undefined], { input: { tenant: 't', from: 0, to: 11 } }),
     activities: { render: { output: fc.constant(1) } },
     eventually: {
-      'each job counts once': each('batch', ({ output, context }) => output?.pages + output?.failures === context.to - context.from),
+      'each job counts once': each(
+        'batch',
+        ({ output, context }) => output?.pages + output?.failures === context.to - context.from,
+      ),
     },
   },
 };
 
 it.each(Object.entries(searches))('assertActorLaws passes: %s', async (names, search) => {
   const { charts, create } = await loadGuide();
-  const pick = <T>(all: Readonly<Record<string, T>>) => Object.fromEntries(Object.entries(all).filter(([name]) => names.split(' ').includes(name)));
+  const pick = <T>(all: Readonly<Record<string, T>>) =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => names.split(' ').includes(name)));
   const machines = raftchart.replicate(pick(charts), { create: pick(create) });
-  const { unreached } = assertActorLaws({ machines, groups: 2, workers: 2, runs: 4, strict: true, ...search });
+  const { unreached } = assertActorLaws({
+    machines,
+    groups: 2,
+    workers: 2,
+    runs: 4,
+    strict: true,
+    ...search,
+  });
   expect(unreached.states).toEqual([]);
 });

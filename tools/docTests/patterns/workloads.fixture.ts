@@ -74,7 +74,9 @@ async function copy(world: World, name: string): Promise<Workload> {
   return stream(pages, async () => {
     await eventually(() => expect(seen.at(-1).status).toBe('done'));
     expect(seen.at(-1).value).toBe('done');
-    expect(withoutRepeats(seen.map(({ context }) => context.rows))).toEqual(range(streamLength + 1).map(sumUpTo));
+    expect(withoutRepeats(seen.map(({ context }) => context.rows))).toEqual(
+      range(streamLength + 1).map(sumUpTo),
+    );
   });
 }
 
@@ -108,18 +110,29 @@ async function stream(account: Account, check: () => Promise<void>): Promise<Wor
 }
 
 /** Starts a batch for a tenant. The returned function lets it end, and checks its results. */
-export async function startBatch({ client, ledger }: World, tenant: string, size: number): Promise<() => Promise<void>> {
+export async function startBatch(
+  { client, ledger }: World,
+  tenant: string,
+  size: number,
+): Promise<() => Promise<void>> {
   const logic = client.actor('batch', tenant);
   await logic.start({ input: { tenant, from: 0, to: size }, ...patient });
   return async () => {
     ledger.account(tenant).allow();
-    expect(await toPromise(createActor(logic).start())).toEqual({ pages: sumUpTo(size), failures: 0 });
+    expect(await toPromise(createActor(logic).start())).toEqual({
+      pages: sumUpTo(size),
+      failures: 0,
+    });
     expect(ledger.account(tenant).lastCalls()).toHaveLength(size);
   };
 }
 
 /** Four callers ask for 20 of 18 seats. `onFirstReply` runs while the other three await theirs. */
-async function reserveSeats({ client }: World, key: string, onFirstReply: () => Promise<void>): Promise<void> {
+async function reserveSeats(
+  { client }: World,
+  key: string,
+  onFirstReply: () => Promise<void>,
+): Promise<void> {
   const reserve = async (n: number): Promise<any> => {
     const options = { id: `request${n}`, snapshot: false, ...patient } as const;
     return (await client.actor('show', key).execute({ type: 'reserve' }, options)).reply;
@@ -134,7 +147,9 @@ async function reserveSeats({ client }: World, key: string, onFirstReply: () => 
   };
   await Promise.all(range(4).map(call));
   await fault;
-  expect(new Set(replies.flatMap(({ seat }) => seat ?? []))).toEqual(new Set(range(18).map((n) => n + 1)));
+  expect(new Set(replies.flatMap(({ seat }) => seat ?? []))).toEqual(
+    new Set(range(18).map((n) => n + 1)),
+  );
   expect(replies.filter(({ error }) => error === 'soldOut')).toHaveLength(2);
   expect(await Promise.all(range(20).map(reserve))).toEqual(replies);
 }
@@ -143,7 +158,12 @@ async function reserveSeats({ client }: World, key: string, onFirstReply: () => 
  * Runs every pattern once, with keys that start with `name`. When `fault` is called, each pattern
  * has work in flight, and the ledger keeps the activities from ending until it resolves.
  */
-export async function runPatterns(world: World, name: string, fault: () => Promise<void>, onProceed?: () => void): Promise<void> {
+export async function runPatterns(
+  world: World,
+  name: string,
+  fault: () => Promise<void>,
+  onProceed?: () => void,
+): Promise<void> {
   const finishJob = await startBatch(world, `${name}-tenant`, 1);
   await untilCalled(world.ledger.account(`${name}-tenant`));
   await world.client.actor('show', name).start({ input: { seats: 18 }, ...patient });
