@@ -142,7 +142,7 @@ describe('imports', () => {
   const sockets = ['socket.io', 'socket.io-client', '@socket.io/redis-adapter'];
   const redisApps = ['bullmq', 'redlock', 'rate-limiter-flexible', ...sockets, ...caches];
   const tracing = ['@opentelemetry/api', '@opentelemetry/sdk-trace-node'];
-  const testTools = [...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml'];
+  const testTools = ['jiti', ...tracing, 'vite', 'playwright-core', 'axe-core', 'yaml'];
   const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
   const testFolders = [...parts, 'cli', 'tools', 'bench'];
 

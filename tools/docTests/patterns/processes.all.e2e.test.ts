@@ -61,7 +61,7 @@ it('the patterns give exact results under dev, through a reload', async () => {
   expect(ledger.account('large').concurrencyMax()).toBe(tenantLimit);
 });
 
-it('the patterns give exact results on two groups, through kills and a rolling deploy', async () => {
+it('the patterns give exact results on two groups, through kills and a deploy', async () => {
   const ledger = await startLedger();
   const project = projectWith({ ...guideFiles, ...modules, 'services.ts': ledger.services });
   const env = { RAFTCHART_ELECTION_TIMEOUT_MS: '1000', RAFTCHART_DRAIN_MS: '100' };

@@ -1,5 +1,5 @@
 /** The client that `connect` returns: a connection that also works without the machines' code. */
-import type { AnyStateMachine, Snapshot, SnapshotFrom } from 'xstate';
+import type { AnyStateMachine, OutputFrom, Snapshot, SnapshotFrom } from 'xstate';
 import { type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { copyValue } from '../../../../actors/client/copyValue.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
@@ -13,7 +13,7 @@ import type { ListOptions, MachinesByName } from '../../replicate.js';
 import type { RemoteGroups } from './remoteGroups.js';
 
 /** A snapshot without the members that need the code of the chart, such as `can` and `hasTag`. */
-type ChartlessSnapshot<M extends AnyStateMachine> = Snapshot<SnapshotFrom<M>['output']> &
+type ChartlessSnapshot<M extends AnyStateMachine> = Snapshot<OutputFrom<M>> &
   Pick<SnapshotFrom<M>, 'value' | 'context' | 'matches'>;
 
 type Listed<Ms extends MachinesByName, Name extends keyof Ms> = {
