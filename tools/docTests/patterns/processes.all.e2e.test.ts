@@ -50,7 +50,7 @@ it('the patterns give exact results under dev, through a reload', async () => {
   const project = projectWith({ ...guideFiles, 'services.ts': ledger.services });
   const [port] = await freePorts(1);
   await project.run('dev', 'machines.ts', `--port=${port}`).printed(/#actors/u);
-  const world = { ledger, client: stoppedLater(await connect<any>(`127.0.0.1:${port}`, patient)) };
+  const world = { ledger, client: stoppedLater(await connect(`127.0.0.1:${port}`, patient)) };
   const finishBatch = await startBatch(world, 'large', 123);
   await untilCalled(ledger.account('large'), tenantLimit);
   await runPatterns(world, 'reload', async () => {
@@ -66,7 +66,7 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
   const project = projectWith({ ...guideFiles, ...modules, 'services.ts': ledger.services });
   const env = { RAFTCHART_ELECTION_TIMEOUT_MS: '1000', RAFTCHART_DRAIN_MS: '100' };
   const cluster = await machineCluster(project, 2, { module: 'v1.ts', env });
-  const client = stoppedLater(await connect<any>(cluster.layout.raftAddresses, patient));
+  const client = stoppedLater(await connect(cluster.layout.raftAddresses, patient));
   const world = { ledger, client };
   const startWorker = async (module: string): Promise<CommandRun> => {
     const servers = `--servers=${cluster.layout.members.join()}`;

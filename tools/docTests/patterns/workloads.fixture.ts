@@ -2,11 +2,11 @@
 import { expect, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
-import type { connect } from '../../../services/replicated/server/client/nodeConnect.js';
+import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
 import { type Account, type Ledger, streamLength } from './ledger.fixture.js';
 
 export interface World {
-  readonly client: Awaited<ReturnType<typeof connect<any>>>;
+  readonly client: MachinesClient;
   readonly ledger: Ledger;
 }
 
