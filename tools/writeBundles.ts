@@ -1,5 +1,5 @@
 /** Writes the bundled files of the package into `dist`. This is the last step of a build. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -8,7 +8,7 @@ import { livePage } from './bundling/livePage.js';
 import { exportedModules, packageModules } from './bundling/packageModules.js';
 import { pageParts, pageSources } from './bundling/pageParts.js';
 import { playgroundPage } from './bundling/playgroundPage.js';
-import { unusedDeclarations } from './unusedDeclarations.js';
+import { publicDeclarations } from './bundling/publicDeclarations.js';
 
 const modules = path.resolve(fileURLToPath(new URL('..', import.meta.url)));
 const project = path.dirname(modules);
@@ -49,4 +49,11 @@ async function generate(generators: Generators, folders: readonly string[]): Pro
 
 await Promise.all([generate(assets, [modules, dist]), generate(generatedModules, [modules])]);
 for (const [name, code] of await packageModules(modules)) write(dist, name, code);
-for (const file of unusedDeclarations(dist, exportedModules(project))) rmSync(file);
+
+const declarations = publicDeclarations(
+  exportedModules(project).map((name) => name.replace(/\.js$/u, '.d.ts')),
+  (name) => readFileSync(path.join(dist, name), 'utf8'),
+);
+for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' }))
+  if (name.endsWith('.d.ts')) rmSync(path.join(dist, name));
+for (const [name, text] of declarations) write(dist, name, text);
