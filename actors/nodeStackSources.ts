@@ -19,18 +19,21 @@ const platform = globalThis as unknown as Platform;
 const sectionsByUrl = new Map<string, readonly Section[]>();
 
 /** Turns `at run (URL:1:2)` into `at run [actors/server.ts] (URL:1:2)` in the package's frames. */
-export function withSources(stack: string): string {
-  // Unlike the module's URL, its stack is also available in an application's CommonJS bundle.
-  const [dist] = /file:\S*\/dist\/(?=chunks\/)/u.exec(String(new Error('here').stack)) ?? [];
+export function withSources(stack: string, dist = ownDistUrl()): string {
   if (dist === undefined) return stack;
   return stack.replaceAll(
-    /(?<!\.ts(?:\]|:\d+)?) \(?((file:\S+):(\d+):\d+)\)?$/gmu,
+    /(?<!\.ts(?:\]|:\d+)?) \(?((file:\S+):(\d+):\d+)\)?(?=(?: \{)?$)/gmu,
     (frame, location: string, url: string, line: string) => {
       if (!url.startsWith(dist) || !/^[\w/-]+\.js$/u.test(url.slice(dist.length))) return frame;
       const section = sectionsOf(url).findLast((it) => it.line <= Number(line));
       return section === undefined ? frame : ` [${section.source}] (${location})`;
     },
   );
+}
+
+function ownDistUrl(): string | undefined {
+  // Unlike the module's URL, its stack is also available in an application's CommonJS bundle.
+  return /file:\S*\/dist\/(?=chunks\/)/u.exec(String(new Error('here').stack))?.[0];
 }
 
 function sectionsOf(url: string): readonly Section[] {

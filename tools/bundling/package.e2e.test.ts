@@ -1,6 +1,6 @@
 /** Checks the built package: what it contains, what its light entries load, and its stacks. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../properties/testSupport/sampling.js';
@@ -135,6 +135,28 @@ describe('a stack trace', () => {
       const [, name, file] = /(?:at|(\w*)) \[(\S+\.ts)\]/u.exec(frame)!;
       expect(textOf(file!)).toContain(name ?? '');
     }
+  });
+
+  it('leads from every function and class to its source, by the comment above it', slow, () => {
+    const strays = filesIn('dist')
+      .filter((file) => file.endsWith('.js'))
+      .flatMap((file) => textOf(file).split(/^(?=\/\/ \S+\.m?[jt]s$)/mu))
+      .filter((section) => !/^.*(?:node_modules|rolldown)/u.test(section))
+      .flatMap((section) => {
+        const [, source = ''] = /^\/\/ (.*)/u.exec(section) ?? [];
+        const text = source && existsSync(path.join(root, source)) ? textOf(source) : '';
+        const names = section.match(/(?<=^(?:async )?function )\w+|(?<=^var )\w+(?= = class)/gmu);
+        return (names ?? []).filter((name) => name !== 'errorAt' && !text.includes(name));
+      });
+    expect(strays).toEqual([]);
+  });
+
+  it('from a bug report gets its sources from a tool', slow, () => {
+    const input = run(`import { createCluster } from 'raftchart';
+      await createCluster();`).replaceAll(/file:\S*\/dist\//gu, 'file:///app/raftchart/dist/');
+    const tool = ['.build/tools/bundling/stackSources.js'];
+    const { stdout } = spawnSync(process.execPath, tool, { cwd: root, input, encoding: 'utf8' });
+    expect(stdout).toContain('at createCluster [actors/cluster.ts] (');
   });
 
   it('is not prepared inside strings', () => {

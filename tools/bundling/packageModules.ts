@@ -47,7 +47,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     tsconfig: false,
     external: (name) =>
       !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
-    plugins: [errorOrigins(modules), keepLocations(modules), checkXstateFirst()],
+    plugins: [errorOrigins(modules), keepLocations(modules), checkXstateFirst(), markSources()],
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
       handle(level === 'warn' ? 'error' : level, log);
@@ -188,9 +188,20 @@ function contentsName(modules: string, moduleIds: readonly string[]): string {
     .join('-');
 }
 
-/** Makes the comment above each module name its source, for readers and `nodeStackSources.ts`. */
+/**
+ * Turns the comment above each module into a call. The bundler would remove a comment together with
+ * an unused first statement, and the module would then seem to be a part of the previous one.
+ */
+function markSources(): Plugin {
+  return {
+    name: 'mark-sources',
+    renderChunk: (code) => code.replaceAll(/^\/\/ ([\w/]+)\.js$/gmu, 'sourceBegins("$1.ts");'),
+  };
+}
+
+/** Turns those calls into comments that name the source, for readers and `nodeStackSources.ts`. */
 function withSourcePaths(code: string): string {
-  return code.replaceAll(/^(\/\/ [\w/]+)\.js$/gmu, '$1.ts');
+  return code.replaceAll(/^(?:sourceBegins\("(.*)"\);\n)+/gmu, '// $1\n');
 }
 
 /** Returns a comment with the license of each bundled package that a chunk contains. */
