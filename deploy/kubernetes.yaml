@@ -13,7 +13,9 @@ spec:
   ports:
     - { name: raft, port: 7101, targetPort: raft }
     - { name: http, port: 7201, targetPort: http }
+    - { name: admin, port: 7001, targetPort: 7001 }
 ---
+# For the clients of the store. Servers of replicated actors do not need this service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -133,6 +135,7 @@ spec:
             - name: RAFTCHART_LOG_FORMAT
               value: json
           ports:
+            # On a server of replicated actors, this is the admin port.
             - { name: redis, containerPort: 7001 }
             - { name: raft, containerPort: 7101 }
             - { name: http, containerPort: 7201 }

@@ -122,7 +122,7 @@ describe('operating a cluster', () => {
     });
     run.signal('SIGINT');
     expect(await run.ended).toBe(0);
-    expect(run.stdout.match(/^REDIS CLIENTS/gmu)).toHaveLength(1);
+    expect(run.stdout.match(/^ADDRESS/gmu)).toHaveLength(1);
     expect(run.stderr).toBe('');
   });
 

@@ -417,14 +417,17 @@ export class HostProcess implements KvServer, HasMonitoredSource {
   #observe(): KvObservation {
     const { usedBytes, isFull } = this.#port.memory!;
     const keys = this.#activeGroups.map((group) => [group.name, group.counts().keys] as const);
+    const isStore = this.#service.backup.service === 'kv';
+    const statistics = this.#redisServer.statistics();
     return {
       server: this.#options.id,
       group: this.#options.cluster,
       dataBytes: usedBytes,
       dataBytesMax: this.#groups[0]!.memory.limitBytes,
       isFull,
-      keysByGroup: this.#service.backup.service === 'kv' ? Object.fromEntries(keys) : {},
-      redis: this.#redisServer.statistics(),
+      keysByGroup: isStore ? Object.fromEntries(keys) : {},
+      redis: statistics,
+      admin: isStore ? undefined : statistics,
     };
   }
 

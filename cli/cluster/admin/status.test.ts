@@ -63,7 +63,7 @@ describe('the table of servers', () => {
     const expectedHeader =
       'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY ' +
       'RELEASE LEVEL';
-    expect(header).toEqual(['REDIS CLIENTS', expectedHeader]);
+    expect(header).toEqual(['ADDRESS', expectedHeader]);
     expect(rows).toEqual([
       ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15% <0.5.0 -'],
       ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15% <0.5.0 -'],

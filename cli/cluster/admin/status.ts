@@ -147,7 +147,7 @@ function columnsFor(results: readonly Pick<ReportResult, 'report'>[]): readonly 
   return statusColumns.map((it) => (it.title === 'KEYS' ? { ...it, title: 'INSTANCES' } : it));
 }
 
-const addressColumn = leftColumn('REDIS CLIENTS');
+const addressColumn = leftColumn('ADDRESS');
 
 /** Returns a table with a header and one line per server. Unknown values appear as dashes. */
 export function statusTable(results: readonly ReportResult[]): string[] {

@@ -59,13 +59,17 @@ describe('raftchart serve --machines', () => {
     expect((await shards()).groups.map((group: any) => group.keys > 0)).toEqual([true, true]);
     const metrics = await (await fetch(`http://127.0.0.1:${http}/metrics`)).text();
     expect(metrics).toContain('group="main/2"');
+    expect(metrics).toMatch(/^raftchart_admin_commands_total\S+ [1-9]/mu);
+    expect(metrics).toMatch(/^raftchart_redis_commands_total\S+ [1-9]/mu);
+    expect(await command('status')).not.toMatch(/redis|keys/iu);
 
     const httpFlag = `--http=127.0.0.1:${http}`;
     const sendToAll = ['actors', 'send', 'account', '--all', '--event=other', httpFlag];
     expect(await outputOf(workspace.run(...sendToAll))).toContain('12 done');
     await command('backup', 'accounts.backup');
     expect(await command('shards', 'move', '0-255', 'main/2', '--dry-run')).toContain('128 slots');
-    await command('shards', 'remove', 'main/2');
+    // A quick move may print no progress at all.
+    expect(await command('shards', 'remove', 'main/2')).not.toMatch(/slots moved.*\nGROUP/u);
     await eventually(() => expect(processes.runs[0]!.output()).toContain('main/2 was removed'));
     expect((await shards()).groups).toMatchObject([{ keys: keys.length }]);
     // Unlike the web client, these requests are not retried.

@@ -135,7 +135,10 @@ async function runProcedure(
     const procedure = new ShardsProcedure(request, options, resolve);
     stopSignals.signal.addEventListener('abort', () => procedure.interrupt());
   }).finally(() => stopSignals.dispose());
-  if (outcome.type === 'done') return outcome;
+  if (outcome.type === 'done') {
+    if (totalSlots > 0) printProgress('all moves have ended');
+    return outcome;
+  }
   const exitCode = outcome.type === 'undecided' ? unknownOutcomeExitCode : 1;
   throw new CliError(outcome.message, { exitCode });
 }
