@@ -11,6 +11,7 @@ import type { Entry, ProposedEntry, ServerId } from './entry.js';
 import type { Leadership } from './leadership.js';
 import { Log, type LogBase, logStart } from './log.js';
 import type { Message } from './messages.js';
+import { createPatcher } from './patch.js';
 import { isQuorum } from './quorum.js';
 import type { Settings } from './settings.js';
 import type { Installation } from './snapshotInstallation.js';
@@ -270,3 +271,33 @@ export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration
   }
   return snapshot.configuration;
 }
+
+/** Copies the context with some fields changed. `patch.ts` explains why it avoids spread. */
+export const patchContext = createPatcher<ServerContext>((context) => ({
+  id: context.id,
+  settings: context.settings,
+  currentTerm: context.currentTerm,
+  votedFor: context.votedFor,
+  log: context.log,
+  commitIndex: context.commitIndex,
+  configuration: context.configuration,
+  leaderId: context.leaderId,
+  leaderContactMs: context.leaderContactMs,
+  leaderContactTerm: context.leaderContactTerm,
+  graceEndMs: context.graceEndMs,
+  earlierLeaseEndMs: context.earlierLeaseEndMs,
+  writeNumber: context.writeNumber,
+  voteNumber: context.voteNumber,
+  savedIndex: context.savedIndex,
+  savedSince: context.savedSince,
+  votesGranted: context.votesGranted,
+  votesRefused: context.votesRefused,
+  campaigns: context.campaigns,
+  askingSinceMs: context.askingSinceMs,
+  hasYielded: context.hasYielded,
+  leadership: context.leadership,
+  snapshot: context.snapshot,
+  installation: context.installation,
+  disk: context.disk,
+  pace: context.pace,
+}));

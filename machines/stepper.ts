@@ -7,9 +7,8 @@
  */
 
 import { pushAll } from './arrays.js';
-import type { ServerEvent, ServerInput } from './context.js';
+import { patchContext, type ServerEvent, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
-import { patchContext } from './patchContext.js';
 import { type RuleTable, ruleTable, type TransitionListener } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
 import { hasKnownFields, inertScope, innermostNode, withContext } from './xstateInternals.js';

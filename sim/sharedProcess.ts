@@ -9,7 +9,8 @@ import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
-import { type ServerSocket, SimulatedSocket, type SocketClient } from './network/socket.js';
+import type { ClientSocket } from '../services/host/redis/platform.js';
+import { SimulatedSocket, type SocketClient } from './network/socket.js';
 import { draw, purposes, serverRandom } from './random.js';
 import { LocalTime, processClock } from './time/localTime.js';
 import { ProcessScheduler } from './time/processScheduler.js';
@@ -55,7 +56,7 @@ export interface RunningProcess {
   /** Calls `run` as soon as the process can handle input, or never if it has ended. */
   readonly whenRunning: (run: () => void) => void;
   /** Accepts the sockets of clients. Without an argument, stops accepting them. */
-  listen(onSocket?: (socket: ServerSocket) => void): void;
+  listen(onSocket?: (socket: ClientSocket) => void): void;
 }
 
 export interface SharedProcessOptions {
@@ -75,7 +76,7 @@ export class SharedProcess {
   readonly #options: SharedProcessOptions;
   readonly #members: ProcessMember[] = [];
   readonly #sockets: SimulatedSocket[] = [];
-  #onSocket: ((socket: ServerSocket) => void) | undefined;
+  #onSocket: ((socket: ClientSocket) => void) | undefined;
   #incarnation = 0;
   #socketCount = 0;
   #isRunning = false;

@@ -18,9 +18,8 @@
  * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
  * - `timeline.ts`: when and where faults were active, and which disruptions followed.
  * - `quietPeriod.ts`: the liveness checks after the last fault; `stallDetector.ts`: before it.
- * - `tracer.ts`, `spaceTimeDiagram.ts`, `page/`: the causal trace, as data, as text and as HTML.
+ * - `tracer.ts`, `spaceTimeDiagram.ts`, `analysis/`: the causal trace, its diagram, and recordings.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
- * - `scenarios/`: scripted tests.
  * - `groups/` runs several clusters on one clock. Their servers may share processes
  *   (`sharedProcess.ts`), which clients reach through sockets (`network/socket.ts`).
  * - `abstractLog/`: a stand-in for Raft, for many short runs of the code above it.

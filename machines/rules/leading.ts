@@ -4,6 +4,7 @@ import { serversOf } from '../configuration.js';
 import {
   type EventOf,
   latestConfiguration,
+  patchContext,
   type RuleResult,
   type ServerContext,
 } from '../context.js';
@@ -12,7 +13,6 @@ import { type Entry, type ProposedEntry, proposal, type ServerId } from '../entr
 import { invariant } from '../invariant.js';
 import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
 import type { Log } from '../log.js';
-import { patchContext } from '../patchContext.js';
 import {
   afterAccepted,
   afterRefused,

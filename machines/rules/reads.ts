@@ -1,8 +1,7 @@
 /** Leader rules for linearizable reads without log entries: ReadIndex and leases (thesis §6.4). */
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
+import { type EventOf, patchContext, type RuleResult, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';
-import { patchContext } from '../patchContext.js';
 import { quorumValue } from '../quorum.js';
 import { leaseMsMax, type Settings } from '../settings.js';
 import { heartbeatEffect } from './sending.js';

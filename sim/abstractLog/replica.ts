@@ -9,6 +9,7 @@ import { pushAll } from '../../machines/arrays.js';
 import {
   type EventOf,
   initialContext,
+  patchContext,
   type RuleResult,
   type ServerContext,
   type ServerEvent,
@@ -17,7 +18,6 @@ import type { Effect } from '../../machines/effects.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import { type Leadership, patchLeadership } from '../../machines/leadership.js';
 import { Log, type LogBase } from '../../machines/log.js';
-import { patchContext } from '../../machines/patchContext.js';
 import { initialProgress } from '../../machines/progress.js';
 import { becomeLeader, toEntries } from '../../machines/rules/leading.js';
 import { compactLog, installSnapshot } from '../../machines/rules/snapshots.js';

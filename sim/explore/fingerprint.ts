@@ -9,6 +9,8 @@
  * Each server and message caches its own sums, so a fingerprint takes only additions. The two
  * 32-bit halves are computed independently.
  */
+
+import { fnvOfText } from '../../actors/wire/fnv.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Fact } from './stateFacts.js';
 
@@ -105,9 +107,7 @@ export function permutationsOf<T>(ids: readonly T[]): T[][] {
 }
 
 function textHash(text: string, seed: number): number {
-  let hash = seed;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return mixBits(hash);
+  return mixBits(fnvOfText(text, seed));
 }
 
 /** The MurmurHash3 finalizer. */

@@ -3,22 +3,10 @@
  * delay, and split at random positions. Either side can stop reading, which the other side sees as
  * backpressure.
  */
+
+import type { ClientSocket } from '../../services/host/redis/platform.js';
 import { draw, purposes } from '../random.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-
-/** The server's end of a socket. Its members behave like those of Node's `net.Socket`. */
-export interface ServerSocket {
-  readonly address: string;
-  readonly localAddress: string;
-  on(event: 'data', listener: (chunk: Uint8Array) => void): void;
-  on(event: 'end' | 'drain' | 'finish' | 'close', listener: () => void): void;
-  write(bytes: Uint8Array): void;
-  unsentBytes(): number;
-  pause(): void;
-  resume(): void;
-  end(): void;
-  destroy(): void;
-}
 
 export interface SocketClient {
   onData(chunk: Uint8Array): void;
@@ -37,7 +25,7 @@ export interface SimulatedSocketOptions {
 /** Minimum latency, in ms. Up to 0.5 ms of jitter is added. */
 const latencyMs = 0.25;
 
-export class SimulatedSocket implements ServerSocket {
+export class SimulatedSocket implements ClientSocket {
   readonly address = '127.0.0.1:50000';
   readonly localAddress = '127.0.0.1:6379';
   readonly #options: SimulatedSocketOptions;

@@ -6,6 +6,7 @@
  */
 
 import { isLoopback } from '../../../actors/transport/address.js';
+import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { HostedGroup } from '../../host/connections/hostedGroup.js';
 import {
@@ -254,10 +255,7 @@ function processId(group: string, server: ServerId): string {
 
 /** Hashes a text with FNV-1a, followed by MurmurHash3's finalizer. */
 function hashText(text: string): number {
-  let value = 0x811c9dc5;
-  for (let index = 0; index < text.length; index++) {
-    value = Math.imul(value ^ text.charCodeAt(index), 0x01000193);
-  }
+  let value = fnvOfText(text);
   value = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
   return (value ^ (value >>> 16)) >>> 0;

@@ -14,6 +14,7 @@
  * This is replicated state, so its size and its hash function must never change.
  */
 
+import { fnvOfBytes } from '../../../actors/wire/fnv.js';
 import { keySlot, slotCount } from '../../host/protocol/keySlot.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ByteSpan } from './record.js';
@@ -89,10 +90,7 @@ export class KeyCreations {
 
 /** Hashes with FNV-1a. `keyHash` is unsuitable: keys with one hash tag differ in only 16 bits. */
 function hashOf({ bytes, start, end }: ByteSpan): number {
-  let hash = 0x811c9dc5;
-  for (let offset = start; offset < end; offset++)
-    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
-  return hash;
+  return fnvOfBytes(bytes, start, end);
 }
 
 /** Returns the cell index for the `probe`-th hash of a key. Mixes with MurmurHash3's finalizer. */

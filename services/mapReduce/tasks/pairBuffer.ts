@@ -4,6 +4,8 @@
  *
  * Values are grouped by key, or combined into one, so only the distinct keys have to be sorted.
  */
+
+import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { Json, MapReduceApp } from '../job/app.js';
 import { ValueChains } from './offHeapValues.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
@@ -168,9 +170,5 @@ function invalidPartitionMessage(key: string, parts: number): string {
 
 /** The default partitioner: FNV-1a over UTF-16 code units, so that all workers agree. */
 export function hashPartition(key: string, parts: number): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < key.length; index++) {
-    hash = Math.imul(hash ^ key.charCodeAt(index), 0x01000193);
-  }
-  return (hash >>> 0) % parts;
+  return fnvOfText(key) % parts;
 }

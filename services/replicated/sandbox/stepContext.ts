@@ -2,6 +2,7 @@
 
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
+import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { SeededBits } from './seededBits.js';
 
 /** The time and the random seed that a replicated machine sees while it processes one event. */
@@ -68,10 +69,7 @@ export function reportTransitions(transitions: readonly unknown[]): void {
  * event, or the negated number of the timer or activity that caused the step.
  */
 export function seedOf(stepNumber: number, address: string): number {
-  let seed =
+  const seed =
     Math.imul(stepNumber | 0, 0x9e3779b1) ^ Math.imul((stepNumber / twoTo32) | 0, 0x85ebca6b);
-  for (let index = 0; index < address.length; index++) {
-    seed = Math.imul(seed ^ address.charCodeAt(index), 0x01000193);
-  }
-  return seed >>> 0;
+  return fnvOfText(address, seed);
 }

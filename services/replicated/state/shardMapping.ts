@@ -2,6 +2,7 @@
  * Maps addresses to pages of the instance table, and pages to shards. Snapshots and messages
  * between groups depend on both mappings, so the mappings must never change.
  */
+import { fnvOfText } from '../../../actors/wire/fnv.js';
 
 /** The number of pages in the instance table. With a million instances, each holds about 250. */
 export const pageCount = 4_096;
@@ -20,10 +21,7 @@ export function pageIndexOf(address: string): number {
 }
 
 function hashToPage(address: string): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < address.length; index++) {
-    hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
-  }
+  const hash = fnvOfText(address);
   return ((hash ^ (hash >>> 15)) >>> 0) % pageCount;
 }
 

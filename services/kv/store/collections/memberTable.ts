@@ -7,6 +7,7 @@
  * snapshots, so they must never change.
  */
 
+import { fnvOfBytes } from '../../../../actors/wire/fnv.js';
 import { fieldEnd, fieldSize, varintEnd } from '../../../host/protocol/fields.js';
 import { chargeScan } from '../../../host/protocol/workMeter.js';
 import { type ByteSpan, compareBytes, spanOf, startsWith } from '../byteSpan.js';
@@ -126,8 +127,5 @@ export function valueOfEntry({ bytes, start, end }: ByteSpan): ByteSpan {
 /** Returns a member's FNV-1a hash. Hashes are stored, so this function must never change. */
 export function memberHash({ bytes, start, end }: ByteSpan): number {
   chargeScan(end - start);
-  let hash = 0x811c9dc5;
-  for (let offset = start; offset < end; offset++)
-    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
-  return hash >>> 0;
+  return fnvOfBytes(bytes, start, end);
 }
