@@ -64,6 +64,14 @@ describe('operating a cluster', () => {
     });
   });
 
+  it('reports a transfer to a server that is not in --connect', async () => {
+    await eventually(async () => {
+      const { id, redisPort } = await cluster.leader();
+      const { stdout } = await runInProcess('transfer', '--connect', `127.0.0.1:${redisPort}`);
+      expect(stdout).toContain(`previous leader: ${id}`);
+    });
+  });
+
   it('rejects MapReduce commands in one line', async () => {
     const { raftPort } = cluster.servers[0]!;
     const run = ['run', '--app=wordCount', `--out=${path.join(workspace.folder, 'none')}`];

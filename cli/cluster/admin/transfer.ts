@@ -60,11 +60,18 @@ async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
   return { ...others, group, connect: addressesOfGroup(respondingGroup(view, group)) };
 }
 
-async function waitForNewLeader(leader: KvReport, options: TransferOptions): Promise<KvReport> {
+async function waitForNewLeader(
+  leader: KvReport,
+  options: TransferOptions,
+): Promise<Pick<KvReport, 'id' | 'term'>> {
   const newLeader = await poll(transferTimeoutMs, 'handover', async () => {
     const results = await fetchReports(options, replyTimeoutMs, options.group);
     const currentLeader = leaderReport(results);
     if (currentLeader !== undefined && currentLeader.term > leader.term) return currentLeader;
+    // The successor need not be in `--connect`, but its followers know it.
+    for (const { report } of results)
+      if (report?.leaderId && report.term > leader.term)
+        return { id: report.leaderId, term: report.term };
     const isAborted = currentLeader?.id === leader.id && currentLeader.transferTo === null;
     if (!isAborted) return undefined;
     const remedy = 'check the lag of the followers with "raftchart status", then try again';
