@@ -12,7 +12,7 @@ import type { ServerId } from '../machines/entry.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
 import { parseSize } from '../services/operations/memory/parseSize.js';
 import { firstGroup } from '../services/sharding/admin/groupName.js';
-import { exploredServersMax } from '../sim/explore/fingerprint.js';
+import { exploredServersMax } from '../sim/explore/bounds.js';
 import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';

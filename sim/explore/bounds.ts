@@ -38,3 +38,9 @@ export const defaultBounds: Bounds = {
   states: 1_000_000,
   milliseconds: 60_000,
 };
+
+/**
+ * The largest cluster that can be explored. Five servers have 120 permutations; with more servers,
+ * the hash sums cached for each permutation would take too much memory.
+ */
+export const exploredServersMax = 5;

@@ -12,13 +12,8 @@
 
 import { fnvOfText } from '../../actors/wire/fnv.js';
 import type { ServerId } from '../../machines/entry.js';
+import { exploredServersMax } from './bounds.js';
 import type { Fact } from './stateFacts.js';
-
-/**
- * The largest cluster that can be explored. Five servers have 120 permutations; with more servers,
- * the hash sums cached for each permutation would take too much memory.
- */
-export const exploredServersMax = 5;
 
 export class Fingerprints {
   /** The length of an array of hash sums, which has two 32-bit halves for each permutation. */
