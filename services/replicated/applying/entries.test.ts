@@ -11,6 +11,7 @@ import { Releases } from '../machineVersions.js';
 import { cancellationOf } from '../messages/links.js';
 import { reply } from '../messages/reply.js';
 import { messageType, sendToInstance } from '../messages/sendToInstance.js';
+import { Rejection } from '../rejection.js';
 import { Replica } from '../replica.js';
 import { encodeRelease, newestRules } from '../semanticsVersions.js';
 import { firesAtMs } from '../state/instance.js';
@@ -943,4 +944,33 @@ it('a bounce whose step cannot be stored is published once', () => {
     'note',
     '@undelivered',
   ]);
+});
+
+it('a held message counts among the deliveries of its entry', () => {
+  lower({ deliveredPerEntryMax: 1 });
+  const { send, sendAll, repair, notes } = setUp();
+  send('other');
+  repair('pause');
+  sendAll([tell('k'), tell('c')], { key: 'b' });
+  expect([notes('b'), notes('c')]).toEqual(['', undefined]);
+});
+
+it('the watchers of a sender that has ended still hear of a rejection', () => {
+  const { sendAll, errors, changes, observed } = setUp();
+  errors.set('note', new Rejection('missing'));
+  sendAll([tell('b'), 'end']);
+  expect([
+    changes.at(-1).rejected.error.reason,
+    observed('onDeadLetter').length,
+    observed('onRejection'),
+  ]).toEqual(['missing', 1, []]);
+});
+
+it('an outcome without its link is dropped, and a cancellation may send into a full outbox', () => {
+  lower({ outboxLengthForRepliesMax: 0, reservedLengthPerShard: 0 });
+  const { deliver, notes } = setUp();
+  const cancel = { link: { ...link, kind: 'cancel' }, event: JSON.stringify(tell('b')) };
+  expect([deliver([{ link }, { link: { ...link, kind: 'outcome' } }, cancel]), notes('b')]).toEqual(
+    [{ index: 1 }, 'note'],
+  );
 });
