@@ -116,6 +116,24 @@ it.each([true, false])('a checkpoint waits for memory; with an event: %s', async
   expect(jobs.instances.usage.heldBytes).toBeGreaterThan(heldBytes + 5_000);
 });
 
+it('with full memory, a stream does not wait for an instance that needs its slot', async () => {
+  const jobs = new Jobs();
+  await jobs.serve(jobs.code({ concurrency: 2, retry: { attempts: 2, delayMs: 0 } }));
+  await jobs.start('a', 'b', 'c');
+  jobs.instances.memory = { usedBytes: 2_000, leastFreeBytes: -1_000, groupCountMax: 1 };
+  const stored: string[] = [];
+  const report = async (index: number): Promise<void> => {
+    const { sendBack, input } = jobs.calls[index]!;
+    void sendBack(token('x'.repeat(5_000))).then(() => stored.push(input));
+    await jobs.settle();
+  };
+  await report(0);
+  jobs.calls[0]!.reject(new Error('broke'));
+  await report(1);
+  await report(2);
+  expect(stored).toEqual(['a', 'b', 'c']);
+});
+
 it('a checkpoint goes to no group and no worker of release 0.5.0', async () => {
   const jobs = await new Jobs().serve();
   await jobs.start('k');

@@ -158,11 +158,18 @@ export class MemoryGuard {
     const growth = sizeOf(next) - sizeOf(stored ?? base);
     const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
     const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
+    const reporter = stored && reporterOf(base, stored);
     // The step of a message takes one message out of the backlog.
-    const addsToBacklog = sentBytes > 0 && (isFromClient || isTimer);
+    const addsToBacklog = sentBytes > 0 && (isFromClient || isTimer || reporter !== undefined);
     if (!isNew && !addsToBacklog && growth <= growthMax) return true;
     const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
     const { machine } = parseAddress(address);
+    if (reporter !== undefined) {
+      const stream = this.#requestFor([machine, reporter.source].join(), address, store);
+      if (this.#loans!.admitProgress(stream, reporter, sentBytes)) return true;
+      this.#host.onWait(`the progress of the activity ${reporter.source} of ${address}`);
+      return false;
+    }
     if (isFromClient) {
       const isSignal = !addsToBacklog && growth <= limits.signalBytesMax && canEnd(machine, source);
       if (isNew || (from === to && !isSignal)) return false;
@@ -211,6 +218,13 @@ export class MemoryGuard {
     const { usedBytes, leastFreeBytes, groupCountMax } = this.#host.getMemory()!;
     return Math.max(0, usedBytes + leastFreeBytes) / groupCountMax;
   }
+}
+
+/** Returns the activity whose progress causes a step. Only the step's base counts that report. */
+function reporterOf(base: DraftBase, stored: DraftBase): Activity | undefined {
+  return base.activities.find(
+    ({ claim }, n) => (claim?.reports ?? 0) > (stored.activities[n]?.claim?.reports ?? 0),
+  );
 }
 
 function shortageOf(address: string): Backpressure {

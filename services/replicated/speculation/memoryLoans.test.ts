@@ -73,6 +73,29 @@ it('attempts that do not end hold back only their own activity', () => {
   expect(attempt(last, 'poll')).toBe(true);
 });
 
+it('a few attempts of each worker report progress, and send a limited amount', () => {
+  const { store, addresses } = createLender(limits.finishersMax + 1);
+  const [loans, last] = [new MemoryLoans(), addresses.at(-1)!];
+  const report = (address: string, worker = 'w1', sentBytes = 0): boolean => {
+    const instance = store.get(address)!;
+    const activity = { ...instance.activities[0]!, claim: { term: 1, token: 1, worker } };
+    store.change({ ...instance, activities: [activity], lastNumber: store.lastNumber });
+    return loans.admitProgress({ work: 'a', address, store, freeBytes: 0 }, activity, sentBytes);
+  };
+  expect(addresses.filter((address) => !report(address))).toEqual([last]);
+  const sizes = [limits.stateLengthMax, 1, 0];
+  expect(sizes.map((bytes) => report(last, 'w2', bytes))).toEqual([true, false, true]);
+  store.change({
+    ...store.get(last)!,
+    address: 'm/new',
+    activities: [{ id: 'a', source: 'a', number: 99 }],
+    lastNumber: 99,
+  });
+  expect(report('m/new')).toBe(false);
+  store.remove(store.get(addresses[0]!)!);
+  expect(report('m/new')).toBe(true);
+});
+
 describe('the guard of a group with a limit of 100,000 bytes', () => {
   const ending = releaseOf(
     createMachine({ initial: 'a', states: { a: {}, z: { type: 'final' } } }),

@@ -8,6 +8,9 @@
  *
  * Instances in a loop could share out an account before any of them ends. So only a few of them
  * (finishers) get its second half, and the first of those goes on even if nothing is left.
+ *
+ * The progress of an attempt takes no loan of its own: it would wait for a finisher, which may need
+ * the slot of that attempt. It counts as part of the outcome, and a few attempts report at once.
  */
 import { limits } from '../sandbox/limits.js';
 import { type Activity, liveActivitiesOf } from '../state/instance.js';
@@ -29,6 +32,15 @@ interface Account {
   activeFinisherCount: number;
   /** The running attempts, by the number of their activity. */
   readonly attempts: Map<number, Pick<Activity, 'failures'> & { readonly address: string }>;
+  /** The attempts that may report progress until they end, by the number of their activity. */
+  readonly streams: Map<number, Stream>;
+}
+
+interface Stream {
+  readonly address: string;
+  readonly token: number;
+  readonly worker: string | undefined;
+  sentBytes: number;
 }
 
 interface Loan {
@@ -90,6 +102,29 @@ export class MemoryLoans {
     return true;
   }
 
+  /** Returns whether the event or checkpoint of a running attempt may be stored. */
+  admitProgress(request: LoanRequest, { number, claim }: Activity, sentBytes: number): boolean {
+    const { address, store, work } = request;
+    const { streams } = this.#accountOf(work);
+    const { token, worker } = claim!;
+    if (streams.get(number)?.token !== token) {
+      // Each process has its own places, since the attempts of a lost worker wait for slots too.
+      let count = 0;
+      for (const [other, stream] of streams) {
+        const now = liveActivitiesOf(store.get(stream.address)).find((it) => it.number === other);
+        if (now?.claim?.token !== stream.token) streams.delete(other);
+        else if (stream.worker === worker) count++;
+      }
+      if (count >= limits.finishersMax) return false;
+      streams.set(number, { address, token, worker, sentBytes: 0 });
+    }
+    const stream = streams.get(number)!;
+    if (sentBytes > 0 && stream.sentBytes >= limits.stateLengthMax) return false;
+    stream.sentBytes += sentBytes;
+    this.onSent(address, sentBytes);
+    return true;
+  }
+
   /** Returns the instances that may start an attempt although the next one in line may not. */
   *preferred(work: unknown): Generator<string> {
     // An admitted attempt waits again if its claim is lost.
@@ -98,7 +133,7 @@ export class MemoryLoans {
       for (const { address, role } of finishers) if (role === 'finisher') yield address;
   }
 
-  /** Counts the messages of an activity's outcome, which cannot be refused. */
+  /** Counts the messages of an activity's outcome or progress. */
   onSent(address: string, bytes: number): void {
     const loan = this.#loans.get(address);
     if (loan !== undefined) this.#charge(loan, bytes);
@@ -188,6 +223,7 @@ export class MemoryLoans {
         finishers: new Set(),
         activeFinisherCount: 0,
         attempts: new Map(),
+        streams: new Map(),
       });
     return accounts.get(key)!;
   }
