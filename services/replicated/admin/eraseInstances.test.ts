@@ -39,7 +39,7 @@ async function start(servers: number) {
   await cluster.settled(logic.execute({ type: 'note', text: secret }));
   expect(await erase()).toEqual(failure('exists; forget it first'));
   await cluster.settled(logic.forget());
-  return { cluster, erase, leaders };
+  return { cluster, erase, leaders, logic };
 }
 
 it('names a server that is cut off, and later erases its truncated entries too', async () => {
@@ -93,4 +93,24 @@ it('fails while a message waits, a shard moves, or a group is missing', async ()
   ])
     expect(await withStatus(fields)).toEqual(failure('shards are moving'));
   expect(await withStatus(() => ({}))).toEqual(complete);
+});
+
+it('erases more receipts than one entry takes', async () => {
+  const { cluster, erase, logic } = await start(1);
+  onTestFinished(overrideLimits({ erasedPerEntryMax: 2 }));
+  for (const id of 'abcde')
+    await cluster.settled(logic.execute({ type: 'fail', text: secret }, { id }).catch(() => {}));
+  expect([await erase(), filesWithSecret(cluster)]).toEqual([complete, []]);
+});
+
+it('asks for an upgrade if the leader runs release 0.5.0', async () => {
+  const { cluster, erase } = await start(1);
+  const result = await erase(target, {
+    clock: cluster.clock,
+    execute: (command) =>
+      Promise.reject(new Error(`invalid system command: ${JSON.stringify(command)}`)),
+    watch: (query, options) => cluster.watch(query, options),
+    query: (query, options) => cluster.query(query, options),
+  });
+  expect(result).toEqual(failure('finish the upgrade'));
 });

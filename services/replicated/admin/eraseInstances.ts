@@ -17,7 +17,7 @@ import type { EraseRequest, EraseResult, InstanceName } from '../../operations/a
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
-import { isUnsupported, sendRequest } from '../sendRequest.js';
+import { isUnsupported, rejectionTextOf, sendRequest } from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
 import { shardCount } from '../state/shardMapping.js';
@@ -63,7 +63,8 @@ export async function eraseInstances(
   } catch (error) {
     if (error instanceof RangeError) throw error;
     const silent = await Promise.all(groups.map(describeSilentMembers));
-    const cause = isUnsupported(error) ? levelText : asError(error).message;
+    const isTooOld = isUnsupported(error) || rejectionTextOf(error, 'noErasure') !== undefined;
+    const cause = isTooOld ? levelText : asError(error).message;
     return { isComplete: false, problems: [cause, ...silent.flat()] };
   }
 }
@@ -81,10 +82,10 @@ async function eraseFromState(
     const owners = await readOwners(groups);
     const waitingBefore = await readWaiting();
     // This comes second, because the last message may have created the instance again.
-    const existing = await keysWhere(names, async (name) => {
-      const command = toStored({ kind: 'erase', ...name });
-      return (await sendRequest<{ exists?: true }>(connection, 'execute', command)).exists === true;
-    });
+    const existing = await keysWhere(
+      names,
+      async (name) => !(await eraseReceipts(connection, name)),
+    );
     if (existing.length > 0) return existing.map((key) => `${key} exists; forget it first`);
     // The groups are read at different moments, between which a message may have bounced.
     const waiting = waitingBefore.length > 0 ? waitingBefore : await readWaiting();
@@ -95,6 +96,15 @@ async function eraseFromState(
       problems.push('shards are moving, or their group is out of reach; see `raftchart shards`');
     if (problems.length === 0 || clock.monotonicMs() >= endMs) return problems;
   }
+}
+
+/** Resolves with false if the instance exists. */
+async function eraseReceipts(connection: ActorConnection, name: InstanceName): Promise<boolean> {
+  const command = toStored({ kind: 'erase', ...name });
+  let result: { readonly exists?: true; readonly isPartial?: true };
+  do result = await sendRequest(connection, 'execute', command);
+  while (result.isPartial);
+  return result.exists !== true;
 }
 
 async function keysWhere(

@@ -155,7 +155,8 @@ export class Entries {
         return store.receipts.expire(command, entry.at, store.serves);
       case 'erase': {
         const address = addressOf(command.machine, command.key);
-        return store.get(address) ? { exists: true } : store.receipts.erase(address);
+        if (store.get(address)) return { exists: true };
+        return store.receipts.erase(address) ? undefined : { isPartial: true };
       }
       case 'purge':
         if (command.resultsUntil !== undefined) entry.purge?.(entry.index, command.resultsUntil);

@@ -37,6 +37,8 @@ const specialCases = {
   noCreateOption: new RegExp(`^${invalidStartReason}$`, 'u'),
   /** The group is below feature level 7, and the step needs that. */
   noLevel7: /^.{1,40} needs feature level 7 \(.*; try again later$/u,
+  /** The server runs 0.5.0. */
+  noErasure: /^invalid system command: \{"duty":"(?:erase|purge)"/u,
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
   /** An upgrade has found instances that the new version cannot run. */

@@ -9,7 +9,13 @@
  * Invariant: no result depends on where segments begin, which differs between servers.
  */
 import type { IdHash } from './idHash.js';
-import { lengthAt, plainRecordBytes, timeAt, viewOf } from './receiptRecord.js';
+import {
+  lengthAt,
+  plainRecordBytes,
+  type RecordReplacer,
+  timeAt,
+  viewOf,
+} from './receiptRecord.js';
 
 /** A slot has a record's offset plus 1 in its low bits, and a part of its hash in the others. */
 const offsetMask = 0x3f_ffff;
@@ -105,12 +111,26 @@ export class ReceiptQueue {
     this.#length += other.#length;
   }
 
-  /** Replaces each record. It fills new buffers, as a snapshot or a base may share the old ones. */
-  rewrite(replace: (record: Uint8Array) => Uint8Array): void {
-    this.#count = this.#length = 0;
-    for (const { bytes, view, start, end } of this.#segments.splice(0))
-      for (let at = start; at < end; at += lengthAt(view, at))
-        this.push(replace(bytes.subarray(at, at + lengthAt(view, at))));
+  /**
+   * Replaces up to `countMax` records, oldest first, and returns their number. A segment that
+   * changes gets a new buffer, as a snapshot or a base may share the old one.
+   */
+  rewrite(replace: RecordReplacer, countMax: number): number {
+    let replacedCount = 0;
+    for (const segment of this.#segments.splice(0)) {
+      const { runs, count } = replaceIn(segment, replace, countMax - replacedCount);
+      replacedCount += count;
+      if (count === 0) {
+        this.#segments.push(segment);
+        continue;
+      }
+      this.#count -= segment.count;
+      this.#length -= segment.end - segment.start;
+      const length = runs.reduce((sum, { records }) => sum + records.length, 0);
+      this.#segments.push(createSegment(Math.min(length, segmentBytesMax), segment.count));
+      for (const run of runs) this.push(run.records, run.count);
+    }
+    return replacedCount;
   }
 
   /** Drops the first record. */
@@ -138,6 +158,34 @@ export class ReceiptQueue {
   freeze(): readonly Uint8Array[] {
     return this.#segments.map(({ bytes, start, end }) => bytes.subarray(start, end));
   }
+}
+
+interface Replacement {
+  /** All records of the segment, in runs of consecutive ones. */
+  readonly runs: readonly { readonly records: Uint8Array; readonly count: number }[];
+  /** The number of records that were replaced. */
+  readonly count: number;
+}
+
+function replaceIn(segment: Segment, replace: RecordReplacer, countMax: number): Replacement {
+  const { bytes, view, start, end } = segment;
+  const runs: Replacement['runs'][number][] = [];
+  let [keptStart, keptCount, count] = [start, 0, 0];
+  const keepUntil = (keptEnd: number): void => {
+    if (keptCount > 0) runs.push({ records: bytes.subarray(keptStart, keptEnd), count: keptCount });
+  };
+  for (let at = start, next: number; at < end; at = next) {
+    next = at + lengthAt(view, at);
+    const records = count < countMax ? replace(bytes, at, next) : undefined;
+    if (records === undefined) keptCount++;
+    else {
+      keepUntil(at);
+      runs.push({ records, count: 1 });
+      [keptStart, keptCount, count] = [next, 0, count + 1];
+    }
+  }
+  keepUntil(end);
+  return { runs, count };
 }
 
 /** Returns an empty segment with room for somewhat more than these records. */

@@ -9,7 +9,8 @@
  * | 1, 1  | flags, and the number of outcomes if they are all alike            |
  * | 4, n  | with `hasDetails`: the length and the JSON of all remaining fields |
  *
- * The JSON begins with `of`, 64 bits of a hash of the address, by which an erasure finds it.
+ * The JSON begins with `of`, 64 bits of a hash of the address, by which an erasure finds it. An
+ * erased record lacks that field.
  */
 import { decoder, encoder } from '../../../../actors/wire/utf8.js';
 import { formatDigest } from '../instance.js';
@@ -43,7 +44,7 @@ const scratch = new Uint8Array(plainRecordBytes);
 const scratchView = viewOf(scratch);
 
 /** The result is valid until the next call. */
-export function encodeReceipt(hash: IdHash, receipt: Receipt): Uint8Array {
+export function encodeReceipt(hash: IdHash, receipt: Receipt, isErased = false): Uint8Array {
   const { address, id: _id, at, index, outcomes, created, ...others } = receipt;
   const isHandled = outcomes.some((it) => 'handled' in it && it.handled);
   const areAlike =
@@ -60,7 +61,9 @@ export function encodeReceipt(hash: IdHash, receipt: Receipt): Uint8Array {
     (hasDetails ? flags.hasDetails : 0);
   scratch[fields.count] = areAlike ? outcomes.length : 0;
   if (!hasDetails) return scratch;
-  const json = encoder.encode(JSON.stringify({ of: ownerOf(address), ...details }));
+  const json = encoder.encode(
+    JSON.stringify(isErased ? details : { of: ownerOf(address), ...details }),
+  );
   const record = new Uint8Array(fields.details + json.length);
   record.set(scratch);
   viewOf(record).setUint32(fields.detailsLength, json.length);
@@ -102,14 +105,25 @@ function withoutData(receipt: Receipt): Receipt {
   return { ...receipt, outcomes };
 }
 
+/** Returns what replaces the record from `start` to `end`, or undefined to keep it. */
+export type RecordReplacer = (
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+) => Uint8Array | undefined;
+
 /** Returns a function that removes the data from a record, if it belongs to this address. */
-export function recordEraser(address: string): (record: Uint8Array) => Uint8Array {
+export function recordEraser(address: string): RecordReplacer {
   const prefix = encoder.encode(`{"of":"${ownerOf(address)}"`);
-  return (record) => {
-    if (!prefix.every((byte, n) => record[fields.details + n] === byte)) return record;
+  return (bytes, start, end) => {
+    const detailsStart = start + fields.details;
+    if (detailsStart + prefix.length > end) return undefined;
+    for (let n = prefix.length - 1; n >= 0; n--)
+      if (bytes[detailsStart + n] !== prefix[n]) return undefined;
+    const record = bytes.subarray(start, end);
     const view = viewOf(record);
     const hash: IdHash = [view.getInt32(0), view.getInt32(4), view.getInt32(8), view.getInt32(12)];
-    return encodeReceipt(hash, withoutData(decodeReceipt(record, address, '')));
+    return encodeReceipt(hash, withoutData(decodeReceipt(record, address, '')), true).slice();
   };
 }
 

@@ -182,6 +182,18 @@ it('an erasure keeps the ids of an instance, and the data of all others', () => 
   expect([receipts.count, receipts.texts.count]).toEqual([4, 1]);
 });
 
+it('one entry erases a limited number of receipts, between which the others stay', () => {
+  const [receipts, expected] = [new Receipts(), new Receipts()];
+  for (let n = 0; n < 2 * receiptLimits.erasedPerEntryMax; n++) {
+    const receipt = { address: 'm/k', id: `${n}`, at: n, index: n };
+    const reply = n % 5 < 3 && { replyJson: '1' };
+    receipts.add({ ...receipt, outcomes: [{ handled: true, ...reply }] });
+    expected.add({ ...receipt, outcomes: [{ handled: true }] });
+  }
+  expect([receipts.erase('m/k'), receipts.erase('m/k')]).toEqual([false, true]);
+  expect([receipts.bytes, ...receipts.freeze()]).toEqual([expected.bytes, ...expected.freeze()]);
+});
+
 const serveAll = (): boolean => true;
 
 it('a shortage lasts through views, restores and expiries, until a command ends it', () => {

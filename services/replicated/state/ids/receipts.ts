@@ -30,6 +30,7 @@ export const receiptLimits = {
   /** The shortest retention, in ms of log time. The retries of the web client end before it. */
   keptMsMin: 10 * 60 * 1_000,
   expiredPerEntryMax: 4_096,
+  erasedPerEntryMax: 4_096,
   errorLengthMax: 300,
   /** The bytes of records in one line of a snapshot or a move. */
   bytesPerLine: 48 * 1024,
@@ -124,14 +125,16 @@ export class Receipts {
     this.#change(shardOfAddress(receipt.address), (queue) => queue.push(record));
   }
 
-  /** Removes the data from an instance's receipts. Their ids stay deduplicated. */
-  erase(address: string): void {
+  /** Removes the data from an instance's receipts, but not their ids. Returns true when done. */
+  erase(address: string): boolean {
     // A view misses the text receipts. Its checksum then differs, so later entries run again.
     const ids = [...this.texts.freeze()].filter((it) => it.address === address).map(({ id }) => id);
     const receipts = [...new Set(ids)].flatMap((id) => this.get(address, id) ?? []);
     for (const receipt of receipts) this.add(receipt);
     if (ids.length > 0) this.texts.removeWhere((other) => other === address);
-    this.#change(shardOfAddress(address), (queue) => queue.rewrite(recordEraser(address)));
+    const countMax = receiptLimits.erasedPerEntryMax;
+    const rewrite = (queue: ReceiptQueue): number => queue.rewrite(recordEraser(address), countMax);
+    return this.#change(shardOfAddress(address), rewrite) < countMax;
   }
 
   /** Returns the timestamp of the receipt that expires next, or `Infinity`. */
@@ -245,13 +248,14 @@ export class Receipts {
     return this.#queues.get(shard) ?? (this.#base && this.#base.#queues.get(shard));
   }
 
-  #change(shard: number, change: (queue: ReceiptQueue) => void): void {
+  #change<T>(shard: number, change: (queue: ReceiptQueue) => T): T {
     if (!this.#queues.has(shard)) this.#queues.set(shard, new ReceiptQueue(this.#queueOf(shard)));
     const queue = this.#queues.get(shard)!;
     const { count, bytes } = queue;
-    change(queue);
+    const result = change(queue);
     this.#packedCount += queue.count - count;
     this.#packedBytes += queue.bytes - bytes;
+    return result;
   }
 }
 
