@@ -7,7 +7,7 @@
  * - `actorSchedules.ts`: the events, and the faults of servers and activities.
  * - `activitySimulator.ts`: the generated delays, outputs and errors of activities.
  * - `simulatedWorkers.ts`: the workers, and their faults.
- * - `instanceLaws.ts`: the instances as invariants see them.
+ * - `instanceLaws.ts`, `receivedReplies.ts`: the instances and replies as invariants see them.
  * - `chartCoverage.ts`: the states and transitions that no run reached.
  *
  * Limits: an invariant does not see states between the steps of one log entry. Shrinking removes
@@ -54,6 +54,7 @@ import {
   livenessLaws,
   noFailureLaw,
 } from './instanceLaws.js';
+import { replyReader } from './receivedReplies.js';
 import { startWorkers } from './simulatedWorkers.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
@@ -323,8 +324,8 @@ function runCase<T>(
       activities.timeline = context.tracer.timeline;
       const machine = machines(undefined, { isSimulated: true }) as AnyShardable;
       const { workers: count = 0 } = search;
+      const release = (machine as never as Searchable)[attachSearch]().release();
       if (count > 0) {
-        const release = (machine as never as Searchable)[attachSearch]().release();
         const faultsEndMs = schedule.load.reduce((ms, { at }) => Math.max(ms, at), 0);
         const intercept = (attempt: OfferedAttempt, group: string) =>
           activities.run(attempt, group, release);
@@ -332,7 +333,12 @@ function runCase<T>(
           startWorkers({ machines, count, seed, faultsEndMs, intercept }, context),
         );
       }
-      return new MachineWorkload({ machine, model: undefined, batching: seed % 4 < 2 }, context);
+      const workload = new MachineWorkload(
+        { machine, model: undefined, batching: seed % 4 < 2 },
+        context,
+      );
+      observer.readReplies = replyReader(workload.history, release);
+      return workload;
     },
     laws: [...perGroupLaws, snapshotSituations],
     groupsLaws: [

@@ -10,12 +10,15 @@ import {
 } from '../../services/replicated/state/instance.js';
 import type { AppliedInGroup, GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { ActivityAttempt } from './activitySimulator.js';
+import type { ReceivedReply } from './receivedReplies.js';
 
 /** The state of all instances after a log entry. */
 export interface ActorsState<Ms extends MachinesByName = MachinesByName> {
   readonly instances: readonly ListedInstance<Ms>[];
   /** Every call of an activity so far, in order. */
   readonly attempts: readonly ActivityAttempt[];
+  /** The replies that have reached clients, in order. A search always sets it. */
+  readonly replies?: readonly ReceivedReply[];
 }
 
 /** Conditions by name. A condition is violated if it returns false or throws. */
@@ -28,13 +31,14 @@ interface Observed {
   readonly listed: ListedInstance<MachinesByName>;
 }
 
-/** The most instances and attempts that the description of a violation shows. */
+/** The most instances, attempts and replies that the description of a violation shows. */
 const describedMax = 8;
 
 export class InstanceObserver implements ActorsState {
   readonly attempts: readonly ActivityAttempt[];
   /** Increases whenever an instance changes. */
   changeCount = 0;
+  readReplies: () => readonly ReceivedReply[] = () => [];
   readonly #onInstance: (machine: string) => void;
   readonly #observed = new Map<string, Observed>();
   readonly #lastIndexes = new Map<string, number>();
@@ -48,6 +52,10 @@ export class InstanceObserver implements ActorsState {
 
   get instances(): ActorsState['instances'] {
     return Array.from(this.#observed.values(), ({ listed }) => listed);
+  }
+
+  get replies(): readonly ReceivedReply[] {
+    return this.readReplies();
   }
 
   /** Reads a group's instances. Does nothing if another server applied the entry first. */
@@ -95,7 +103,7 @@ export class InstanceObserver implements ActorsState {
     return undefined;
   }
 
-  /** Returns a line for each instance, and for the latest attempts. */
+  /** Returns a line for each instance, and for the latest attempts and replies. */
   describe(): string {
     const instances = this.instances.slice(0, describedMax).map(({ machine, key, snapshot }) => {
       const { value, context } = snapshot as Record<'value' | 'context', unknown>;
@@ -106,7 +114,13 @@ export class InstanceObserver implements ActorsState {
       const outcome = textOf(item.outcome ?? 'hangs');
       return `at ${item.at} ms, attempt ${item.attempt} of ${call}: ${outcome}`;
     });
-    return [...instances, ...attempts].map((line) => `\n  ${line}`).join('');
+    const replies = this.replies
+      .slice(-describedMax)
+      .map(
+        ({ at, machine, key, event, reply }) =>
+          `at ${at} ms, the reply of ${machine}/${key} to ${textOf(event)}: ${textOf(reply)}`,
+      );
+    return [...instances, ...attempts, ...replies].map((line) => `\n  ${line}`).join('');
   }
 }
 
@@ -150,7 +164,7 @@ export function invariantLaws(
   return Object.entries(invariants).map(([name, condition]) => {
     let checkedCount = 0;
     const check = () => {
-      const count = observer.changeCount + observer.attempts.length;
+      const count = observer.changeCount + observer.attempts.length + observer.replies.length;
       if (count === checkedCount) return undefined;
       checkedCount = count;
       return violationOf(condition, observer);

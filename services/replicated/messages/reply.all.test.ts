@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { assertActorLaws } from '../../../properties/actors/assertActorLaws.js';
+import { assertActorLaws, searchActors } from '../../../properties/actors/assertActorLaws.js';
 import { fromFirstVersion } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { checkChart } from '../../../testing/checkChart.js';
 import { testPaths } from '../../../testing/testPaths.js';
@@ -67,6 +67,23 @@ it.each([true, false])('assertActorLaws starts instances, with create: %s', (cre
     runs: 2,
   });
   expect(unreached.states).toEqual([]);
+});
+
+it.each([undefined, {}])('an invariant sees replies, with start: %j', (start) => {
+  const violationWith = (allowed: readonly string[]) =>
+    searchActors({
+      machines: replicate({ door }, { storedAs: { door: 'gate' } }),
+      command: fc.constant({ machine: 'door', key: 'a', event: push, start }),
+      invariants: { Known: ({ replies }) => replies!.every((it) => allowed.includes(it.reply)) },
+      faults: [],
+      seed: 1,
+      runs: 1,
+      shrinkRunsMax: 0,
+    }).found;
+  expect(violationWith(['none', 'closed'])).toBeUndefined();
+  expect(JSON.stringify(violationWith(['none']))).toMatch(
+    /reply of door\/a to \S+push\S+ ..closed/u,
+  );
 });
 
 it('repeats a reply after a move and a migration', async () => {
