@@ -5,19 +5,18 @@
 import { assign, createMachine } from 'xstate';
 import { type ActivityCall, activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
-import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
 import {
   interrupterOption,
   type MachinesByName,
   replicate,
 } from '../../../services/replicated/replicate.js';
-import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
   check,
   checkEqual,
   restart,
+  spawnWorker,
   until,
   Violated,
   type World,
@@ -156,18 +155,8 @@ class ActivityTest {
   }
 
   async #startWorker(options: Plan['workers'][number]) {
-    const { connection } = this.world;
     const name = `w${this.#workerCount++}`;
-    let isCut = false;
-    const execute: ActorConnection['execute'] = (command) =>
-      isCut ? new Promise(() => {}) : connection.execute(command);
-    const worker = startWorker(
-      this.machinesOf(name),
-      { ...connection, execute },
-      { ...options, log: () => {} },
-    );
-    await worker.ready;
-    return { ...worker, name, cut: () => void (isCut = true) };
+    return { ...(await spawnWorker(this.world, this.machinesOf(name), options)), name };
   }
 
   /** Returns the delay after an attempt that is the given failure, or undefined if none follows. */

@@ -3,6 +3,8 @@ import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js'
 import type { RaftError } from '../../../actors/raftError.js';
 import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
 import type { Instances } from '../../../services/replicated/instances.js';
+import type { Replicated } from '../../../services/replicated/replicate.js';
+import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import type { TestCluster } from '../../../testing/createTestCluster.js';
 import type { Dice } from '../runs/dice.js';
@@ -145,4 +147,18 @@ export function fromFirstVersion(
     machine.apply(toStored({ kind: 'upgrade', release: 1 }), entry);
     return machine;
   };
+}
+
+/** Starts a worker. After `cut`, its commands are lost, and its attempts still run. */
+export async function spawnWorker(
+  { connection }: World,
+  machines: Replicated<any>,
+  options: object,
+) {
+  let isCut = false;
+  const execute: ActorConnection['execute'] = (command) =>
+    isCut ? new Promise(() => {}) : connection.execute(command);
+  const worker = startWorker(machines, { ...connection, execute }, { ...options, log: () => {} });
+  await worker.ready;
+  return { ...worker, cut: (): void => void (isCut = true) };
 }

@@ -6,18 +6,17 @@
 import { assign, createMachine } from 'xstate';
 import { activity, type ProgressCall } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
-import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
 import {
   interrupterOption,
   type MachinesByName,
   replicate,
 } from '../../../services/replicated/replicate.js';
-import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import {
   type ClientScenario,
   check,
   checkEqual,
   restart,
+  spawnWorker,
   until,
   Violated,
   type World,
@@ -66,15 +65,6 @@ function machinesOf(work: object, version: number, onToken = (): void => {}) {
 }
 
 type Machines = ReturnType<typeof machinesOf>;
-
-/** Starts a worker. Returns the function that cuts it off, after which its attempts still run. */
-async function spawn({ connection }: World, machines: Machines, options: object) {
-  let isCut = false;
-  const execute: ActorConnection['execute'] = (command) =>
-    isCut ? new Promise(() => {}) : connection.execute(command);
-  await startWorker(machines, { ...connection, execute }, { ...options, log: () => {} }).ready;
-  return (): void => void (isCut = true);
-}
 
 export function streamScenario(dice: Dice): ClientScenario {
   const [count, hasWorkers, isDeployed] = [dice.between(10, 40), dice.oneIn(2), dice.oneIn(3)];
@@ -126,16 +116,16 @@ export function streamScenario(dice: Dice): ClientScenario {
   };
   const disturb = async (): Promise<void> => {
     const workerOptions = { leaseMs: 600 };
-    const cut = hasWorkers && (await spawn(world, codeOf(1), workerOptions));
+    const first = hasWorkers && (await spawnWorker(world, codeOf(1), workerOptions));
     await world.sleep(dice.between(200, 900));
     if (isDeployed) {
       deployed = 2;
       await restart(world, serverIds);
     }
-    if (!cut) return;
-    await spawn(world, codeOf(deployed), workerOptions);
+    if (!first) return;
+    await spawnWorker(world, codeOf(deployed), workerOptions);
     await world.sleep(dice.between(0, 600));
-    cut();
+    first.cut();
   };
   const run = async (given: World): Promise<void> => {
     world = given;
@@ -180,7 +170,8 @@ export function tenantScenario(dice: Dice): ClientScenario {
     const start = (key: string, input: unknown) =>
       client.actor(world.connection, 'job', key).start({ input });
     const addWorker = async (): Promise<unknown> =>
-      workerSlots > 0 && spawn(world, codeOf(deployed, 'workers'), { concurrency: workerSlots });
+      workerSlots > 0 &&
+      spawnWorker(world, codeOf(deployed, 'workers'), { concurrency: workerSlots });
     await addWorker();
     const keys = Array.from({ length: backlog }, (_, n) => `big${n}`);
     await Promise.all(keys.map((key) => start(key, 'big')));
