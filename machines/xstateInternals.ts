@@ -59,6 +59,11 @@ export function isIdleParent(actor: unknown): boolean {
   return Object(actor).isIdleParent === true;
 }
 
+/** Whether the caller computes the value of a `log` or `emit` action. False if that is unknown. */
+export function isResolvingOutput(): boolean {
+  return /\bresolve(?:Log|Emit)\b.*\bxstate[\\/]dist\b/u.test(new Error('trace').stack ?? '');
+}
+
 /** Lets the steps of an inert scope register a `systemId` again. No actor releases it there. */
 export function allowRepeatedSystemIds(
   { system }: AnyActorScope,

@@ -280,10 +280,10 @@ describe('a complete search', () => {
     );
   });
 
-  it('does not rule out an error of such a call', () => {
+  it('names such a call, also if an invariant forbids errors', () => {
     const machine = chart(acting(() => readdirSync('none')));
-    expect(() => checkChart(machine, { invariants: { Alive }, strict: true })).toThrow(
-      'uses readdirSync, and so may throw',
+    expect(checkChart(machine, { invariants: { Alive }, strict: true }).assumptions).toContain(
+      'readdirSync causes no error',
     );
   });
 
@@ -457,6 +457,29 @@ describe('a complete search', () => {
       ['a function that a step creates', acting(assign(() => ({ undo: () => 1 })))],
       ['in place', guarded(({ context }) => context.list.push(1) > 0), { list: [] }],
       ['only built-in actions', acting(({ self }: any) => self.send({ type: 'go' }))],
+      ['only built-in actions', acting(({ system }: any) => system.get('a')?.send({ type: 'go' }))],
+      [
+        'only built-in actions',
+        acting(({ context }: any) => context.rows.map((it: any) => it.count++)),
+        { rows: [{ count: 0 }] },
+      ],
+      [
+        'only built-in actions',
+        acting(
+          enqueueActions(({ enqueue, self: actor }) => enqueue(() => actor.send({ type: 'go' }))),
+        ),
+      ],
+      [
+        'only built-in actions',
+        acting(
+          enqueueActions(({ enqueue }) => {
+            let id = '';
+            enqueue(() => (id = randomUUID()));
+            enqueue.assign(() => ({ id }));
+          }),
+        ),
+      ],
+      ['reads isSet', acting(enqueueActions(({ enqueue }) => enqueue(assign(() => ({ isSet })))))],
       ['only built-in actions', acting(({ context }: any) => context.count++)],
       ['only built-in actions', acting(({ context: { list } }: any) => list.push(1)), { list: [] }],
       [

@@ -181,3 +181,18 @@ it('reports chance, and does not throw, if a replay with `children` crashes earl
   expect(checkChart(createMachine({ initial: 'a', states }), options).isComplete).toBe(false);
   expect(count).toBeGreaterThan(20);
 });
+
+it('reports chance, and does not throw, if a replay with `children` lacks a child', () => {
+  let count = 0;
+  const src = createMachine({ invoke: { id: 'job', src: fromPromise(async () => {}) } });
+  const go = { guard: () => ++count % 5 !== 0, target: 'b' };
+  const machine = createMachine({
+    initial: 'a',
+    states: { a: { on: { go } }, b: { invoke: { src } } },
+  });
+  const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
+  expect(checkChart(machine, options)).toMatchObject({
+    isComplete: false,
+    warnings: expect.not.arrayContaining([expect.stringContaining('never taken')]),
+  });
+});

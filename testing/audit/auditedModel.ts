@@ -29,6 +29,7 @@ import {
   isCallbackLogic,
   isIdleParent,
   isPromiseLogic,
+  isResolvingOutput,
 } from '../../machines/xstateInternals.js';
 import { namesText } from '../../properties/warnings.js';
 import { activityDefinitionOf } from '../../services/replicated/activities/activity.js';
@@ -41,7 +42,7 @@ import { type ChildrenOptions, createModel } from '../model/createModel.js';
 import { type Model, type ModelStart, type ModelState, statesIn } from '../model/model.js';
 import { ModelPlatform } from '../model/modelPlatform.js';
 import { isMutable } from './confinement.js';
-import { EffectErrors, type EffectHistory } from './effectErrors.js';
+import { checkBuiltIn, EffectErrors, type EffectHistory } from './effectErrors.js';
 import { effectOf, referencesIn } from './hiddenEffects.js';
 import { withoutTracker } from './instrument.js';
 import { Closures, withoutMock } from './nodeClosures.js';
@@ -63,6 +64,8 @@ export interface AuditedState extends ModelState {
   /** Whether an action or callback on the path has failed its dry run. */
   readonly mayHaveThrown: boolean;
   readonly effects: EffectHistory | undefined;
+  /** The number of actions on the path. */
+  readonly actionCount: number;
   readonly guess: PayloadGuess | undefined;
 }
 
@@ -77,8 +80,11 @@ interface PayloadGuess {
 const earlySteps = { count: 16, repeats: 12 };
 /** A transition is repeated this many times, and later only if it stores an unknown object. */
 const repeatsPerTransition = 50;
+/** An effect that uses outside state is checked again on this many paths, each on its own. */
+const rechecksMax = 16;
 
-const provideRemedy = 'replace the code with `machine.provide`';
+const hasParent = 'the machine has a parent';
+const provideRemedy = 'name the code in `setup` and replace it with `machine.provide`';
 const doubtMessages: Readonly<Record<Doubt, (names: string) => string>> = {
   variable: (names) =>
     `the chart reads ${names}, which may be assigned; ` +
@@ -106,7 +112,7 @@ export class AuditedModel implements Model {
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
   readonly platform = new ModelPlatform({
-    onRead: (source) => this.gaps.add(`the chart reads ${source}, which the search does not vary`),
+    onRead: (source) => this.#auditSource(source),
   });
   /** The same model, without the comparison of repeated steps. */
   readonly inner: Model;
@@ -121,8 +127,8 @@ export class AuditedModel implements Model {
   #isImpure = false;
   readonly #reads = new OutsideReads(this.closures);
   readonly #errors = new EffectErrors(this.closures);
-  /** The actions and callbacks of which a dry run has skipped a part. */
-  readonly #unproven = new Set<string>();
+  /** The first checks of each action or callback that has used outside state. */
+  readonly #rechecks = new Map<string, (() => void)[]>();
   readonly #errorGaps = new Map<string, string>();
   readonly #machines = new Set<AnyStateMachine>();
   readonly #events = new Set<EventObject>();
@@ -245,15 +251,9 @@ export class AuditedModel implements Model {
       this.#markImpure('the chart changes its context in place; return new values from `assign`');
   }
 
-  /**
-   * Records a gap for all that the code of `states`, or a condition, may read outside the chart.
-   * `forbidsErrors` says that an invariant fails if an action throws.
-   */
-  checkOutside(
-    states: readonly ModelState[],
-    conditions: readonly unknown[],
-    forbidsErrors: () => boolean,
-  ): void {
+  /** Records a gap for all that the code of `states`, or a condition, may read outside. */
+  checkOutside(states: readonly ModelState[], conditions: readonly unknown[]): void {
+    this.#recheckEffects();
     const reads = this.#reads;
     for (const { machine } of states.flatMap(({ children = [] }) => children))
       this.#addMachine(machine);
@@ -263,7 +263,9 @@ export class AuditedModel implements Model {
     for (const code of this.#skippedActions) effects.add(code);
     for (const logic of logics) if (isCallbackLogic(logic)) effects.add(Object(logic).config);
     effects.addMembersOf(held);
-    this.#checkErrors([...effects.doubts.keys()], forbidsErrors);
+    for (const name of effects.doubts.keys())
+      if (!effects.stepNames.has(name)) this.assumptions.add(`${name} causes no error`);
+    if (reads.mentions('_parent') || effects.mentions('_parent')) this.assumptions.add(hasParent);
     for (const logic of logics) effects.add(Object(logic).config);
     reads.addMembersOf(held);
     for (const { config } of this.#machines) reads.add(config.context);
@@ -275,7 +277,7 @@ export class AuditedModel implements Model {
         'the chart may read the snapshot of an outside actor; pass the value in an event',
       );
     }
-    const mayWrite = reads.hasWrites || effects.hasWrites || effects.doubts.size > 0;
+    const mayWrite = reads.writes.size + effects.writes.size + effects.doubts.size > 0;
     // What a condition reads is part of the question, unless the chart may change it.
     const ofConditions = new OutsideReads(this.closures);
     for (const code of conditions) ofConditions.add(code);
@@ -324,7 +326,7 @@ export class AuditedModel implements Model {
       if (effect === 'acts' || effect === 'sends')
         return (
           `${name} does not run, but may use an actor or change the context through its input; ` +
-          'replace it with `machine.provide`'
+          provideRemedy
         );
       if (listedIds.has(id)) return [];
       if (isMachine(logic))
@@ -371,10 +373,13 @@ export class AuditedModel implements Model {
     this.#actions = [];
     const state = step();
     // With `children`, a step repeats the actions of its whole path.
-    this.#errors.history = this.#options.children === true ? undefined : before?.effects;
-    for (const action of this.#actions) this.#auditAction(action, state);
+    const repeatedCount = this.#options.children === true ? (before?.actionCount ?? 0) : 0;
+    const actions = this.#actions.slice(repeatedCount);
+    this.#errors.history = before?.effects;
+    for (const action of actions) this.#auditAction(action, state);
+    const earlier = before?.pending.map((child) => identityOf(child, before)) ?? [];
     for (const child of state.pending)
-      if (isCallbackLogic(child.logic) && !before?.pending.some((it) => it.actor === child.actor))
+      if (isCallbackLogic(child.logic) && !earlier.includes(identityOf(child, state)))
         this.#auditCallback(child, state);
     const key = this.keyOf(state);
     const name = state.lines.join() || cause;
@@ -407,6 +412,7 @@ export class AuditedModel implements Model {
       text: key.text,
       mayHaveThrown: this.#mayHaveThrown,
       effects: this.#errors.history,
+      actionCount: (before?.actionCount ?? 0) + actions.length,
       guess: this.#guess,
       identities: this.#options.abstract === undefined ? this.#identitiesOf(key) : '',
       isDoubtful: before?.isDoubtful === true || this.#hasSkippedEffect,
@@ -444,57 +450,70 @@ export class AuditedModel implements Model {
     return [...contextsOf(state), ...this.#reads.confined];
   }
 
-  /** Assumes that code which did not run returns, or records a gap if errors are forbidden. */
-  #checkErrors(outsideNames: readonly string[], forbidsErrors: () => boolean): void {
-    const unproven = [...this.#unproven];
-    if (outsideNames.length + unproven.length === 0) return;
-    if (!forbidsErrors()) {
-      for (const name of outsideNames) this.assumptions.add(`${name} causes no error`);
-      for (const name of unproven)
-        this.assumptions.add(`no skipped call or unknown data makes ${name} throw`);
-    } else if (outsideNames.length > 0)
-      this.proofGaps.add(
-        `an invariant forbids errors, but code that does not run uses ` +
-          `${namesText(outsideNames)}, and so may throw; ${provideRemedy}`,
-      );
-    else
-      this.proofGaps.add(
-        `an invariant forbids errors, but ${namesText(unproven)} may throw; ` +
-          `list the payloads that it reads in \`events\`, or ${provideRemedy}`,
-      );
+  #auditSource(source: string): void {
+    const gap = `the chart reads ${source}, which the search does not vary; pass the value in an event`;
+    if (this.gaps.has(gap)) return;
+    if (isResolvingOutput())
+      this.assumptions.add(`${source} causes no error in \`log\` or \`emit\``);
+    else this.gaps.add(gap);
+  }
+
+  /** Only the whole search shows which outside state the chart sets up itself, on some paths. */
+  #recheckEffects(): void {
+    this.#errors.isThorough = true;
+    for (const [subject, checks] of this.#rechecks)
+      try {
+        if (!this.#errorGaps.has(subject)) for (const check of checks) check();
+      } catch (error) {
+        this.isUntrusted = true;
+        this.#addErrorGap(subject, error);
+      }
   }
 
   #checkReturns(subject: string, check: () => boolean): void {
     const { history } = this.#errors;
+    const repeat = (): void => {
+      this.#errors.history = history;
+      check();
+    };
     try {
-      if (check()) return;
-      this.#unproven.add(subject);
-      this.#guess?.checks.push(() => {
-        this.#errors.history = history;
-        check();
-      });
+      if (!check()) {
+        this.assumptions.add(`no skipped call or unknown data makes ${subject} throw`);
+        this.#guess?.checks.push(repeat);
+      }
+      const earlier = this.#rechecks.get(subject) ?? [];
+      if (this.#errors.history !== history && earlier.length < rechecksMax)
+        this.#rechecks.set(subject, [...earlier, repeat]);
     } catch (error) {
       this.#mayHaveThrown = true;
-      const problem =
-        error instanceof UnprovenError
-          ? `, since ${error.message}; test the value first, list payloads in \`events\``
-          : ` "${withoutTracker(messageOf(error))}"; correct it`;
-      if (!this.#errorGaps.has(subject))
-        this.#errorGaps.set(subject, `${subject} may throw${problem}, or ${provideRemedy}`);
-      this.#skipEffect(this.#errorGaps.get(subject)!);
+      this.#addErrorGap(subject, error);
     }
+  }
+
+  #addErrorGap(subject: string, error: unknown): void {
+    const problem =
+      error instanceof UnprovenError
+        ? `, since ${error.message}`
+        : ` "${withoutTracker(messageOf(error))}"; correct it`;
+    const remedies = `list any payload that it reads in \`events\`, or ${provideRemedy}`;
+    if (!this.#errorGaps.has(subject))
+      this.#errorGaps.set(subject, `${subject} may throw${problem}, ${remedies}`);
+    this.#skipEffect(this.#errorGaps.get(subject)!);
   }
 
   #auditCallback(child: PendingChild, { snapshot }: ModelState, received?: EventObject): void {
     const subject = `the callback ${nameOf(child)}`;
-    const input = (child.actor as AnyActor | undefined)?.options?.input;
     // The search itself sends an error for which the chart has a transition.
     const isHandled = activeStateNodes(snapshot).some(({ transitions }) =>
       transitions.get(`xstate.error.actor.${child.id}`)?.some(({ guard }) => guard === undefined),
     );
     this.#checkReturns(subject, () => {
       try {
-        return this.#errors.checkCallback(Object(child.logic).config, input, received);
+        return this.#errors.checkCallback(
+          Object(child.logic).config,
+          child.actor as AnyActor | undefined,
+          received,
+        );
       } catch (error) {
         if (isHandled) return false;
         throw error;
@@ -503,7 +522,7 @@ export class AuditedModel implements Model {
   }
 
   #auditSend({ to, event }: BuiltInActionParams, state: ModelState): void {
-    if (isIdleParent(to)) this.assumptions.add('the machine has a parent');
+    if (isIdleParent(to)) this.assumptions.add(hasParent);
     const child = state.pending.find(({ actor, logic }) => actor === to && isCallbackLogic(logic));
     if (child !== undefined) this.#auditCallback(child, state, event);
   }
@@ -511,11 +530,14 @@ export class AuditedModel implements Model {
   #auditAction(action: BoundAction, state: ModelState): void {
     const { type, exec, info, params } = action;
     if (type === builtInActionTypes.sendTo) this.#auditSend(params as BuiltInActionParams, state);
-    if (type.startsWith('xstate.')) return;
+    if (type.startsWith('xstate.')) {
+      this.#checkReturns(`the action ${type}`, () => checkBuiltIn(action, state));
+      return;
+    }
     const contexts = [Object(info).context, ...this.#watchedIn(state)];
     this.#checkReturns(`the action ${type}`, () => this.#errors.checkAction(action));
     if (
-      !this.#errorGaps.has(`the action ${type}`) &&
+      !this.closures.hasInspector &&
       !this.#skippedActions.has(exec) &&
       hasThrow(withoutMock(exec))
     )
@@ -524,13 +546,16 @@ export class AuditedModel implements Model {
           'state its condition as an invariant, and replace it with `machine.provide`',
       );
     this.#skippedActions.add(exec);
-    const effect = effectOf(exec, [info, params], contexts, this.closures);
+    const effect =
+      exec && this.#errors.actsThroughStep(exec)
+        ? 'sends'
+        : effectOf(exec, [info, params], contexts, this.closures);
     if (effect === 'shares') this.proofGaps.add(sharingGap(`the action ${type}`));
     if (effect === 'none' || effect === 'shares') return;
     this.maySkipEvents ||= effect === 'sends';
     this.#skipEffect(
       `the action ${type} may use an actor or change the context, but only built-in actions run; ` +
-        'use `raise`, `sendTo` or `assign`, or replace it with `machine.provide`',
+        `use \`raise\`, \`sendTo\` or \`assign\`, or ${provideRemedy}`,
     );
   }
 
@@ -549,6 +574,11 @@ export class AuditedModel implements Model {
   }
 }
 
+/** With `children`, each step creates the actors anew, and only their numbers stay. */
+function identityOf({ actor }: PendingChild, { actors }: ModelState): unknown {
+  return actors?.indexOf(actor!) ?? actor;
+}
+
 function nameOf({ id }: { readonly id: string }): string {
   return isGeneratedId(id) ? 'a spawned actor' : id;
 }
@@ -561,7 +591,7 @@ export function isPromise({ logic }: PendingChild): boolean {
 function sharingGap(subject: string): string {
   return (
     `${subject} passes a part of the context to code that may change it; ` +
-    'pass a `structuredClone` of that part, or replace the code with `machine.provide`'
+    `use a \`structuredClone\` of that part, or ${provideRemedy}`
   );
 }
 

@@ -77,7 +77,7 @@ export function oneOf(words: TemplateStringsArray): RegExp {
 }
 
 const pureOfLodash = oneOf`is[A-Z]\w+ get has size clamp inRange clone cloneDeep head last map
-  mapValues (?:sum|min|max|uniq|order)(?:By)? filter some every includes compact`;
+  mapValues (?:sum|min|max|uniq|order)(?:By)? filter some every includes compact forEach`;
 
 /** Whether a function of an installed package is pure, although its source does not show that. */
 export function isPureInPackage(packageName = '', functionName = ''): boolean {

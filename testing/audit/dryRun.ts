@@ -7,11 +7,11 @@
  *
  * Invariant: copied code holds no reference to an original, except to pure built-ins.
  */
-import { createMachine } from 'xstate';
-import { implementationsOf } from '../../machines/xstateInternals.js';
+import { createEmptyActor, createMachine } from 'xstate';
+import { implementationsOf, parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { isNative } from '../model/argumentUses.js';
 import { builtInKeys, isBuiltIn } from '../model/chartFunctions.js';
-import { isActor, isMachine } from '../model/childActors.js';
+import { isActor, isActorSystem, isMachine } from '../model/childActors.js';
 import {
   classesOf,
   coverageCounter,
@@ -24,6 +24,7 @@ import { Globals } from './globals.js';
 import { referencesIn } from './hiddenEffects.js';
 import { instrument, trackerName, withoutAsync } from './instrument.js';
 import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
+import { bindingOf } from './nodeSyntax.js';
 import { type Unknowns, UnprovenError } from './unknowns.js';
 
 /**
@@ -40,6 +41,13 @@ const escapesByBuiltIn = new RegExp(
   String.raw`\.fromAsync\b|(?<![.\w$])(?:${[...pureGlobals].join('|')})\.[\w.]+\s*[-+|?]*=[^=]`,
   'u',
 );
+
+/** The members that XState gives the events of a child, by their kind. */
+const builtInPayloads: Readonly<Record<string, readonly string[]>> = {
+  done: ['output', 'actorId'],
+  error: ['error', 'actorId'],
+  snapshot: ['snapshot'],
+};
 
 /** Returns a function that takes any property, and allows `new`. */
 const blankFunction = (): any => Object.bind(undefined);
@@ -69,6 +77,8 @@ export class DryRun {
   readonly outside = new Set<unknown>();
   /** The names of the outside variables that count as unknown, whatever they hold at present. */
   unknownNames = new Set<PropertyKey>();
+  /** The results of skipped calls that are known to be no functions. */
+  readonly handles = new WeakSet<object>();
   readonly #compiled: object[] = [];
   readonly #sources = platformSources();
   readonly #draws: unknown[];
@@ -87,6 +97,7 @@ export class DryRun {
   readonly #globals = new Globals();
   /** False only within `runSteps`, so that code which outlives its run has no effect either. */
   #isInEffect = true;
+  #system: object | undefined;
   #skipCount = 0;
   #hasInventedValue = false;
 
@@ -153,13 +164,14 @@ export class DryRun {
 
   /** Returns an event whose missing payload is unknown, instead of undefined. */
   withAnyPayload(event: object, payload?: any): object {
+    const keys = builtInPayloads[parseBuiltInEvent(Object(event).type)?.kind ?? ''];
     return new Proxy(event, {
       has: (_, key) => key in event || this.#taint(false),
       getOwnPropertyDescriptor: (_, key) =>
         Reflect.getOwnPropertyDescriptor(event, key) ?? this.#taint(undefined),
       ownKeys: () => this.#taint(Reflect.ownKeys(event)),
       get: (_, key) =>
-        key in event || typeof key !== 'string'
+        key in event || typeof key !== 'string' || keys?.includes(key) === false
           ? Reflect.get(event, key)
           : (payload?.[key] ?? this.#skip([])),
     });
@@ -193,6 +205,9 @@ export class DryRun {
     if (this.#copies.has(value)) return this.#copies.get(value);
     if (value === globalThis || isProxy(value) || isModule(value) || isActor(value))
       return this.#wrap(value);
+    // A model's system has other members than XState's.
+    if (this.#unknowns !== undefined && isActorSystem(value))
+      return this.#wrap((this.#system ??= createEmptyActor().system));
     if (typeof value === 'function') return this.#copyFunction(value);
     if (isMachine(value))
       return this.#note(
@@ -244,7 +259,16 @@ export class DryRun {
     return referencesIn(value).some((it) => this.isForeign(it) || this.#isUnknown(it));
   }
 
-  #copyOutside(value: unknown): unknown {
+  /** Like `structuredClone`, but takes foreign data to be cloneable. */
+  #clone(value: unknown): unknown {
+    const parts = isProxy(value) ? [value] : referencesIn(value);
+    if (parts.some((it) => this.isForeign(it) && isActor(it as object)))
+      throw new TypeError('an actor cannot be cloned');
+    return isProxy(value) || this.#holdsProxy(value) ? value : structuredClone(value);
+  }
+
+  #copyOutside(value: unknown, key: PropertyKey): unknown {
+    if (typeof value === 'function' && key !== 'default') this.#keys.set(value, String(key));
     const copy = this.copy(value);
     if (typeof copy === 'object' && !this.isForeign(copy)) this.outside.add(copy);
     return copy;
@@ -358,18 +382,17 @@ export class DryRun {
           const owner = ownerOf(name);
           if (owner === undefined) {
             if (name === 'structuredClone' && this.#unknowns !== undefined)
-              return (it: unknown) =>
-                isProxy(it) || this.#holdsProxy(it) ? it : structuredClone(it);
+              return (it: unknown) => this.#clone(it);
             if (pureGlobals.has(name)) return Reflect.get(globalThis, name);
             assertDefined(name);
             const value = Reflect.get(this.copy(globalThis), name);
-            return value === undefined && !(name in globalThis) ? this.#skip([]) : value;
+            return value === undefined && !(name in globalThis) ? this.#skip([], name) : value;
           }
-          if (this.unknownNames.has(name)) return this.#skip([]);
+          if (this.unknownNames.has(name)) return this.#skip([], name);
           const assigned = this.#variables.get(name);
           return assigned?.has(owner[name])
             ? assigned.get(owner[name])
-            : this.#copyOutside(owner[name]);
+            : this.#copyOutside(owner[name], name);
         },
         set: (_, name: string, value) => {
           const owner = ownerOf(name);
@@ -377,6 +400,8 @@ export class DryRun {
             assertDefined(name);
             return Reflect.set(this.copy(globalThis), name, value);
           }
+          if (/^(?:const|module)$/u.test(bindingOf(name, textOf(code), location)?.kind))
+            throw new TypeError(`Assignment to constant variable ${name}`);
           this.#variables.set(
             name,
             (this.#variables.get(name) ?? new Map()).set(owner[name], value),
@@ -397,15 +422,15 @@ export class DryRun {
         return (it: unknown) => this.originalOf(it) instanceof original;
       this.isUnreliable ||= !this.#isInEffect && this.#stale.has(original);
       const getter = Reflect.get(Object.prototype, '__lookupGetter__').call(original, key);
-      if (isModule(original) && this.unknownNames.has(key)) return this.#skip([]);
+      if (isModule(original) && this.unknownNames.has(key)) return this.#skip([], key);
       if (isModule(original))
         return getter && this.#isCopyable(getter)
           ? this.copy(getter)()
-          : this.#copyOutside(original[key]);
+          : this.#copyOutside(original[key], key);
       if (this.#isInEffect && original !== globalThis && (getter || isProxy(original)))
         return this.#skip([]);
       const member = original[key];
-      if (typeof member !== 'function') return this.#copyOutside(member);
+      if (typeof member !== 'function') return this.#copyOutside(member, key);
       this.#keys.set(member, String(key));
       if (
         this.#isInEffect &&
@@ -417,7 +442,8 @@ export class DryRun {
     };
     const proxy = new Proxy(typeof original === 'function' ? blankFunction() : {}, {
       get,
-      set: (_, key, value) => Boolean(this.outside.add(assigned.set(key, value))),
+      set: (_, key, value) =>
+        !isReadOnly(original, key) && Boolean(this.outside.add(assigned.set(key, value))),
       deleteProperty: (_, key) => Boolean(assigned.set(key, undefined)),
       has: (_, key) => assigned.has(key) || key in original,
       ownKeys: () => Object.keys(original),
@@ -491,29 +517,45 @@ export class DryRun {
     this.#skip([]);
     const text = textOf(code);
     const packageName = this.#closures.packageOf(code);
-    if (/^node:(?:buffer|path)$/u.test(packageName ?? '')) return this.placeholder;
     // The platform calls back later, when an error cannot reach the actor.
-    if (isNative(code) || packageName?.startsWith('node:') || /^async\b/u.test(text))
-      return unknowns.call(code.name, []);
-    if (packageName !== undefined) return unknowns.call(this.#keys.get(code) ?? code.name, args);
+    const isPlatform = isNative(code) || packageName?.startsWith('node:') || /^async\b/u.test(text);
+    if (isPlatform || packageName !== undefined) {
+      const name = this.#keys.get(code) ?? code.name;
+      const result = unknowns.call(name, isPlatform ? [] : args);
+      if (isPlatform || /^(?:rxjs|xstate) subscribe$/u.test(`${packageName} ${name}`))
+        this.handles.add(result as object);
+      return result;
+    }
     const source = text
       .replaceAll(/\b(?:import|super)(?=\s*[.(])/gu, `${trackerName}.outside`)
       .replaceAll('.#', '.$');
     const compiled = isUnsafe(text) ? undefined : this.#compile(code, source);
     if (compiled === undefined)
-      throw new UnprovenError(`${code.name || 'a function'} cannot take a dry run`);
-    return Reflect.apply(compiled, this.placeholder, args);
+      throw new UnprovenError(
+        `${code.name || 'a function'} cannot take a dry run; move it into a promise`,
+      );
+    return Reflect.apply(compiled, unknowns.vary(), args);
   }
 
-  #skip(args: readonly unknown[]): unknown {
+  /** Returns the result of a skipped call, or the value of the unknown variable `name`. */
+  #skip(args: readonly unknown[], name?: PropertyKey): unknown {
     if (!this.#isInEffect) this.isUnreliable = true;
     if (++this.#skipCount > skipsMax) throw new RangeError('too many skipped calls');
+    if (this.#unknowns !== undefined)
+      return name === undefined ? this.#unknowns.vary() : this.#unknowns.named(name);
     if (this.#surroundings === 'busy')
       for (const it of args)
         if (typeof it === 'function' && it !== this.placeholder)
           ignoringErrors(() => it(this.placeholder, this.placeholder));
     return this.#surroundings === 'idle' ? undefined : this.placeholder;
   }
+}
+
+/** Whether an object is the namespace of a module, or has a constant under a key. */
+function isReadOnly(holder: object, key: PropertyKey): boolean {
+  if (isProxy(holder)) return false;
+  if (isModule(holder)) return !Object.isExtensible(holder);
+  return Object.getOwnPropertyDescriptor(holder, key)?.writable === false;
 }
 
 /** Whether a copy of a function may have a real effect, or never end. */

@@ -1,19 +1,23 @@
 /** Compares the verdicts on actions and callbacks that do not run with real actors. */
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { runInThisContext } from 'node:vm';
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import {
   type AnyStateMachine,
   createActor,
   createMachine,
+  emit,
   enqueueActions,
   forwardTo,
   fromCallback,
+  fromPromise,
   sendParent,
   sendTo,
+  stopChild,
 } from 'xstate';
 import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { checkChart } from '../checkChart.js';
@@ -33,6 +37,7 @@ const notify = (...values: unknown[]) => bus.emit('note', values);
 const api = { nameOf: (user: any) => user.name };
 const settings = { url: 'http://shop.test' };
 const table = Object.freeze(Object.create(null));
+const calls: any = [];
 notify(api, settings);
 const logger = new (class {
   #prefix = 'app';
@@ -43,7 +48,13 @@ const logger = new (class {
 
 const chart = (open: object, sent: object = {}) =>
   createMachine({
-    context: { user: null, count: 1, none: Object.freeze([]), names: Object.freeze(['a']) },
+    context: {
+      user: null,
+      count: 1,
+      none: Object.freeze([]),
+      names: Object.freeze(['a']),
+      rows: [{ id: 1 }],
+    },
     initial: 'open',
     states: { open: { on: { go: 'sent', skip: 'sent' }, ...open }, sent },
   } as never);
@@ -58,13 +69,13 @@ function statusOf(machine: AnyStateMachine): string {
   const actor = createActor(machine);
   actor.subscribe({ error() {} });
   if (actor.start().getSnapshot().status === 'active')
-    actor.send({ type: 'go', kind: 'b', items: [{ id: 1 }] });
+    actor.send({ type: 'go', kind: 'b', size: 0, items: [{ id: 1 }] });
   return actor.getSnapshot().status;
 }
 
 describe.each([false, true])('with children: %s', (children) => {
   const check = (machine: AnyStateMachine) =>
-    checkChart(machine, { canReach, children, onWarning() {} });
+    checkChart(machine, { canReach, invariants: { Runs }, children, onWarning() {} });
   function expectError(machine: AnyStateMachine): void {
     const { isComplete, warnings } = check(machine);
     expect([isComplete, warnings.join()]).toEqual([false, expect.stringContaining('may throw')]);
@@ -115,6 +126,19 @@ describe.each([false, true])('with children: %s', (children) => {
     () => (Date.now() as any).toISOString(),
     ({ context }) => new Date(Date.now() + context.ttlMs).toISOString(),
     () => table.toString(),
+    () => calls.psuh(1),
+    runInThisContext('{ const total = 0; () => total++ }', 'constant.js'),
+    ({ self }) => self.sned(),
+    ({ self }) => self.parent.id,
+    ({ self }) => structuredClone({ self }),
+    ({ system }) => system.host.id,
+    ({ context, event }) => !event.size && event.size !== undefined && context.user.name,
+    ({ context, event }) => event.size > -0.1 && event.size < 0.1 && context.user.name,
+    ({ context, event }) => event.kind && !event.size && context.user.name,
+    enqueueActions(({ enqueue, system }: any) => enqueue(() => system.gte())) as Action,
+    enqueueActions(({ enqueue, context: { rows } }: any) => enqueue(() => rows.first.id)) as Action,
+    emit((): any => {}) as Action,
+    sendTo(({ context }: any) => context.names, { type: 'note' }) as Action,
   ])('an action that throws makes the search incomplete: %s', (exit) =>
     expectError(chart({ exit })),
   );
@@ -140,6 +164,21 @@ describe.each([false, true])('with children: %s', (children) => {
       for (let index = 0; index < event.items.length; index++) notify(index);
     },
     () => typeof gtag === 'function' && gtag('sent'),
+    () => notify(createHash('sha256').update('a').digest('hex')),
+    () => calls.push(Date.now()),
+    ({ self }) => notify(self.id, self.getSnapshot().value),
+    ({ context }) => context.rows.forEach((it: any) => notify(it.id)),
+    ({ context }) => {
+      for (const { id } of context.rows) if (id < 0) throw new RangeError('negative');
+    },
+    ({ context, event }) => event.kind && !event.kind && context.user.name,
+    ({ context, event }) => event.size > 9 && event.size <= 5 && context.user.name,
+    ({ context, event }) => event.kind === 'a' && event.kind === 'b' && context.user.name,
+    ({ context, event }) =>
+      Array.isArray(event.items) && !Array.isArray(event.items) && context.user.name,
+    ({ context }) => settings.url && !settings.url && context.user.name,
+    enqueueActions(({ enqueue, event }) => enqueue(() => notify(event.type))) as Action,
+    emit(() => ({ type: 'note', at: Date.now() })) as Action,
     () => 'gtag' in globalThis && gtag('sent'),
     () => notify(new URL('/orders', settings.url), new URL(`${settings.url}/orders`)),
     ({ event: { a } }) => notify(!a, !a, !a, !a, !a, !a, !a, !a, !a),
@@ -160,6 +199,9 @@ describe.each([false, true])('with children: %s', (children) => {
     const invoking = (body: (args: any) => any) => chart({ invoke: { src: fromCallback(body) } });
     expectError(invoking(({ input }) => input.name));
     expectError(invoking(({ sendBack }) => sendBack()));
+    expectError(invoking(({ self }) => self.sned()));
+    expectError(invoking((args) => args.emit()));
+    expectError(invoking(() => subject.subscribe()));
     expectError(invoking(async () => {}));
     expectError(
       chart({ invoke: listener, on: { go: { actions: sendTo('listener', { type: 'note' }) } } }),
@@ -185,6 +227,48 @@ describe.each([false, true])('with children: %s', (children) => {
     expectError(chart({ entry, exit }, { entry: exit }));
   });
 
+  it.each([
+    ['logIn', 'go'],
+    ['go', 'logIn'],
+  ])('another path does not set up outside state: %s first', (...types) => {
+    let session: any;
+    const actions: Record<string, Action> = {
+      logIn: () => void (session = {}),
+      go: () => void (session.isSeen = true),
+    };
+    const on = types.map((type) => [type, { target: 'sent', actions: actions[type] }]);
+    expectError(chart({ on: Object.fromEntries(on) }));
+  });
+
+  it('an action may use what a running callback has set up', () => {
+    let socket: any;
+    const src = fromCallback(() => {
+      socket = new EventEmitter();
+      return () => (socket = undefined);
+    });
+    expectNoError(
+      chart({ invoke: { src }, on: { skip: 'sent', go: { actions: () => socket.emit('go') } } }),
+    );
+  });
+
+  it('the result of a promise has only the members that XState gives it', () => {
+    const src = fromPromise(async () => ({ id: 1 }));
+    const passes = (actions: Action) =>
+      check(chart({ invoke: { src, onDone: { actions }, onError: 'sent' } })).ok;
+    expect(passes(({ event }) => notify(event.output.id))).toBe(true);
+    expect(passes(({ event }) => notify(event.data.id))).toBe(false);
+  });
+
+  it('a built-in action that XState cannot execute does not pass', () => {
+    const twin = { src: fromCallback(() => {}), systemId: 'twin' };
+    for (const open of [{ exit: stopChild(({ self }) => self) }, { invoke: [twin, twin] }]) {
+      expect(() => checkChart(chart(open), { canReach, children, strict: true })).toThrow(
+        /stop|twin/u,
+      );
+      expect(statusOf(chart(open))).toBe('error');
+    }
+  });
+
   it('no counterexample leads through an action that may throw', () => {
     const invariants = { Open: ({ value }: any) => value === 'open' };
     const find = (open: object) =>
@@ -195,22 +279,12 @@ describe.each([false, true])('with children: %s', (children) => {
     expect(find(inChild(() => notify()))?.events).toEqual([{ type: 'go' }]);
   });
 
-  let session: any;
   it.each<object>([
     { exit: ({ context, event: { ...rest } }: any) => rest.kind && context.user.name },
     { exit: () => console.log(Date.now()) },
     { exit: () => localStorage.clear() },
-    {
-      on: {
-        logIn: { target: 'sent', actions: () => void (session = {}) },
-        go: { target: 'sent', actions: () => void (session.isSeen = true) },
-      },
-    },
-  ])('a run on guessed data proves nothing: %#', (open) => {
+  ])('a run on guessed data needs an assumption: %#', (open) => {
     expect(check(chart(open))).toMatchObject({ ok: true, assumptions: expect.any(Array) });
-    expect(checkChart(chart(open), { invariants: { Runs }, children, onWarning() {} }).ok).toBe(
-      false,
-    );
   });
 
   const refute = (open: object) =>

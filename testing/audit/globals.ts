@@ -1,7 +1,7 @@
 /** Tells a misspelt name from a global that this process lacks, but another platform defines. */
 import { oneOf, textOf } from './builtIns.js';
 import type { ScriptLocation } from './nodeLoadedScripts.js';
-import { definitionOf } from './nodeSyntax.js';
+import { bindingOf } from './nodeSyntax.js';
 
 /** The globals of browsers, workers and later versions of Node. An omission causes a gap. */
 const ofPlatforms = oneOf`window self document navigator navigation location history screen parent
@@ -36,9 +36,6 @@ export class Globals {
   mayExist(name: string, code: object, location: ScriptLocation | undefined): boolean {
     if (ofPlatforms.test(name) || this.#tested.has(name)) return true;
     // The inspector may omit a variable that is not initialized yet.
-    return (
-      location !== undefined &&
-      definitionOf(textOf(code), location)?.scope.getBinding(name) !== undefined
-    );
+    return bindingOf(name, textOf(code), location) !== undefined;
   }
 }

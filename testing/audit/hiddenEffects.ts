@@ -3,8 +3,8 @@
  * a changeable part of a context, is used for anything but a read.
  */
 
-import { type ArgumentUse, argumentUsesOf, freeUsesOf } from '../model/argumentUses.js';
-import { isActor, isMachine } from '../model/childActors.js';
+import { type ArgumentUse, argumentUsesOf, eachItem, freeUsesOf } from '../model/argumentUses.js';
+import { isActor, isActorSystem, isMachine } from '../model/childActors.js';
 import { type Closures, withoutMock } from './nodeClosures.js';
 
 /** The methods of built-in classes that give away nothing, and those that give away members. */
@@ -47,9 +47,11 @@ function escapesOf(
   depth: number,
 ): { item: object; isWritten: boolean }[] {
   if (typeof code !== 'function') return [];
-  return argumentUsesOf(code).flatMap((use) => {
-    const value = use.kind === 'read' ? undefined : valueAt(args, use.path);
-    if (Object(value) !== value) return [];
+  const uses = argumentUsesOf(code).flatMap((use) =>
+    use.kind === 'read' ? [] : valuesAt(args, use.path).map((value) => ({ use, value })),
+  );
+  return uses.flatMap(({ use, value }) => {
+    if (Object(value) !== value || use.isReadOf?.(value as object) === true) return [];
     const method: unknown = use.kind === 'call' && Object(value)[use.name!];
     const text = typeof method === 'function' && String(withoutMock(method));
     // A callback in the context gets the context only as `this`.
@@ -77,14 +79,15 @@ function escapesOf(
   });
 }
 
-function valueAt(root: unknown, path: readonly string[]): unknown {
-  let value: any = root;
+function valuesAt(value: any, [key, ...keys]: readonly string[]): unknown[] {
+  if (key === undefined) return [value];
+  if (key === eachItem)
+    return Array.isArray(value) ? value.flatMap((item) => valuesAt(item, keys)) : [];
   try {
-    for (const key of path) value = value?.[key];
+    return valuesAt(value?.[key], keys);
   } catch {
-    // A getter has thrown, which the code may never call in this state.
+    return [value]; // A getter has thrown, which the code may never call in this state.
   }
-  return value;
 }
 
 function isWrite({ kind, name = '' }: ArgumentUse): boolean {
@@ -120,8 +123,8 @@ export function referencesIn(value: unknown): object[] {
 }
 
 /** Whether a value is an actor or an actor system. */
-function canSend(value: object): boolean {
-  return isActor(value) || ('scheduler' in value && 'inspect' in value);
+export function canSend(value: object): boolean {
+  return isActor(value) || isActorSystem(value);
 }
 
 function hasInternalState(value: object): boolean {

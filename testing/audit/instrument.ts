@@ -8,11 +8,14 @@ import { isAssigned, keyOf, parse, type Syntax } from './nodeSyntax.js';
 export const trackerName = '$unknowns';
 
 const valueType = /^(?:Identifier|TemplateLiteral|\w*(?:Member|Call|New|Binary|Unary)Expression)$/u;
-const clockOrRandom = /^(?:Math\.random\(\)|Date\.now\(\)|new Date(?:\(\))?)$/u;
+const clockOrRandom = /^(?:Math\.random\(\)|(?:Date|performance)\.now\(\)|new Date(?:\(\))?)$/u;
+const comparison = /^(?:[=!]==?|[<>]=?)$/u;
+/** Matches a test that gives the same result whenever it has the same operands. */
+const repeatableTest =
+  /^[^(]*(?:\.(?:isArray|isInteger|includes|startsWith|endsWith|test)\([^(]*)?$/u;
 
 const rewritten = new Map<string, string>();
 const synchronous = new Map<string, string>();
-let conditionCount = 0;
 
 /** Throws if `source` is not an expression. */
 export function instrument(source: string): string {
@@ -31,13 +34,43 @@ export function instrument(source: string): string {
     exit(path: Syntax) {
       if (!path.isExpression() || !canWrap(path)) return;
       const { start, end } = path.node;
+      if (comparison.test(path.node.operator)) rewriteComparison(path, characters, source);
       for (const [method, ...args] of reportsOf(path)) {
         characters[start] = ` ${trackerName}.${method}(${trackerName}.uses, (${characters[start]}`;
         characters[end - 1] += `), ${args.join()})`;
       }
+      if (path.key !== 'test' || !path.parentPath.isLoop()) return;
+      characters[start] =
+        ` ${trackerName}.repeat(${trackerName}.tested.length, (${characters[start]}`;
+      characters[end - 1] += `), '${rewritten.size} ${start}')`;
     },
   });
   return rewritten.set(source, characters.join('')).get(source)!;
+}
+
+/** Turns `a !== b` into `!compare(uses, [a, b], condition, (a, b) => a === b)`. */
+function rewriteComparison(path: Syntax, characters: string[], source: string): void {
+  const { start, end, left, right, operator } = path.node;
+  const between = source.slice(left.end, right.start).replaceAll(/\/\/.*|\/\*[^]*?\*\//gu, '');
+  characters.fill('', left.end, right.start)[left.end] = between.replace(operator, ',');
+  const call = `${operator.startsWith('!') ? '!' : ''}${trackerName}.compare`;
+  const positive = operator.replace('!', '=');
+  const text = [path.get('left').getSource(), positive, path.get('right').getSource()].join(' ');
+  characters[start] = ` ${call}(${trackerName}.uses, [${characters[start]}`;
+  characters[end - 1] += `], ${conditionOf(path, text)}, (a, b) => a ${positive} b)`;
+}
+
+/** Returns the quoted name of a condition. A function's repetitions of one test share it. */
+function conditionOf(path: Syntax, text: string): string {
+  const names = text.match(/(?<![\w$.'"])[\w$]+/gu) ?? [];
+  const bindings = names.flatMap((name) => path.scope.getBinding(name) ?? []);
+  const isRepeatable =
+    (path.isBinaryExpression() || path.node.callee !== undefined) &&
+    repeatableTest.test(text) &&
+    bindings.length > 0 &&
+    bindings.every((it) => it.constant);
+  const identity = isRepeatable ? bindings.map((it) => it.identifier.start) : [path.node.start];
+  return JSON.stringify([rewritten.size, ...identity, text].join());
 }
 
 /** Removes `async` and `await`, so that all of an expression's code runs at once. */
@@ -84,17 +117,16 @@ function reportsOf(path: Syntax): string[][] {
   const text = path.getSource().replaceAll(/__vi\w+__\./gu, '');
   const label = JSON.stringify(text.replace(/^\(0, ?([^)]+)\)/u, '$1').replaceAll(/\s+/gu, ' '));
   const [, root] = /^([\w$]+)[\w$.?]*$/u.exec(text) ?? [];
-  if (clockOrRandom.test(text)) reports.push(['readSource', text.startsWith('Math') ? '0.5' : '']);
+  if (clockOrRandom.test(text)) reports.push(['readSource', text.includes('Date') ? '' : '0.5']);
   else if (valueType.test(path.type)) {
     if (root !== undefined && path.scope.getBinding(root) === undefined)
       reports.push(['readOutside', label.replaceAll('?', '')]);
     reports.push(['derive', label, JSON.stringify(operationOf(path))]);
   }
-  const outcomes = outcomesOf(path);
-  if (outcomes !== undefined)
-    reports.push(['decide', String(conditionCount++), `() => [${outcomes.join()}]`]);
-  if (path.key === 'test' && path.parentPath.isLoop())
-    reports.push(['repeat', String(conditionCount++)]);
+  const test = testOf(path);
+  if (test !== undefined) reports.push(['decide', conditionOf(path, `${text} ${test}`), test]);
+  if (path.key === 'discriminant')
+    reports.push(['select', conditionOf(path, text), `() => [${casesOf(path.parentPath).join()}]`]);
   if (path.parentPath.isExpressionStatement() && path.getFunctionParent() !== null)
     reports.push(['discard']);
   return reports;
@@ -109,21 +141,21 @@ function operationOf({ node }: Syntax): string {
   return holder === 'assert' ? holder : (callee.name ?? keyOf({ node: callee }) ?? '');
 }
 
-/** For a condition, returns the source of the values that lead elsewhere than an object does. */
-function outcomesOf({ key, parent, parentPath }: Syntax): string[] | undefined {
-  if (key === 'discriminant')
-    return parentPath
-      .get('cases')
-      .filter(({ node }: Syntax) => node.test !== null)
-      .map((it: Syntax) => it.get('test').getSource());
-  if (key === 'left' && /^[=!]==?$/u.test(parent.operator)) {
-    const other = parentPath.get('right').getSource();
-    return /^(?:null|undefined|void 0)$/u.test(other) ? [other] : undefined;
-  }
+function casesOf(statement: Syntax): string[] {
+  return statement
+    .get('cases')
+    .filter(({ node }: Syntax) => node.test !== null)
+    .map((it: Syntax) => it.get('test').getSource());
+}
+
+/** If an expression is a condition, returns the source of the test that its value takes. */
+function testOf({ key, parent }: Syntax): string | undefined {
+  const isLeft = key === 'left';
+  if (isLeft && parent.operator === '??') return 'it => it != null';
   const isCondition =
     (key === 'test' && parent.type !== 'SwitchCase') ||
-    (key === 'left' && parent.type === 'LogicalExpression') ||
+    (isLeft && parent.type === 'LogicalExpression') ||
     (key === 'object' && parent.optional === true) ||
     parent.operator === '!';
-  return isCondition ? ['undefined'] : undefined;
+  return isCondition ? 'it => !!it' : undefined;
 }

@@ -62,6 +62,28 @@ export function definitionOf(text: string, location: ScriptLocation): Syntax {
   return functions.get(start + text.length)?.findLast(({ node }) => node.start <= start);
 }
 
+/** Returns the declaration of a variable in the surroundings of a function. */
+export function bindingOf(
+  name: string,
+  text: string,
+  location: ScriptLocation | undefined,
+): Binding {
+  return location && definitionOf(text, location)?.scope.getBinding(name);
+}
+
+/** Whether a function has the form of the argument of `enqueueActions`, which may be renamed. */
+export function collectsActions({ listKey, node }: Syntax): boolean {
+  const members: Syntax[] = node.params?.[0]?.properties ?? [];
+  return listKey === 'arguments' && members.some(({ key }) => key?.name === 'enqueue');
+}
+
+/** Whether an expression is the argument of XState's `enqueue`. */
+export function isEnqueued({ listKey, parent, parentPath }: Syntax): boolean {
+  if (listKey !== 'arguments' || parent.callee.name !== 'enqueue') return false;
+  const binding = parentPath.scope.getBinding('enqueue');
+  return binding?.kind === 'param' && collectsActions(binding.scope.path);
+}
+
 /** Returns where a function uses a variable, `this` or `import` of its surroundings. */
 export function outerReferencesOf(definition: Syntax): Syntax[] {
   const found: Syntax[] = [];

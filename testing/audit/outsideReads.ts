@@ -30,8 +30,10 @@ import {
 import { type Closures, isModule, isProxy, platformSources, withoutMock } from './nodeClosures.js';
 import {
   type Binding,
+  collectsActions,
   definitionOf,
   isAssigned,
+  isEnqueued,
   keyOf,
   outerReferencesOf,
   type Script,
@@ -62,8 +64,10 @@ const harmlessGlobal =
 export class OutsideReads {
   /** What the functions read that may change, by its name in the user's code. */
   readonly doubts = new Map<string, Doubt>();
-  /** Whether a function assigns or adds to something outside. */
-  hasWrites = false;
+  /** The names of what the functions assign or add to outside. */
+  readonly writes = new Set<string>();
+  /** The names that start with a variable of an enclosing `enqueueActions`. */
+  readonly stepNames = new Set<string>();
   /** The objects that are constant only as long as the chart does not change them. */
   readonly confined = new Set<unknown>();
   /** The outside objects that the functions may change, with their names. */
@@ -173,12 +177,16 @@ export class OutsideReads {
       }
       return undefined;
     }
-    for (const reference of outerReferencesOf(definitionOf(textOf(code), location))) {
+    const definition = definitionOf(textOf(code), location);
+    for (const reference of outerReferencesOf(definition)) {
       const { keys, end } = chainOf(reference);
       const names = [reference.getSource(), ...keys];
       if (coverageCounter.test(names[0])) continue;
+      if (this.#belongsToAction(code, definition, reference)) continue;
+      if (reference.scope.getBinding(names[0])?.scope.path.find(collectsActions))
+        this.stepNames.add(nameOf(names));
       const isWrite = isAssigned(end) || this.#adds(code, names, end);
-      this.hasWrites ||= isWrite;
+      if (isWrite) this.writes.add(nameOf(names));
       if (isWrite) this.#expose(code, names.slice(0, -1));
       if (isWrite && isDiscarded(end.parentPath)) continue;
       const isCompared = /^[=!]==$/u.test(end.parent.operator);
@@ -194,6 +202,16 @@ export class OutsideReads {
       Object.getOwnPropertyDescriptors(Object(code).prototype ?? {}),
     );
     return firstOf(methods, (it) => this.#ofValue(it.get ?? it.value, () => it.value === code));
+  }
+
+  /** Whether a step only enqueues a function that has or is a reference. It runs as an action. */
+  #belongsToAction(code: object, definition: Syntax, reference: Syntax): boolean {
+    const { keys, end } = chainOf(reference);
+    const action = end.find((it: Syntax) => isEnqueued(it) && it.isDescendant(definition));
+    if (action !== end) return action?.isFunction() === true;
+    const { value } = this.#closures.resolve(code, [reference.getSource(), ...keys]);
+    if (typeof value !== 'function' || isBuiltIn(value)) return false;
+    return this.#ofReference(code, reference, { keys, isCompared: true }) === undefined;
   }
 
   #expose(code: object, names: readonly string[]): void {

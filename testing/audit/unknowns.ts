@@ -1,33 +1,30 @@
 /**
  * Taint tracking for the values that a dry run does not know, and a search of the branches on them.
  *
- * The result of a skipped call may be anything. Code may drop it, pass it on, print it or test it,
- * but reading a member of an untested result throws. Data from outside, such as an unlisted payload
- * or a browser's global, is taken to have the members that the code reads.
+ * Data from outside, such as an unlisted payload or the result of a skipped call, is taken to have
+ * the members that the code reads. The exception is the result of a lookup such as `find`. Code may
+ * drop it, pass it on, print it or test it, but reading a member of an untested one throws.
  *
  * Invariant: a run that has met an unknown value is not exact, so it can refute but never prove.
  */
+import { Branches } from './branches.js';
 import { oneOf, textOf } from './builtIns.js';
 
 /** The members of promises, subscriptions and timers, and those that printing reads. */
 const handleMember = oneOf`then catch finally pipe subscribe unsubscribe unref toJSON`;
-/** The functions that return a date, or a part of a logger, metric, socket or store. */
-const returnsObject = oneOf`now dayjs moment child labels to status getState`;
-/** The built-in methods that always return a value. */
-const alwaysReturns = oneOf`to[A-Z]\w+ trim\w* pad\w+ replace\w* slice substring split join map
-  filter charAt get(?:UTC)?(?:Time|FullYear|Month|Date|Day|Hours|Minutes|Seconds)`;
-const mayFindNothing = oneOf`at get find findLast match exec (?:min|max)By`;
+const mayFindNothing = oneOf`at nth head first last get find findLast match exec (?:min|max)By`;
 /** The functions whose purpose is to throw on a wrong argument. */
 const validates = oneOf`parse assert\w* invariant validate\w* verify\w* BigInt`;
 /** The functions that call back later, or with data of their own. */
 const keepsCallback = oneOf`then catch finally on(?:ce|[A-Z]\w+)? off subscribe \w+Listener set\w*
   request\w+ queueMicrotask`;
 
-const runsMax = 256;
 /** The condition that decides whether the clock and random numbers are unknown in a run. */
-const sourceCondition = -1;
+const sourceCondition = 'source';
 /** Ends a loop that only a `break` on an unknown condition would leave. */
 const decisionsMax = 10_000;
+
+type Comparison = (left: unknown, right: unknown) => boolean;
 
 interface Unknown {
   /** Whether the value may be null or undefined. */
@@ -42,7 +39,7 @@ interface Unknown {
   isCalled?: boolean;
 }
 
-/** Code depends on an unknown value in a way that may throw. */
+/** Code depends on an unknown value in a way that may throw. The message ends with a remedy. */
 export class UnprovenError extends Error {}
 
 export class Unknowns {
@@ -55,23 +52,23 @@ export class Unknowns {
   readonly outside: any = this.#data();
   /** The payloads that stand in for those of the events that the test does not list. */
   readonly payloads = new WeakMap();
+  /** The unknown values that the conditions of this run have tested. */
+  tested: object[] = [];
   #isExact = true;
-  /** The outcome of each condition in this run, and the runs that are left. */
-  #choices = new Map<number, number>();
-  #pending: Map<number, number>[] = [];
-  readonly #rounds = new Map<number, number>();
-  #decisionCount = 0;
+  readonly #branches = new Branches();
+  /** The outside data that this run has read, by name. */
+  readonly #named = new Map<PropertyKey, unknown>();
+  readonly #rounds = new Map<string, number>();
 
   /** Repeats `run` for each outcome of its unknown conditions. Returns whether all were exact. */
   explore(run: () => boolean): boolean {
     this.#isExact = true;
-    this.#pending = [new Map()];
-    for (const choices of this.#pending) {
-      this.#choices = choices;
-      this.#decisionCount = 0;
+    this.#branches.explore(() => {
+      this.tested = [];
       this.#rounds.clear();
+      this.#named.clear();
       if (!run()) this.#isExact = false;
-    }
+    });
     return this.#isExact;
   }
 
@@ -80,19 +77,28 @@ export class Unknowns {
   }
 
   /** Returns the result of a skipped call, after it has tried the callbacks among `args`. */
-  call(name: string, args: readonly unknown[], item = () => this.#result()): unknown {
+  call(name: string, args: readonly unknown[], item = () => this.#data()): unknown {
     this.#use();
-    if (keepsCallback.test(name)) return this.#create({ mayBeMissing: false, isResult: true });
+    if (keepsCallback.test(name)) return this.#data();
     for (const it of args)
       if (typeof it === 'function' && !/^class\b|\[native code\]/u.test(textOf(it)))
         it(item(), item());
-    return this.#result();
+    return mayFindNothing.test(name) ? this.#result() : this.#data();
   }
 
   /** Returns new unknown data. */
   vary(sample?: unknown): unknown {
     this.#use();
     return this.#data(sample);
+  }
+
+  /** Returns unknown data that stays the same within a run, as long as `sample` does. */
+  named(name: PropertyKey, sample?: unknown): unknown {
+    const earlier = this.#values.get(this.#named.get(name) as object);
+    if (earlier === undefined || earlier.sample !== sample)
+      this.#named.set(name, this.#data(sample));
+    this.#use();
+    return this.#named.get(name);
   }
 
   /** Returns plain values for the members that code has used of an unknown value. */
@@ -114,25 +120,28 @@ export class Unknowns {
     return ['1', 1, [], new Date(0)].find(fits) ?? Object.fromEntries(parts);
   }
 
-  // Rewritten code calls the next six methods with `uses` before an expression, and its value.
+  // Rewritten code calls the next seven methods with `uses` before an expression, and its value.
 
   /** A real value shows the errors of its type, and an unknown one those of the other branches. */
   readSource(_: number, value: unknown, fixedValue = value): unknown {
-    return this.#choose(sourceCondition, 1) === 0 ? fixedValue : this.vary();
+    return this.#branches.choose(sourceCondition) ? this.vary() : fixedValue;
   }
 
   readOutside(_: number, value: unknown, name: string): unknown {
-    return Object(value) !== value && this.outsideNames.includes(name) ? this.vary(value) : value;
+    return Object(value) !== value && this.outsideNames.includes(name)
+      ? this.named(name, value)
+      : value;
   }
 
   derive(before: number, value: any, label: string, operation: string): unknown {
     const unknown = this.#values.get(value);
     if (unknown === undefined && this.uses === before) return value;
     this.#use();
-    if (validates.test(operation)) throw new UnprovenError(`${label} did not run on real data`);
+    if (validates.test(operation))
+      throw new UnprovenError(`${label} did not run on real data; catch its error`);
     if (unknown !== undefined) {
       unknown.label ??= label;
-      return returnsObject.test(operation) ? this.#data() : value;
+      return value;
     }
     if (value === undefined || value === null || mayFindNothing.test(operation))
       return this.#create({ mayBeMissing: true, isResult: true, label });
@@ -142,29 +151,48 @@ export class Unknowns {
     return Object(value) === value ? value : this.#data(value);
   }
 
-  decide(before: number, value: any, condition: number, outcomes: () => unknown[]): unknown {
-    const unknown = this.#values.get(value);
-    if (unknown === undefined) return value;
-    this.uses = before;
-    if (++this.#decisionCount > decisionsMax)
-      throw new UnprovenError('it has a loop on an unknown value');
-    const others = outcomes();
-    const choice = this.#choose(condition, others.length);
-    if (choice < others.length) return others[choice];
-    unknown.mayBeMissing = false;
+  /** Returns undefined in the runs in which an unknown value fails `test`. */
+  decide(before: number, value: unknown, condition: string, test: Comparison): unknown {
+    if (!this.has(value)) return value;
+    return this.compare(before, [value, undefined], condition, test) ? value : undefined;
+  }
+
+  /** Returns the case of a `switch` that an unknown value equals in this run. */
+  select(before: number, value: unknown, condition: string, cases: () => unknown[]): unknown {
+    if (!this.has(value)) return value;
+    for (const [index, it] of cases().entries())
+      if (!this.compare(before, [value, it], `${condition} ${index}`, (a, b) => a !== b)) return it;
     return value;
   }
 
-  /** A loop on an unknown condition ends after two rounds. */
-  repeat(_: number, value: unknown, loop: number): unknown {
-    if (!this.has(value)) return value;
-    const round = ((this.#rounds.get(loop) ?? 0) + 1) % 3;
-    this.#rounds.set(loop, round);
-    return round > 0;
+  compare(before: number, [left, right]: any[], condition: string, test: Comparison): boolean {
+    const isLeft = this.has(left);
+    const [value, other] = isLeft ? [left, right] : [right, left];
+    const unknown = this.#values.get(value);
+    if (unknown === undefined) return test(left, right);
+    this.#isExact = false;
+    this.uses = before;
+    if (this.tested.push(value) > decisionsMax)
+      throw new UnprovenError('it has a loop on an unknown value; bound the loop');
+    if (Object(other) === other || typeof other === 'symbol')
+      return this.#branches.choose(condition);
+    const holds = (it: unknown) => (isLeft ? test(it, other) : test(other, it));
+    const outcome = this.#branches.decide(value, condition, holds, other);
+    if (holds(undefined) !== outcome || holds(null) !== outcome) unknown.mayBeMissing = false;
+    return outcome;
   }
 
   discard(before: number): void {
     this.uses = before;
+  }
+
+  /** Ends a loop after two rounds, if its condition has added to `tested`. */
+  repeat(testedCount: number, value: unknown, loop: string): unknown {
+    if (this.tested.length === testedCount || !value) return value;
+    for (const it of this.tested.slice(testedCount)) this.#branches.forget(it);
+    const round = ((this.#rounds.get(loop) ?? 0) + 1) % 3;
+    this.#rounds.set(loop, round);
+    return round > 0;
   }
 
   #use(): void {
@@ -172,17 +200,7 @@ export class Unknowns {
     this.#isExact = false;
   }
 
-  /** Returns the outcome of a condition in this run. A new one has `last`, and queues the lower. */
-  #choose(condition: number, last: number): number {
-    if (!this.#choices.has(condition)) {
-      for (let index = 0; index < last && this.#pending.length < runsMax; index++)
-        this.#pending.push(new Map(this.#choices).set(condition, index));
-      this.#choices.set(condition, last);
-    }
-    return this.#choices.get(condition)!;
-  }
-
-  #data(sample?: unknown): unknown {
+  #data(sample?: unknown): any {
     return this.#create({ mayBeMissing: false, isResult: false, sample });
   }
 
@@ -202,7 +220,7 @@ export class Unknowns {
         typeof key === 'string' ? !handleMember.test(key) : key === Symbol.iterator;
       if (unknown.mayBeMissing && needsObject)
         throw new UnprovenError(
-          `it uses \`${String(key)}\` of ${unknown.label ?? 'a value'}, which is unknown`,
+          `it uses \`${String(key)}\` of ${unknown.label ?? 'a value'}, which may be missing; test that value first`,
         );
       return true;
     };
@@ -215,16 +233,18 @@ export class Unknowns {
         if (!members.has(key)) members.set(key, part(String(key)));
         return members.get(key);
       },
-      set: (_, key) => access(key),
+      set: (_, key) => {
+        this.#branches.forget(members.get(key) as object);
+        return access(key);
+      },
       has: (_, key) => access(key),
       ownKeys: (target) => access('keys') && Reflect.ownKeys(target),
       apply: (_, __, args) => {
         unknown.isCalled = true;
         if (name === '') access('call');
-        const result = this.call(name, args, part);
-        return (!isResult || name === 'join') && alwaysReturns.test(name) ? this.#data() : result;
+        return this.call(name, args, part);
       },
-      construct: () => access('constructor') && this.outside,
+      construct: () => access('constructor') && this.#data(),
     });
     this.#values.set(proxy, unknown);
     return proxy;

@@ -126,11 +126,11 @@ export class ActorTreeModel implements Model {
       this.#platform.nowMs = 0;
       const rebuilt = new ActorTree(this.#machine, this.#input, this.#names, this.#hooks);
       for (const delivery of deliveries) {
+        // A chart that depends on chance may leave the path of the previous replay.
+        if (!rebuilt.canDeliver(delivery)) break;
         this.#platform.nowMs = delivery.atMs ?? 0;
         rebuilt.deliver(delivery, clock);
         lastEvent = delivery.event;
-        // A chart that depends on chance may fail earlier than in the previous replay.
-        if (rebuilt.runningMachines()[0]!.getSnapshot().status === 'error') break;
       }
       return rebuilt;
     });
@@ -212,6 +212,12 @@ export class ActorTree implements SystemHost {
 
   get actors(): readonly AnyActorRef[] {
     return this.#actors;
+  }
+
+  canDeliver({ target, event }: Delivery): boolean {
+    const receiver = this.#actors[target];
+    if (receiver === undefined || this.#actors[0]!.getSnapshot().status === 'error') return false;
+    return actorEndedBy(event) === undefined || isMachine(hostedActor.logicOf(receiver));
   }
 
   deliver({ target, event }: Delivery, clock: ModelClock): void {

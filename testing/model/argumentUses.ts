@@ -6,6 +6,10 @@
  * only read a value; in any other form the value escapes. It ignores scopes, so a shadowed name
  * can only add uses.
  */
+import { isActor } from './childActors.js';
+
+/** In a path, stands for each item of an array. */
+export const eachItem = '*';
 
 /** A path starts with a free variable or an argument's position, as in `['0', 'context']`. */
 type Path = readonly string[];
@@ -18,6 +22,8 @@ export interface ArgumentUse {
    */
   readonly kind: 'read' | 'escape' | 'copy' | 'call' | 'write';
   readonly name?: string;
+  /** Whether the use is a mere read of such a value, whatever its `kind`. */
+  readonly isReadOf?: ((value: object) => boolean) | undefined;
   /** If the value escapes as a whole argument of a free function: that function, and where. */
   readonly callee?: { readonly path: Path; readonly position: number } | undefined;
 }
@@ -48,6 +54,7 @@ const templateText = /(?:\\[^]|[^\\])*?(?:`|\$\{|$)/uy;
 const assignment = /^(?:\+\+|--|(?:\*\*|<<|>>>?|&&|\|\||\?\?|[-+*/%&|^])?=)$/u;
 const readingCall =
   /(?:^| )(?:console \. \w+|JSON \. stringify|Object \. keys|structuredClone|String|if)$/u;
+const readsState = /^getSnapshot \( \) \. (?:(?:value|status)\b(?! \()|(?:matches|hasTag) \()/u;
 const keywords = new Set(
   `async await break case catch class const continue default delete do else extends false finally
   for function if in instanceof let new null of return super switch throw true try typeof undefined
@@ -214,13 +221,43 @@ class Analysis {
     if (isMember && this.#isAssigned(start, end))
       this.uses.push({ path: holder, kind: 'write', name: path.at(-1)! });
     else if (isMember && this.#text(after === '.' ? end + 1 : end) === '(')
-      this.uses.push({ path: holder, kind: 'call', name: path.at(-1)! });
+      this.uses.push({
+        path: holder,
+        kind: 'call',
+        name: path.at(-1)!,
+        isReadOf: this.#followCall(end, holder, depth),
+      });
+    else if (before === 'of' && after === ')' && this.#isDeclarator(pattern))
+      this.uses.push({ path, kind: 'escape', isReadOf: this.#bindItems(pattern, path, depth) });
     else if (isDeclared && endsValue && depth < aliasesMax) this.#bind(pattern, path, depth + 1);
     else if (before === '...' && endsValue) this.uses.push({ path, kind: 'copy' });
     else if (this.#isOnlyRead(start, end)) this.uses.push({ path, kind: 'read' });
     else if (after === '[' && /^[,;)}]?$/u.test(this.#text(this.#tokens[end]!.partner! + 1)))
       this.uses.push({ path, kind: this.#isAssigned(start, end) ? 'escape' : 'copy' });
     else this.uses.push({ path, kind: 'escape', callee: this.#calleeOf(start, end) });
+  }
+
+  /** Follows a method's call from its bracket. Returns the receivers that it only reads. */
+  #followCall(open: number, receiver: Path, depth: number): ArgumentUse['isReadOf'] {
+    const textFrom = (at: number) =>
+      this.#tokens
+        .slice(at, at + 6)
+        .map(({ text }) => text)
+        .join(' ');
+    if (readsState.test(textFrom(open - 1))) return isActor;
+    if (!/^(?:forEach|map|flatMap|some|every) \(/u.test(textFrom(open - 1))) return undefined;
+    const item = open + (this.#text(open + 1) === '(' ? 2 : 1);
+    const rest = textFrom((this.#tokens[item]?.partner ?? item) + 1);
+    // A third parameter would be the array itself.
+    return /^(?:(?:, \w+ )?\) )?=>/u.test(rest)
+      ? this.#bindItems(item, receiver, depth)
+      : undefined;
+  }
+
+  #bindItems(pattern: number, array: Path, depth: number): ArgumentUse['isReadOf'] {
+    if (depth >= aliasesMax) return undefined;
+    this.#bind(pattern, [...array, eachItem], depth + 1);
+    return Array.isArray;
   }
 
   #isAssigned(start: number, end: number): boolean {

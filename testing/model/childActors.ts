@@ -85,3 +85,7 @@ export function isMachine(logic: unknown): logic is AnyStateMachine {
 export function isActor(value: object): value is AnyActorRef {
   return 'sessionId' in value && 'getSnapshot' in value;
 }
+
+export function isActorSystem(value: object): boolean {
+  return 'scheduler' in value && 'getAll' in value;
+}

@@ -1,5 +1,5 @@
 /** Random charts with promises, timers, children and odd values, and real actors that run them. */
-import { statSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { inspect } from 'node:util';
 import {
   type AnyActorRef,
@@ -74,7 +74,8 @@ export const outsideUses: readonly object[] = [
     actions: ({ context }: any) => (context.isUsed = true),
   },
   { actions: ({ context }: any) => context.missing.name },
-  { actions: () => statSync('missing', { throwIfNoEntry: false })!.size },
+  { actions: () => readdirSync('.').find((name) => name === 'missing')!.length },
+  { actions: ({ self }: any) => self.sned() },
   { actions: ({ context, event }: any) => event.extra === 1 && context.missing.name },
 ];
 
