@@ -451,7 +451,7 @@ export class AuditedModel implements Model {
   }
 
   #auditSource(source: string): void {
-    const gap = `the chart reads ${source}, which the search does not vary; pass the value in an event`;
+    const gap = `the chart reads ${source}, which the search does not vary; pass it in an event`;
     if (this.gaps.has(gap)) return;
     if (isResolvingOutput())
       this.assumptions.add(`${source} causes no error in \`log\` or \`emit\``);

@@ -51,7 +51,7 @@ export class Branches {
     const outcomes = new Set([...candidates, ...added].filter(allows).map(test));
     if (outcomes.size === 1) return outcomes.has(true);
     const outcome = this.choose(condition);
-    candidates.push(...added);
+    for (const it of added) candidates.push(it);
     tests.push((value) => test(value) === outcome);
     return outcome;
   }

@@ -196,7 +196,7 @@ export class EffectErrors {
     const holder = this.#closures.resolve(code, names).holders[names.length - 1];
     if (names.length === 1 || typeof holder !== 'object' || !textOf(code).includes(`${name}(`))
       return false;
-    return classesOf(holder!).length > 0 && !(names.at(-1)! in holder!);
+    return classesOf(holder!).length > 0 && !Reflect.has(holder!, names.at(-1)!);
   }
 
   /** Returns the function of a name such as `api.save`, unless it is a built-in method. */

@@ -220,7 +220,8 @@ export class Unknowns {
         typeof key === 'string' ? !handleMember.test(key) : key === Symbol.iterator;
       if (unknown.mayBeMissing && needsObject)
         throw new UnprovenError(
-          `it uses \`${String(key)}\` of ${unknown.label ?? 'a value'}, which may be missing; test that value first`,
+          `it uses \`${String(key)}\` of ${unknown.label ?? 'a value'}, which may be missing; ` +
+            'test that value first',
         );
       return true;
     };
