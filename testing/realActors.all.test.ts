@@ -144,6 +144,8 @@ describe('on random charts', () => {
     for (const { name, choose, machine, options, textOf, verdict } of all()) {
       if (/reads|uses|may throw|only built-in|does not run/u.test(verdict.warnings.join()))
         continue;
+      // An untested event may hide a child machine, whose result a real run cannot dictate.
+      if (!options.children && verdict.warnings.join().includes('was not tested')) continue;
       const sut = () => {
         const run = new RealRun(machine, choose);
         return {
