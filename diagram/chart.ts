@@ -195,7 +195,7 @@ function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | unde
     output: optionalText(node.output),
     entry: actionNames(node, node.entry),
     exit: actionNames(node, node.exit),
-    invokes: node.invoke.map((invoke, i) => invocationOf(node.id, invoke, i)),
+    invokes: node.invoke.map((_, index) => invocationAt(node, index)),
     initial: initialOf(node),
     transitions: [node.always ?? [], ...transitionsByEvent(node).values()].flatMap((candidates) =>
       transitionsOf(node, candidates as readonly TransitionDefinition[]),
@@ -303,9 +303,16 @@ function transitionOf(
   };
 }
 
+function invocationAt(node: AnyStateNode, index: number): Invocation {
+  const source = invokedSources(node)[index];
+  const logic =
+    typeof source === 'string' ? implementationsOf(node.machine).actors[source] : source;
+  return invocationOf(node.id, node.invoke[index]!, index, logic);
+}
+
 function actorName(node: AnyStateNode, id: string): string {
   const index = node.invoke.findIndex((invoke) => invoke.id === id);
-  return index < 0 ? id : invocationOf(node.id, node.invoke[index]!, index).actor;
+  return index < 0 ? id : invocationAt(node, index).actor;
 }
 
 function isWithin(state: AnyStateNode, ancestor: AnyStateNode): boolean {

@@ -2,6 +2,8 @@
  * The code behind the labels of guards and actions, which `diffCharts` compares. It is kept beside
  * a chart, so that no exported file contains it or changes with it.
  */
+
+import { fieldsOf } from '../machines/computedEvent.js';
 import { builtInArguments } from '../machines/xstateInternals.js';
 import { sourceOf } from './functionSource.js';
 
@@ -28,7 +30,7 @@ function textOf(value: unknown, named: Implementations, depth: number): string {
   const inner = (part: unknown) => textOf(part, named, depth + 1);
   if (typeof value === 'string' && Object.hasOwn(named, value)) return inner(named[value]);
   if (typeof value === 'function') {
-    const args = builtInArguments(value);
+    const args = builtInArguments(value) ?? fieldsOf(value);
     return args === undefined ? sourceOf(value) : inner(args);
   }
   if (typeof value !== 'object' || value === null) return String(value);

@@ -3,6 +3,9 @@
  * match the source code, and XState's internal names are hidden. Built-in actions are spelled out,
  * as in `raise timeout after 100 ms`.
  */
+
+import { fieldsOf } from '../machines/computedEvent.js';
+import { linkDefinitionOf, replyType } from '../machines/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -139,7 +142,12 @@ const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => re
       formatTarget(action.to),
       ...formatDelayAndId(action),
     ],
-    [builtInActionTypes.emit]: (action) => ['emit', formatEvent(action)],
+    [builtInActionTypes.emit]: (action) => {
+      const fields = fieldsOf(action.event);
+      return fields?.type === replyType
+        ? ['reply', ...formatOptional(fields['value'])]
+        : ['emit', formatEvent(action)];
+    },
     [builtInActionTypes.log]: ({ label, value }) => [
       'log',
       ...[label, value].flatMap(formatOptional),
@@ -148,7 +156,7 @@ const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => re
     [builtInActionTypes.stopChild]: ({ actorRef }) => ['stop', formatTarget(actorRef)],
     [builtInActionTypes.spawnChild]: ({ src, id, input }) => [
       'spawn',
-      typeof src === 'string' ? src : unnamedPlaceholder,
+      typeof src === 'string' ? src : (instanceName(src) ?? unnamedPlaceholder),
       ...(typeof id === 'string' ? ['as', id] : []),
       ...formatInput(input),
     ],
@@ -255,6 +263,11 @@ function isInternalDelayAction({ event, sendId }: BuiltInFunction): boolean {
   );
 }
 
+function instanceName(logic: unknown): string | undefined {
+  const link = linkDefinitionOf(logic);
+  return link && `instance ${link.machine}`;
+}
+
 interface InvokeDefinition {
   readonly id: string;
   readonly src: unknown;
@@ -273,11 +286,18 @@ export function invocationOf(
   stateId: string,
   { id, src, input }: InvokeDefinition,
   index: number,
+  implementation: unknown,
 ): Invocation {
-  const unnamed = index === 0 ? unnamedPlaceholder : `${unnamedPlaceholder} #${index + 1}`;
-  const logic = isInline(src) ? unnamed : String(src);
+  const instance = instanceName(implementation);
+  const position = index === 0 ? '' : ` #${index + 1}`;
+  const logic = isInline(src) ? (instance ?? unnamedPlaceholder) + position : String(src);
+  const note = instance === undefined || isInline(src) ? [] : [`(${instance})`];
   // If the source gives an invocation no id, XState generates one from its position in the state.
   const hasExplicitId = id !== defaultInvokeId(stateId, index);
   const name = hasExplicitId && id !== logic ? `${logic} as ${id}` : logic;
-  return { name: [name, ...formatInput(input)].join(' '), actor: hasExplicitId ? id : logic, id };
+  return {
+    name: [name, ...note, ...formatInput(input)].join(' '),
+    actor: hasExplicitId ? id : logic,
+    id,
+  };
 }

@@ -18,6 +18,6 @@ export function computedEvent(
 }
 
 /** Returns the fields of a function that `computedEvent` has created. */
-export function fieldsOf(code: object): AnyEventObject | undefined {
+export function fieldsOf(code: unknown): AnyEventObject | undefined {
   return Object(code).raftchartFields;
 }

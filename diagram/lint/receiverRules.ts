@@ -1,5 +1,6 @@
 /** The lint rule about events that a machine raises or sends, and that nothing can receive. */
 import type { AnyStateMachine } from 'xstate';
+import { linkDefinitionOf } from '../../machines/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -117,6 +118,7 @@ function checkSend(context: LintContext, use: Use, action: BuiltInFunction): voi
 }
 
 function mayReceive(logic: unknown, type: string): boolean {
+  if (linkDefinitionOf(logic) !== undefined) return true;
   if (!('root' in fieldsOf(logic))) return !isPromiseLogic(logic);
   const states = statesOf(chartOf(logic as AnyStateMachine));
   // An eventless transition sees every event, and can forward it.

@@ -191,7 +191,7 @@ function withRepeatedDeliveries(
   return {
     ...boundMembers(machine),
     apply(command, entry) {
-      if (storedKindOf(command) === 'deliver') latest.set(machine.shardsOf(command)[0], command);
+      if (isDelivery(command)) latest.set(machine.shardsOf(command)[0], command);
       return machine.apply(command, entry);
     },
     take(chunk, index) {
@@ -200,6 +200,11 @@ function withRepeatedDeliveries(
       repeatedIndex = index;
     },
   };
+}
+
+function isDelivery(command: unknown): boolean {
+  const kind = storedKindOf(command);
+  return kind === 'deliver' || kind === 'deliverExtended';
 }
 
 /** Acts as the operator who finishes an upgrade, once messages have waited for it for a while. */
@@ -212,7 +217,7 @@ function withFinishedUpgrades(
     ...boundMembers(machine),
     apply(command, entry) {
       const { release } = command as { readonly release: number };
-      const isAhead = storedKindOf(command) === 'deliver' && release > machine.versions!(0).active;
+      const isAhead = isDelivery(command) && release > machine.versions!(0).active;
       if (isAhead && ++waitCount % 8 === 0) send(toStored({ kind: 'upgrade', release }));
       return machine.apply(command, entry);
     },

@@ -128,6 +128,7 @@ const systemKinds = [
   'stable',
   'report',
   'deliver',
+  'deliverExtended',
   'delivered',
   'results',
   'notice',

@@ -29,7 +29,15 @@ const sentences = {
 export type AuditLaw = keyof typeof sentences;
 
 /** The kinds of command that always need a seal. A client's single event has no kind. */
-const steppingKinds = new Set<unknown>([undefined, 'send', 'batch', 'settle', 'deliver', 'repair']);
+const steppingKinds = new Set<unknown>([
+  undefined,
+  'send',
+  'batch',
+  'settle',
+  'deliver',
+  'deliverExtended',
+  'repair',
+]);
 
 export class ReplicaAudit {
   /** The first violation of each invariant. */

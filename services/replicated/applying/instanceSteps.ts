@@ -38,6 +38,8 @@ interface EventSource {
   readonly onAdmitted?: (() => void) | undefined;
   /** Fails the instance instead of running the step. `retry` then delivers the event. */
   readonly error?: Error | undefined;
+  /** Returns true if it has dealt with the step's error, so that the instance does not fail. */
+  readonly recover?: (thrown: unknown) => boolean;
 }
 
 const initEvent = { type: 'xstate.init' };
@@ -143,6 +145,7 @@ export class InstanceSteps {
       if (thrown instanceof StepTimeout) this.chargeTimeout();
       if (this.mustWait(thrown)) return false;
       onAdmitted?.();
+      if (source.recover?.(thrown) === true) return true;
       const error = asError(thrown);
       writer.trace(address, cause, event, error);
       writer.fail(instance, { delivery, error, activity });

@@ -7,6 +7,7 @@ import type { Change } from '../changes/changeRing.js';
 import { deltaOf } from '../changes/stateDelta.js';
 import { type FailureCause, markFailed } from '../failure.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
+import { isMessageEvent } from '../messages/encodeMessage.js';
 import type { Packed } from '../packing/pack.js';
 import { describeEvent, unpackError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
@@ -14,7 +15,7 @@ import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { EntryContext } from './entryContext.js';
-import { isMessageEvent, type OutgoingMessages } from './outgoingMessages.js';
+import type { OutgoingMessages } from './outgoingMessages.js';
 
 export interface WriterParts {
   readonly context: EntryContext;
@@ -130,8 +131,11 @@ export class InstanceWriter {
     const { release } = store;
     const before = store.get(address);
     const { version: previous, pause, parent = draft.parent } = before ?? {};
-    const hasOutput =
-      parent !== undefined && draft.state.status === 'done' && !(before && hasEnded(before));
+    const hasOutcome =
+      parent !== undefined &&
+      draft.state.status !== 'active' &&
+      failure === undefined &&
+      !(before && hasEnded(before));
     const layout = store.charts?.fieldFor(address);
     const next = {
       address,
@@ -148,7 +152,7 @@ export class InstanceWriter {
     };
     const instance = store.change(next, store.reserveVersion(), draft.speculated);
     if (store.isSpeculative) draft.speculated = instance;
-    if (hasOutput) this.#outgoing.reportOutput(instance);
+    if (hasOutcome) this.#outgoing.reportEnd(instance);
     const delta = store.isSpeculative ? undefined : deltaOf(before, instance, draft.edit);
     this.notify({ address, version: instance.version, previous, text, emitted, delta });
   }

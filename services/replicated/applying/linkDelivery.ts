@@ -56,14 +56,16 @@ export function startChild(
  * Applies an outcome or a cancellation like the event of a timer: the instance fails if its machine
  * throws. Returns false if the message must wait.
  */
-export function endLink({ context, steps }: CoreParts, message: Message): boolean {
+export function endLink({ context, steps, outgoing }: CoreParts, message: Message): boolean {
   const { store, logTimeMs } = context;
   const instance = store.get(message.to);
   const delivery = instance && deliveryOf(message, instance, store);
   if (instance === undefined || delivery === undefined) return true;
   if (instance.failure !== undefined) store.outbox.park(message, logTimeMs);
   if (statusAndValueOf(instance).status !== 'active') return true;
-  const source = { number: store.version, cause: 'message' } as const;
+  const recover = (thrown: unknown): boolean =>
+    message.isRetried === true && outgoing.retryChild(delivery, thrown);
+  const source = { number: store.version, cause: 'message', recover } as const;
   return steps.applyInternalEvent(instance, madeBy(message.release, delivery), source);
 }
 

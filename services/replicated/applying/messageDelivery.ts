@@ -8,6 +8,7 @@ import type { UndeliveredEvent } from '../messages/sendToInstance.js';
 import type { Packed } from '../packing/pack.js';
 import { describeEvent, parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
+import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { handlersOf } from '../state/codeIdentity.js';
 import { addressOf, type HeldMessage, type Instance, parseAddress } from '../state/instance.js';
@@ -291,8 +292,14 @@ export class MessageDelivery {
       if (steps.mustWait(thrown)) return false;
       throw thrown;
     }
-    if (message.link !== undefined) return endLink(this.parts, message);
     const instance = store.get(address);
+    if (message.link !== undefined) {
+      const needsMemory =
+        instance?.failure !== undefined &&
+        heldSinceMs === undefined &&
+        message.event.length > limits.signalBytesMax;
+      return (!needsMemory || this.hasMemoryToHold(message)) && endLink(this.parts, message);
+    }
     if (instance?.failure !== undefined) {
       store.outbox.park(message, context.logTimeMs);
       return true;

@@ -1,18 +1,14 @@
 /** Collects the messages that the steps of one log entry send or return. */
-import type { EventObject } from 'xstate';
-import { publicAddressOf, storedNameOf } from '../machineVersions.js';
+
+import { UnhandledActivityError } from '../failure.js';
+import { publicAddressOf } from '../machineVersions.js';
+import { encodeMessage } from '../messages/encodeMessage.js';
 import { cancellationsBetween, isNotice, type LinkOutcome, successOf } from '../messages/links.js';
-import {
-  type MessageEvent,
-  messageType,
-  type UndeliveredEvent,
-} from '../messages/sendToInstance.js';
+import { type MessageEvent, type UndeliveredEvent } from '../messages/sendToInstance.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension } from '../packing/packExtensions.js';
 import { parseState } from '../packing/packedState.js';
-import { Rejection } from '../rejection.js';
 import { addressOf, type Instance } from '../state/instance.js';
-import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import { createMessage, lengthOf, type Message, messageLimits } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { Backpressure } from '../stepRunner.js';
@@ -31,10 +27,6 @@ interface ChildFailure extends Pick<LinkOutcome, 'onRetry'> {
   /** Follows the child's name in the message of the error. */
   readonly problem: string;
   readonly cause?: Error;
-}
-
-export function isMessageEvent(event: EventObject): event is MessageEvent {
-  return event.type === messageType;
 }
 
 export class OutgoingMessages {
@@ -76,20 +68,10 @@ export class OutgoingMessages {
 
   /** Adds a step's messages. Throws, with no effect, if one is invalid or finds the outbox full. */
   send(from: string, events: readonly MessageEvent[]): void {
-    const { eventLengthMax } = messageLimits;
     const { store } = this.context;
     const messages = events.map((sent) => {
-      const to = this.#receiverOf(sent);
-      const event = pack(sent.event, 'the event of a message');
-      const isStart = sent.link?.kind === 'start';
-      if (!isStart) unpackEvent({ event });
-      const message = createMessage(from, to, event);
-      const { length } = message.event;
-      if (length <= eventLengthMax)
-        return this.withRelease(this.withReturnFields(message, sent), store.release);
-      const subject = isStart ? `the input of ${to}` : 'a message';
-      const problem = `${subject} has ${length} characters; the limit is ${eventLengthMax}`;
-      throw new Rejection('tooLarge', problem);
+      const message = encodeMessage(from, sent, this.context.catalog());
+      return this.withRelease(this.withReturnFields(message, sent), store.release);
     });
     for (const message of messages) store.work += lengthOf(message);
     if (
@@ -99,18 +81,13 @@ export class OutgoingMessages {
     for (const message of messages) this.#messages.push(message);
   }
 
-  #receiverOf({ machine: name, key, link }: MessageEvent): string {
-    // A deploy may have removed the machine of a child that has ended.
-    if (link !== undefined && link.kind !== 'start') return addressOf(name, key);
-    const catalog = this.context.catalog();
-    const target = { machine: link === undefined ? storedNameOf(catalog, name) : name, key };
-    return addressOf(resolveAddress(target, catalog.machines, 'invalid').machine.name, key);
-  }
-
-  /** Sends the output of an instance that has ended to its parent, if it has one. */
-  reportOutput(child: Instance): void {
-    if (child.parent !== undefined)
-      this.#report(child, successOf(child.address, parseState(child.text)));
+  /** Sends the outcome of an instance that has ended to its parent, if it has one. */
+  reportEnd(child: Instance): void {
+    if (child.parent === undefined) return;
+    const state = parseState(child.text);
+    if (state.status === 'done') return this.#report(child, successOf(child.address, state));
+    const problem = `was migrated to the status ${state.status}`;
+    this.reportFailure(child, { code: 'INSTANCE_FAILED', problem });
   }
 
   /** The error is replicated state, so a new text of the bookkeeping needs a new feature level. */
@@ -127,11 +104,21 @@ export class OutgoingMessages {
   #report({ address, parent }: Child, outcome: LinkOutcome): void {
     const message = createMessage(address, parent!.address, outcome as unknown as Packed);
     const link = { kind: 'outcome', id: parent!.id } as const;
-    this.add(this.withRelease({ ...message, link }, this.context.store.release));
+    this.#add(this.withRelease({ ...message, link }, this.context.store.release));
+  }
+
+  /**
+   * Returns true if a retried step has thrown only because it does not handle a child's failure.
+   * The parent then awaits that child, and a start that has failed is sent again.
+   */
+  retryChild({ onRetry }: Pick<LinkOutcome, 'onRetry'>, thrown: unknown): boolean {
+    if (onRetry === undefined || !(thrown instanceof UnhandledActivityError)) return false;
+    if (onRetry !== 'wait') this.#add(onRetry);
+    return true;
   }
 
   /** Adds a message that needs no check, with the trace of the current step. */
-  add(message: Message): void {
+  #add(message: Message): void {
     this.context.store.work += lengthOf(message);
     this.#messages.push(this.withReturnFields(message, {}));
   }
@@ -155,9 +142,10 @@ export class OutgoingMessages {
     this.#messages.push({ ...returned, isBounce: true });
   }
 
-  /** Adds the bounces that waited for an instance. Call it when the instance stops failing. */
-  unpark(address: string): void {
-    for (const bounce of this.context.store.outbox.unpark(address)) this.#messages.push(bounce);
+  /** Adds the notices that waited for an instance. Call it when the instance stops failing. */
+  unpark(address: string, isRetry = false): void {
+    for (const message of this.context.store.outbox.unpark(address))
+      this.#messages.push(isRetry && message.link ? { ...message, isRetried: true } : message);
   }
 
   /** Adds the version that has made a message, unless the message names it already. */

@@ -2,7 +2,7 @@
 import { withoutBackoff } from '../activities/activityClaims.js';
 import type { OperatorCommand, RepairCommand } from '../activities/systemCommand.js';
 import { pauseInstance, resumeInstance } from '../admin/pausing.js';
-import { noActor, restoreFailed, UnhandledActivityError } from '../failure.js';
+import { noActor, restoreFailed } from '../failure.js';
 import {
   matchesFilter,
   missingReason,
@@ -108,7 +108,7 @@ export class Repairs {
     if (pause !== undefined) throw new Rejection('paused', `${address} is paused: resume it first`);
     try {
       const view = this.#restore(instance, index);
-      this.parts.outgoing.unpark(address);
+      this.parts.outgoing.unpark(address, true);
       return view;
     } catch (thrown) {
       if (failure?.event !== undefined)
@@ -137,14 +137,13 @@ export class Repairs {
   /** Returns undefined if the instance resumes without a step. */
   #redeliver(restored: NextInstance, failure: InstanceFailure, seed: number): Draft | undefined {
     const { steps, outgoing } = this.parts;
-    const { event, to, fallbacks, from, onRetry } = failure;
+    const { event, to, fallbacks, from } = failure;
     if (event === undefined) return undefined;
     try {
       return steps.draft(restored, { event, to, fallbacks, from }, seed, restored.lastNumber);
     } catch (thrown) {
-      if (onRetry === undefined || !(thrown instanceof UnhandledActivityError)) throw thrown;
-      if (onRetry !== 'wait') outgoing.add(onRetry);
-      return undefined;
+      if (outgoing.retryChild(failure, thrown)) return undefined;
+      throw thrown;
     }
   }
 }

@@ -52,5 +52,5 @@ function restoreRefused({ context, writer, outgoing }: StepsParts, failed: Insta
   writer.record(address, 'upgrade');
   writer.notify({ address, version, text, emitted: [] });
   outgoing.unpark(address);
-  if (isFinished) outgoing.reportOutput(context.store.get(address)!);
+  if (isFinished) outgoing.reportEnd(context.store.get(address)!);
 }

@@ -26,6 +26,7 @@ import {
 } from 'xstate';
 import { asError } from '../../../actors/raftError.js';
 import { withLazyFields } from '../../../actors/wire/lazyFields.js';
+import { linkDefinitionOf, replyType } from '../../../machines/replicatedParts.js';
 import {
   activeNodes,
   type BoundAction,
@@ -39,9 +40,8 @@ import {
   type SystemHost,
 } from '../../../machines/xstateInternals.js';
 import { canSetActorFields } from '../../../machines/xstateSelfTest.js';
-import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { cancellationOf, createLink, messageToChild } from '../messages/links.js';
-import { type ReplyEvent, replyType } from '../messages/reply.js';
+import type { ReplyEvent } from '../messages/reply.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { childLogicsOf } from '../packing/childLogic.js';
 import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';

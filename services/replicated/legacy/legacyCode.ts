@@ -1,13 +1,13 @@
 /** Below feature level 6, every server runs the machines, and needs the log's exact version. */
 
 import { supports } from '../../../actors/capabilities.js';
-import { isMessageEvent } from '../applying/outgoingMessages.js';
+import { replyType } from '../../../machines/replicatedParts.js';
 import type { DraftOptions } from '../evaluation/instanceDraft.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import { MachineCode } from '../machineCode.js';
 import type { MachineRelease } from '../machineVersions.js';
+import { isMessageEvent } from '../messages/encodeMessage.js';
 import { isExtended } from '../messages/links.js';
-import { replyType } from '../messages/reply.js';
 import { level7MissingMessage } from '../state/instanceCommand.js';
 import type { StepResult } from '../stepResult.js';
 import { Backpressure, type MachineStep } from '../stepRunner.js';

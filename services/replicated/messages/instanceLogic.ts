@@ -6,17 +6,7 @@ import {
   type OutputFrom,
   type PromiseActorLogic,
 } from 'xstate';
-
-type ChildKey<Input> =
-  | string
-  | ((args: { readonly input: Input; readonly parentKey: string }) => string);
-
-export interface LinkDefinition {
-  readonly machine: string;
-  readonly key: ChildKey<any> | undefined;
-}
-
-const definitionsByLogic = new WeakMap<object, LinkDefinition>();
+import { type ChildKey, withLinkDefinition } from '../../../machines/replicatedParts.js';
 
 /**
  * Creates actor logic that runs an instance of `machine` as a child, in any group. The child starts
@@ -27,7 +17,7 @@ const definitionsByLogic = new WeakMap<object, LinkDefinition>();
  * with the code `INSTANCE_EXISTS`. Give the child's type to check its input and output, as in
  * `instance<typeof shipment>('shipment')`.
  *
- * Outside a cluster the logic rejects, so replace it with `machine.provide`.
+ * Outside a cluster the logic rejects, so replace it with a promise in `machine.provide`.
  *
  * @example
  * ```ts
@@ -64,10 +54,5 @@ export function instance<Child extends AnyStateMachine = AnyStateMachine>(
   const logic = fromPromise<OutputFrom<Child>, InputFrom<Child>>(() =>
     Promise.reject(new Error(problem)),
   );
-  definitionsByLogic.set(logic, { machine, key });
-  return logic;
-}
-
-export function linkDefinitionOf(logic: object): LinkDefinition | undefined {
-  return definitionsByLogic.get(logic);
+  return withLinkDefinition(logic, { machine, key });
 }

@@ -7,6 +7,7 @@ import { messageLimits } from '../state/outbox.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import { instance } from './instanceLogic.js';
 import { sendToInstance } from './sendToInstance.js';
 
@@ -207,6 +208,23 @@ describe('a parent', () => {
     },
   );
 
+  it.each(['child', 'start'])(
+    'needs one retry for several children with a broken %s',
+    async (name) => {
+      const src = createMachine({
+        invoke: ['c', 'd', 'e'].map((key) => ({ src: instance('child', key) })),
+      });
+      const { run, show, broken, children } = await start({ src, onError: undefined });
+      broken.add(name);
+      await run('p go', ...(name === 'child' ? ['c finish', 'd finish', 'e finish'] : []));
+      expect((await show('p')).status).toBe('error');
+      broken.clear();
+      await run('retry p');
+      expect(await show('p')).toMatchObject({ status: 'active', messages: [] });
+      expect(await children()).toHaveLength(3);
+    },
+  );
+
   it.each([
     [{ src: instance('nobody') }, 'there is no machine nobody'],
     [{ src: instance('child', () => 7 as never) }, 'but is of type number'],
@@ -243,6 +261,52 @@ describe('a deploy', () => {
     expect((await show('p')).children[0]!.instance).toEqual({ machine: 'renamed', key: 'd' });
     await run('p finish');
     expect(await seen()).toEqual([output, output]);
+  });
+
+  it.each([
+    [{ src: instance('nobody') }, 'there is no machine nobody'],
+    [{ input: 'x'.repeat(300_000) }, 'the input of child/c has'],
+    [
+      { src: createMachine({ entry: sendToInstance('nobody', 'k', { type: 'a' }) }) },
+      'there is no machine nobody',
+    ],
+  ])('is refused if it adds a wrong invocation (%#)', async (invoke, message) => {
+    const { run, deployment, parentWith, child } = await start(null as never);
+    await run('p go');
+    const next = replicate({ parent: parentWith(invoke), child });
+    const { unfit } = await deployment.settle(
+      findUnfitInstances(next, actorAdmin(deployment.connection)),
+    );
+    expect(unfit[0]?.reason).toMatch(message);
+  });
+
+  it.each(['stopped', 'error'] as const)(
+    'reports a child that it gives the status %s',
+    async (status) => {
+      const { run, seen, deployment, parentWith, child } = await start();
+      await run('p go');
+      await deployment.deploy(
+        replicate(
+          { parent: parentWith({}), child },
+          { version: 2, migrate: (old) => (old.key === 'c' ? { ...old, status } : old) },
+        ),
+      );
+      expect(await seen()).toMatchObject([{ code: 'INSTANCE_FAILED' }]);
+    },
+  );
+
+  it('must convert the input of a failed start, in the machine of the child', async () => {
+    const { run, deployment, parentWith, child } = await start({ onError: undefined });
+    const machines = { parent: parentWith({ onError: undefined }), child };
+    const converting = (migratePayloads: object) =>
+      replicate(machines, { version: 2, migratePayloads });
+    expect(() => converting({ parent: { actors: { job: { input: String } } } })).toThrow(
+      'use migratePayloads.child.input',
+    );
+    await run('c hello', 'p go');
+    await deployment.deploy(converting({ child: { input: String } }));
+    await deployment.deploy(replicate(machines, { version: 3 }));
+    expect(deployment.leader.versions?.notReady).toMatch('keep input');
   });
 
   it('is refused if an activity replaces a running child', async () => {

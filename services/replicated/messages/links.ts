@@ -16,6 +16,7 @@
  * ends its actor, and an outcome without a running actor is dropped.
  */
 import type { AnyEventObject } from 'xstate';
+import type { LinkDefinition } from '../../../machines/replicatedParts.js';
 import { type Packed, pack, unpack } from '../packing/pack.js';
 import { withActors, withErrors } from '../packing/packExtensions.js';
 import {
@@ -35,7 +36,6 @@ import {
   type Message,
   parseAddress,
 } from '../state/instance.js';
-import type { LinkDefinition } from './instanceLogic.js';
 import { type MessageEvent, messageType } from './sendToInstance.js';
 
 /** The event of an `outcome` message. */

@@ -15,8 +15,7 @@ import {
   type ParameterizedObject,
 } from 'xstate';
 import { computedEvent } from '../../../machines/computedEvent.js';
-
-export const replyType = 'xstate.replicated.reply';
+import { replyType } from '../../../machines/replicatedParts.js';
 
 export interface ReplyEvent {
   readonly type: typeof replyType;

@@ -15,9 +15,10 @@
 
 import type { AnyStateNode } from 'xstate';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
-import { isMessageEvent } from '../applying/outgoingMessages.js';
 import type { MachineCode } from '../machineCode.js';
+import { isMessageEvent } from '../messages/encodeMessage.js';
 import { pack } from '../packing/pack.js';
+import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { overdraftFraction } from '../state/ids/idExpiry.js';
 import { type Activity, parseAddress } from '../state/instance.js';
@@ -25,6 +26,7 @@ import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { reserveFraction } from '../state/memoryBudget.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { headOf } from '../state/stateText.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
@@ -98,10 +100,11 @@ export class MemoryGuard {
     store.uncommittedBytes += json.length;
   }
 
-  /** Throws if a message for a paused instance must stay in the outbox of another group. */
+  /** Throws if a message for a paused or failed instance must stay in the sender's group. */
   assertInboxFits(address: string, store: InstanceStore): void {
     if (this.#reserveUsed(store) <= 0 || !this.#hasBacklog(store)) return;
-    this.#host.onWait(`a message for the paused instance ${address}`);
+    const condition = store.get(address)?.failure === undefined ? 'paused' : 'failed';
+    this.#host.onWait(`a message for the ${condition} instance ${address}`);
     throw shortageOf(address);
   }
 
@@ -130,7 +133,9 @@ export class MemoryGuard {
 
   /** Whether an attempt may start beyond the reserve. */
   admitAttempt(lane: object, address: string, activity: Activity): boolean {
-    const request = this.#requestFor(lane, address, this.#host.getStore());
+    const store = this.#host.getStore();
+    if (this.#awaitsParent(address, store)) return false;
+    const request = this.#requestFor(lane, address, store);
     if (this.#loans!.admitAttempt(request, activity)) return true;
     this.#host.onWait(`the activity ${activity.source} of ${address}`);
     return false;
@@ -145,13 +150,15 @@ export class MemoryGuard {
     const { store, isFromClient } = source;
     if (!isFromClient && reserveUsed <= 1) return true;
     const { address } = draft;
-    const sentBytes = this.#hasBacklog(store) ? sentBytesOf(draft) : 0;
-    // The base of a step lacks the timer or the activity that causes it.
     const stored = store.get(address);
+    const outputBytes = stored?.parent === undefined ? 0 : outputBytesOf(draft);
+    const sentBytes = this.#hasBacklog(store) ? sentBytesOf(draft) + outputBytes : 0;
+    // The base of a step lacks the timer or the activity that causes it.
     if (stored !== undefined && base.activities.length < stored.activities.length) {
       this.#loans?.onSent(address, sentBytes);
       return true;
     }
+    if (reserveUsed > 1 && outputBytes > 0 && this.#awaitsParent(address, store)) return false;
     const isNew = base.text === '';
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
@@ -182,6 +189,18 @@ export class MemoryGuard {
     if (this.#loans!.admitStep(request, next, addsToBacklog ? sentBytes : 0)) return true;
     this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
     return false;
+  }
+
+  /**
+   * Whether the output of a child instance would join a backlog. Loans cannot bound that, because
+   * the removal of a child repays its loan while its output still waits.
+   */
+  #awaitsParent(address: string, store: InstanceStore): boolean {
+    const parent = store.get(address)?.parent?.address;
+    if (parent === undefined || !this.#hasBacklog(store) || takesOutcomes(parent, store))
+      return false;
+    this.#host.onWait(`the child ${address}, whose parent ${parent} takes no outputs`);
+    return true;
   }
 
   #hasBacklog({ backlogBytes }: InstanceStore): boolean {
@@ -244,6 +263,26 @@ function canComplete({ type, states }: AnyStateNode): boolean {
   return type === 'parallel'
     ? children.every(canComplete)
     : children.some((it) => it.type === 'final');
+}
+
+function takesOutcomes(parent: string, store: InstanceStore): boolean {
+  if (store.isServed(parent)) {
+    const { failure, pause } = store.get(parent) ?? {};
+    return failure === undefined && pause === undefined;
+  }
+  const [{ outbox, serves }, shard] = [store, shardOfAddress(parent)];
+  if (!outbox.isFullFor(shard, 0)) return true;
+  // Other messages may wait for the very memory that the end of a child frees.
+  return outbox
+    .batchFor(shard, serves)
+    .some(({ to, link }) => to !== parent && link?.kind !== 'outcome');
+}
+
+/** Returns the memory of an output as a message. A short one takes less than its instance frees. */
+function outputBytesOf({ state, text }: Draft): number {
+  if (state.status !== 'done') return 0;
+  const { length } = JSON.stringify(parseState(text).output ?? null);
+  return length > endingBytesMax ? messageBytes + bytesPerCharacter * length : 0;
 }
 
 function sentBytesOf({ emitted }: Draft): number {

@@ -7,6 +7,7 @@ import { InstanceStore } from '../state/instanceStore.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { MemoryGuard } from './memoryGuard.js';
 import { MemoryLoans } from './memoryLoans.js';
+import { SpeculativeStore } from './speculativeStore.js';
 
 const poolBytes = 10_000;
 
@@ -186,6 +187,40 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
       ]).toEqual(Array(3).fill(isAdmitted));
     },
   );
+
+  it.each([
+    ['runs', {}, undefined, true],
+    ['has failed', { failure: { timers: [], activities: [] } }, undefined, false],
+    ['is paused', { pause: { atMs: 0, inbox: [] } }, undefined, false],
+    ['is in a group that takes no outcomes', {}, 'outcome', false],
+  ] as const)(
+    'decides on the work of a child whose parent %s',
+    (_, condition, kind, isAdmitted) => {
+      const { guard, store, admits } = startGuard(125_001, 65_537);
+      store.change({ ...instanceOf('m/1'), ...condition });
+      const child = store.change({ ...instanceOf('m/2'), parent: { address: 'm/1', id: 'a' } });
+      if (kind !== undefined) {
+        vi.spyOn(store, 'isServed').mockReturnValue(false);
+        store.outbox.add(
+          { from: 'm/3', to: 'm/1', event: 'x'.repeat(300_000), link: { kind, id: 'b' } },
+          0,
+        );
+      }
+      const ends = (length: number) => {
+        const state = { status: 'done', value: 'z', context: '', output: 'x'.repeat(length) };
+        const draft = { ...instanceOf('m/2'), state, text: JSON.stringify(state) };
+        return admits('message', draft);
+      };
+      const attempts = guard.admitAttempt({}, 'm/2', child.activities[0]!);
+      expect([attempts, ends(10), ends(1_000)]).toEqual([isAdmitted, true, isAdmitted]);
+    },
+  );
+
+  it('counts parked messages as a backlog, also in a speculation', () => {
+    const store = new InstanceStore();
+    store.outbox.park({ from: 'm/2', to: 'm/1', event: 'x'.repeat(1_000) }, 0);
+    expect(new SpeculativeStore(store).backlogBytes).toBeGreaterThan(2_000);
+  });
 
   it('keeps from clients what the rest of a migration will need', () => {
     const { guard, store, admits } = startGuard(99_000);

@@ -135,6 +135,8 @@ export interface Message {
   readonly create?: false;
   /** Set if the message is parked. `from` then equals `to`. */
   readonly isParked?: true;
+  /** Set if the end of a link was parked until a `retry`, which counts for a failure in it too. */
+  readonly isRetried?: true;
   /** The child that sent the original message, and its ancestors. Absent for the root. */
   readonly senders?: readonly number[];
   /** Set if the message must be returned if no transition takes it. */

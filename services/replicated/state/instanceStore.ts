@@ -461,9 +461,9 @@ export class InstanceStore {
     return this.#objectBytes + this.receipts.heapBytes;
   }
 
-  /** The memory of the messages that wait in the outbox, or for paused instances. */
+  /** The memory of the messages that wait in the outbox, or for paused or failed instances. */
   get backlogBytes(): number {
-    return bytesPerCharacter * this.outbox.length + this.inboxBytes;
+    return bytesPerCharacter * (this.outbox.length + this.outbox.parkedLength) + this.inboxBytes;
   }
 
   get #objectBytes(): number {

@@ -84,8 +84,8 @@ export class Outbox {
   readonly #base: Outbox | undefined;
   #length: number;
   #hash: number;
-  /** The total length of the parked messages. A view has only the difference from its base. */
-  parkedLength = 0;
+  /** The total length of the parked messages. */
+  parkedLength: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -95,6 +95,7 @@ export class Outbox {
     this.#channels = new Map(base && base.#channels);
     this.#lengths = new Map(base && base.#lengths);
     this.#length = base?.length ?? 0;
+    this.parkedLength = base?.parkedLength ?? 0;
     this.#hash = base?.hash ?? 0;
   }
 

@@ -32,6 +32,7 @@ import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
 import { noActor } from '../failure.js';
 import { endActor, type MachineRelease } from '../machineVersions.js';
+import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
 import { cancellationsBetween } from '../messages/links.js';
 import { copyJson, type Packed } from '../packing/pack.js';
 import {
@@ -215,6 +216,10 @@ class InstanceUpgrade {
     const invoke = () => hosted.createSystem(this.#key).invoke(stepBase, this.#newInvocations);
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const result = inSandbox(options.stepContext, salt, invoke, options.semantics.enterSandbox);
+    // The check of a deploy stores no draft, so it must meet an invalid message here.
+    if (this.#isLogged)
+      for (const sent of result.emitted.filter(isMessageEvent))
+        encodeMessage(base.address, sent, release);
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
   }

@@ -103,6 +103,9 @@ export function assertKeepsConversions(
     check.event(JSON.parse(message.event), message.release ?? own);
   for (const { event, from = own } of failure ? [failure, ...failure.timers] : timers)
     check.event(event, from);
+  const start = failure?.onRetry;
+  if (typeof start === 'object')
+    new ConversionCheck(charts, release, start.to).startInput(start.release ?? own);
   for (const { claim, checkpoint } of (failure ?? instance).activities) {
     check.actor('input', own);
     if (checkpoint !== undefined) check.actor('checkpoint', own);

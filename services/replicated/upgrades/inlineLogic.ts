@@ -3,9 +3,9 @@
  * matched by its state, its trigger, its id, and as a last resort the text of its function.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
+import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
 import { defaultInvokeId } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
-import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packing/childLogic.js';
 import { inlineSitesIn } from '../state/codeIdentity.js';
 import { digestOf, formatDigest } from '../state/instance.js';

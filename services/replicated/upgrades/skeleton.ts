@@ -12,6 +12,7 @@ import {
   fromPromise,
   fromTransition,
 } from 'xstate';
+import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
 import {
   implementationsOf,
   parseBuiltInEvent,
@@ -19,7 +20,7 @@ import {
 } from '../../../machines/xstateInternals.js';
 import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
-import { linkDefinitionOf, instance as linkLogic } from '../messages/instanceLogic.js';
+import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { childLogicsOf, isMachine } from '../packing/childLogic.js';
 import { activityKeyOf, activityKeysOf } from '../state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';

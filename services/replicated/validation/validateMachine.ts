@@ -4,6 +4,7 @@
  * `enqueueActions` and logic that `spawn` starts are only known at run time, and are checked then.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
+import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -16,7 +17,6 @@ import {
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
-import { linkDefinitionOf } from '../messages/instanceLogic.js';
 import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';

@@ -1,5 +1,6 @@
 /** Validates the option `migratePayloads`. A misspelt name would leave a payload unconverted. */
 import type { AnyStateMachine } from 'xstate';
+import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
 import type { PayloadMigrations } from '../machineVersions.js';
 import { childLogicsOf, inlinePlacesOf, isMachine } from '../packing/childLogic.js';
 
@@ -17,12 +18,7 @@ export function validatePayloads(
     for (const [kind, value, kindPath] of entriesOf(changed, path, ['input', 'events', 'actors'])) {
       if (kind === 'input') assertFunction([kind, value, kindPath]);
       else if (kind === 'events') entriesOf(value, kindPath).forEach(assertEventFunction);
-      else {
-        for (const [, parts, actorPath] of entriesOf(value, kindPath, childNames(machines[name]!)))
-          entriesOf(parts, actorPath, ['input', 'output', 'error', 'checkpoint']).forEach(
-            assertFunction,
-          );
-      }
+      else assertActorFunctions(value, kindPath, machines[name]!);
     }
   }
   return new Map(
@@ -48,6 +44,19 @@ function assertFunction([, value, path]: Field): void {
     throw new TypeError(`${path} must be a synchronous function`);
 }
 
+function assertActorFunctions(actors: unknown, path: string, machine: AnyStateMachine): void {
+  const children = namedChildren(machine);
+  for (const [name, parts, actorPath] of entriesOf(actors, path, childNames(machine))) {
+    const links = children.filter(([it]) => it === name).map(([, it]) => linkDefinitionOf(it));
+    for (const field of entriesOf(parts, actorPath, ['input', 'output', 'error', 'checkpoint'])) {
+      assertFunction(field);
+      if (field[0] !== 'input' || links.includes(undefined)) continue;
+      const remedy = `use migratePayloads.${links[0]!.machine}.input`;
+      throw new RangeError(`${actorPath}.input: a child instance converts its input; ${remedy}`);
+    }
+  }
+}
+
 function assertEventFunction(field: Field): void {
   const [type, , path] = field;
   if (/^xstate\.|^@undelivered$|\*$/u.test(type))
@@ -57,13 +66,18 @@ function assertEventFunction(field: Field): void {
 
 /** Returns the names by which the option can list the logic of a machine and its children. */
 export function childNames(root: AnyStateMachine): readonly string[] {
-  const [machines, names] = [new Set([root]), new Set<string>()];
+  return [...new Set(namedChildren(root).map(([name]) => name))];
+}
+
+function namedChildren(root: AnyStateMachine): readonly (readonly [string, unknown])[] {
+  const machines = new Set([root]);
+  const children: [name: string, logic: unknown][] = [];
   for (const machine of machines) {
     for (const [src, logic] of childLogicsOf(machine)) {
       const { id } = inlinePlacesOf(machine).get(src) ?? { id: src };
-      if (id !== undefined) names.add(id);
+      if (id !== undefined) children.push([id, logic]);
       if (isMachine(logic)) machines.add(logic);
     }
   }
-  return [...names];
+  return children;
 }

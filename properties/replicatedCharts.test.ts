@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { createMachine, sendTo, spawnChild } from 'xstate';
+import { chartOf } from '../diagram/chart.js';
+import { codeOf } from '../diagram/hiddenCode.js';
+import { lintMachine } from '../diagram/lint/lintMachine.js';
+import { instance } from '../services/replicated/messages/instanceLogic.js';
+import { reply } from '../services/replicated/messages/reply.js';
+
+const ship = instance('shipment');
+
+it('a chart names child instances and replies', () => {
+  const { entry, invokes } = chartOf(
+    createMachine(
+      {
+        entry: [spawnChild(ship), reply(1), reply(() => 42)],
+        invoke: [{ src: { ...ship } }, { src: 'ship' }],
+      },
+      { actors: { ship } },
+    ),
+  );
+  expect(entry).toEqual(['spawn instance shipment', 'reply 1', 'reply']);
+  expect(codeOf(entry)).toContain('42');
+  expect(invokes.map(({ name }) => name)).toEqual([
+    'instance shipment',
+    'ship (instance shipment)',
+  ]);
+});
+
+it('lint accepts an event for a child instance', () => {
+  const order = createMachine({
+    invoke: { id: 'job', src: ship },
+    on: { hurry: { actions: sendTo('job', { type: 'hurry' }) } },
+  });
+  expect(lintMachine(order).map(({ rule }) => rule)).toEqual(['unhandled-error']);
+});
