@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [check, test, slow-tests, specification, docs, runtimes, package, mutants]
+        step: [check, test, soak, slow-tests, specification, docs, runtimes, package, mutants]
         slow-tests-node: [24]
         include:
           - step: slow-tests

@@ -20,6 +20,7 @@ describe('the options', () => {
       changeSeconds: 60,
       seed: 1,
       pauseMs: 5,
+      minutes: 60,
       plot: undefined,
     });
   });
@@ -37,6 +38,7 @@ describe('the options', () => {
       changeSeconds: 600,
       seed: 7,
       pauseMs: 0,
+      minutes: 60,
       plot: 'pictures',
     });
   });
@@ -49,7 +51,7 @@ describe('the options', () => {
     expect(parseOptions(['--round=3'])).toMatch(/--round/u);
     expect(parseOptions(['--case=slow'])).toBe(
       '--case takes one of faults, members, shards, big-values, slow-syncs, clock-jumps, ' +
-        "busy-loops, not 'slow'",
+        "busy-loops, soak, not 'slow'",
     );
     for (const conflictingFlag of ['--rounds=0', '--case=slow-syncs']) {
       expect(parseOptions([conflictingFlag, '--plot=pictures'])).toMatch(/^--plot draws kills/u);

@@ -1,19 +1,22 @@
 /** Command-line options of the kill test. */
+import { randomInt } from 'node:crypto';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
 /**
  * The name of a scenario. `faults` injects every fault, `members` changes the membership, and
- * `shards` moves slots. Each of the other scenarios kills leaders under one adverse condition.
+ * `shards` moves slots. `soak` qualifies a release, and runs only on request. Each of the other
+ * scenarios kills leaders under one adverse condition.
  */
-export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
+export type ScenarioName = 'faults' | 'members' | 'shards' | 'soak' | CaseName;
 
-const scenarioNames: readonly ScenarioName[] = [
+const defaultScenarios: readonly ScenarioName[] = [
   'faults',
   'members',
   'shards',
   ...(Object.keys(killCases) as CaseName[]),
 ];
+const scenarioNames: readonly ScenarioName[] = [...defaultScenarios, 'soak'];
 
 export interface KillOptions {
   /** The scenarios to run, in order. */
@@ -32,6 +35,10 @@ export interface KillOptions {
   readonly seed: number;
   /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;
+  /** The duration of the soak. */
+  readonly minutes: number;
+  /** The first of the soak's ports. By default it finds free ones. */
+  readonly port: number | undefined;
   /** Output folder for the plot. */
   readonly plot: string | undefined;
 }
@@ -44,14 +51,17 @@ export const usage = [
   '  --kills N     number of leader kills in each case, for raftchart and for etcd (3)',
   '  --seconds N   how long servers stay suspended or followers stay down (3)',
   '  --change-seconds N  duration of membership changes or slot moves under kills (60)',
-  '  --seed N      seed for keys, followers and delays between rounds (1)',
+  '  --seed N      seed for keys, followers and delays between rounds (1; soak: random)',
   '  --pause MS    delay between a response and the next request (5)',
   '  --plot DIR    write the measurements and the light and dark plots to this folder',
+  '  --minutes N   duration of the soak, which injects each fault at least once (60)',
+  '  --port N      the first of the 81 ports of the soak (any free ones)',
   '  --case NAME   run only this case; may be repeated:',
   caseHelpLine('faults', 'every fault, on an otherwise healthy cluster'),
   caseHelpLine('members', 'members are replaced, added and removed; same as --members'),
   caseHelpLine('shards', 'slots move between three groups; same as --shards'),
   ...Object.entries(killCases).map(([name, { description }]) => caseHelpLine(name, description)),
+  caseHelpLine('soak', 'qualifies a release, and runs only on request; same as npm run test:soak'),
 ].join('\n');
 
 function caseHelpLine(name: string, description: string): string {
@@ -62,7 +72,9 @@ const optionSpecs = {
   rounds: { type: 'string', default: '20' },
   repeats: { type: 'string', default: '3' },
   seconds: { type: 'string', default: '3' },
-  seed: { type: 'string', default: '1' },
+  seed: { type: 'string' },
+  minutes: { type: 'string', default: '60' },
+  port: { type: 'string' },
   pause: { type: 'string', default: '5' },
   kills: { type: 'string', default: '3' },
   'change-seconds': { type: 'string', default: '60' },
@@ -81,7 +93,7 @@ export function parseOptions(args: readonly string[]): KillOptions | string {
       ...(['members', 'shards'] as const).filter((name) => values[name]),
     ];
     const runs = selectScenarios(
-      requestedScenarios.length === 0 ? scenarioNames : requestedScenarios,
+      requestedScenarios.length === 0 ? defaultScenarios : requestedScenarios,
     );
     const rounds = parseInteger('rounds', values.rounds, 0, 1_000);
     if (values.plot !== undefined && (rounds === 0 || !runs.includes('faults'))) {
@@ -89,6 +101,7 @@ export function parseOptions(args: readonly string[]): KillOptions | string {
         '--plot draws kills of the leader: it needs the case faults, and --rounds of at least 1',
       );
     }
+    const seed = values.seed ?? String(runs.includes('soak') ? randomInt(2 ** 32) : 1);
     return {
       runs,
       kills: parseInteger('kills', values.kills, 1, 1_000),
@@ -96,8 +109,11 @@ export function parseOptions(args: readonly string[]): KillOptions | string {
       repeats: parseInteger('repeats', values.repeats, 0, 1_000),
       seconds: parseInteger('seconds', values.seconds, 1, 60),
       changeSeconds: parseInteger('change-seconds', values['change-seconds'], 1, 86_400),
-      seed: parseInteger('seed', values.seed, 0, 2 ** 32 - 1),
+      seed: parseInteger('seed', seed, 0, 2 ** 32 - 1),
       pauseMs: parseInteger('pause', values.pause, 0, 1_000),
+      minutes: parseInteger('minutes', values.minutes, 1, 1_440),
+      port:
+        values.port === undefined ? undefined : parseInteger('port', values.port, 1_024, 65_000),
       plot: values.plot,
     };
   } catch (error) {

@@ -11,6 +11,7 @@
  * - shards/ moves slots between groups under kills, and checks counters and transactions instead of
  *   tags.
  * - cases/ kills leaders under an adverse condition, and compares the downtime with etcd's.
+ * - soak/ qualifies a release: it mixes faults, upgrades and deploys for an hour, on request only.
  *
  * Guarantees checked: an acknowledged append is present exactly once and in real-time order; an
  * append reported as not done is absent; nothing is acknowledged without a majority; and gaps in
@@ -34,6 +35,7 @@ import { runFaults } from './faultRun.js';
 import { type KillOptions, parseOptions, type ScenarioName, usage } from './killOptions.js';
 import { runMembers } from './members/membersRun.js';
 import { runShards } from './shards/shardsRun.js';
+import { runSoak } from './soak/soakRun.js';
 
 /** Runs one scenario, and returns a message for each violated guarantee. */
 async function runScenario(name: ScenarioName, options: KillOptions, folder: string) {
@@ -42,6 +44,7 @@ async function runScenario(name: ScenarioName, options: KillOptions, folder: str
   if (name === 'faults') return runFaults(options, scenarioFolder, print);
   if (name === 'members') return runMembers(options, scenarioFolder, print);
   if (name === 'shards') return runShards(options, scenarioFolder, print);
+  if (name === 'soak') return runSoak(options, scenarioFolder, print);
   const caseOptions = { ...options, rounds: options.kills, repeats: 0 };
   return runCase(killCases[name], caseOptions, scenarioFolder, print);
 }
@@ -53,6 +56,8 @@ async function main(args: readonly string[]): Promise<number> {
     return options === usage ? 0 : 2;
   }
   const folder = makeBenchFolder('kill-');
+  // The logs of a soak are worth keeping even if it is interrupted, or passes.
+  if (options.runs.includes('soak')) keepBenchFolder(folder);
   const violations: string[] = [];
   for (const name of options.runs) {
     print(`== ${name}`);

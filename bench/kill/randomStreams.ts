@@ -7,4 +7,5 @@ export const randomStreams = {
   victim: 104,
   slots: 105,
   account: 106,
+  soak: 107,
 } as const;

@@ -25,7 +25,8 @@ const slotsPerMoveMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the shard plan. */
 const waitTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
-const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
+export const alreadyMovedPattern =
+  /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
 /** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runShards(options: KillOptions, folder: string, print: Print) {

@@ -1,0 +1,199 @@
+/** The upgrade and the faults that both applications undergo. */
+import { sleep } from '../../../cli/polling.js';
+import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
+import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
+import { fetchShardsReport } from '../../shards/shardedCluster.js';
+import type { AppendOutcome } from '../appending/appender.js';
+import { alreadyMovedPattern } from '../shards/shardsRun.js';
+import { type Application, type Fault, pick, type Site, shuffled } from './application.js';
+import { type Installation, type Installations, previousRelease } from './installation.js';
+import { Journal, type JournalWriter } from './journal.js';
+import { groups, maxMemoryBytes } from './soakCluster.js';
+
+/** Upgrades with the level held, returns to the previous release, and upgrades for good. */
+export async function upgrade(site: Site, { previous, candidate }: Installations): Promise<void> {
+  const { cluster, timeline, random } = site;
+  const oldLevel = previousRelease.featureLevel;
+  const restart = async (to: Installation, isHeld: boolean, servers: readonly ServerIndex[]) => {
+    timeline.note(`restarts with ${to.version}${isHeld ? ', held' : ''}`);
+    cluster.installation = to;
+    cluster.holdLevel = isHeld ? oldLevel : undefined;
+    await cluster.rollingRestart(shuffled(site, servers));
+    for (const server of servers) {
+      const { release } = await cluster.report(server);
+      if (release !== to.version) throw new Error(`${serverIdOf(server)} runs ${release}`);
+    }
+  };
+  const tried = shuffled(site, cluster.members).slice(random(3));
+  await restart(candidate, true, tried);
+  await restart(previous, false, tried);
+  timeline.count('downgrade');
+  await restart(candidate, random(2) === 0, cluster.members);
+  if (cluster.holdLevel !== undefined) await cluster.command(['finalize']);
+  cluster.holdLevel = undefined;
+  await cluster.untilAll(
+    'the new level',
+    ({ featureLevel: level }) => level!.active === level!.supported,
+  );
+  timeline.count('upgrade');
+}
+
+export function commonFaults(site: Site, application: Application): readonly Fault[] {
+  return [
+    { name: 'kill leader', run: () => killLeader(site) },
+    { name: 'kill majority', run: () => killMajority(site) },
+    { name: 'freeze', run: () => freeze(site) },
+    { name: 'transfer', run: () => transfer(site) },
+    { name: 'replace member', run: () => replaceMember(site) },
+    { name: 'move', run: () => move(site) },
+    { name: 'overload', run: () => overload(site, application) },
+    { name: 'full memory', run: () => fillMemory(site, application) },
+  ];
+}
+
+const mortals = ({ cluster, survivor }: Site): readonly ServerIndex[] =>
+  cluster.members.filter((server) => server !== survivor);
+
+async function crash({ cluster }: Site, servers: readonly ServerIndex[], downMs: number) {
+  await Promise.all(servers.map((server) => cluster.kill(server)));
+  await sleep(downMs);
+  for (const server of servers) cluster.start(server);
+  await cluster.untilListening(servers);
+}
+
+/** Every other time, kills one of `servers` in the middle of another fault. */
+async function perhapsCrash(site: Site, servers = mortals(site)): Promise<void> {
+  const [isSpared, delayMs, server] = [site.random(2) === 0, site.random(800), pick(site, servers)];
+  if (isSpared) return;
+  await sleep(delayMs);
+  await crash(site, [server], 0);
+  site.timeline.count('kill during another fault');
+}
+
+/** Returns how long a server is away. Some absences are long enough to show as a stall. */
+const absenceMs = ({ random }: Site): number => (random(4) === 0 ? 7_000 : 500) + random(1_500);
+
+async function killLeader(site: Site): Promise<boolean> {
+  const [group, substitute] = [pick(site, groups), pick(site, mortals(site))];
+  const { server, term } = await site.cluster.leaderOf(group);
+  await crash(site, [server === site.survivor ? substitute : server], absenceMs(site));
+  return (await site.cluster.leaderOf(group)).term > term;
+}
+
+/** Kills two servers, or all three. */
+async function killMajority(site: Site): Promise<boolean> {
+  const servers = shuffled(site, mortals(site)).slice(0, 2 + site.random(2));
+  const { cluster, timeline } = site;
+  await timeline.excusing('all', () => crash(site, servers, absenceMs(site)));
+  // The fault also explains the replay of a leader's log, but not a slow election.
+  for (const group of groups) {
+    const { server } = await cluster.leaderOf(group);
+    const { lastIndex } = await cluster.report(server, group);
+    const hasReplayed = async () => (await cluster.report(server, group)).lastApplied >= lastIndex;
+    await timeline.excusing('all', () => cluster.until(`the replay of ${group}`, hasReplayed));
+  }
+  return true;
+}
+
+/** Freezes a leader, and sometimes any server. It counts if the others elect meanwhile. */
+async function freeze(site: Site): Promise<boolean> {
+  const { cluster, timeline } = site;
+  const group = pick(site, groups);
+  const leader = await cluster.leaderOf(group);
+  const server = site.random(3) === 0 ? pick(site, cluster.members) : leader.server;
+  await timeline.excusing('patient call', async () => {
+    timeline.note(`${serverIdOf(server)} is frozen`);
+    cluster.suspend(server);
+    await sleep(500 + absenceMs(site));
+    cluster.resume(server);
+    timeline.note(`${serverIdOf(server)} continues`);
+  });
+  return (await cluster.leaderOf(group)).term > leader.term;
+}
+
+async function transfer(site: Site): Promise<boolean> {
+  const { cluster } = site;
+  const group = pick(site, groups);
+  const { server, term } = await cluster.leaderOf(group);
+  const target = serverIdOf(pick(site, cluster.otherMembers(server)));
+  await cluster.command(['transfer', `--to=${target}`, `--group=${group}`]);
+  return (await cluster.leaderOf(group)).term > term;
+}
+
+/** Replaces a server that is lost, or one that runs. */
+async function replaceMember(site: Site): Promise<boolean> {
+  const [old, ...others] = shuffled(site, mortals(site));
+  const isLost = site.random(3) === 0;
+  if (isLost) await site.cluster.kill(old!);
+  await site.cluster.replace(old!, async () => (isLost ? undefined : perhapsCrash(site, others)));
+  return true;
+}
+
+/** Moves up to a quarter of the shards to the group that lacks the first of them. */
+async function move(site: Site): Promise<boolean> {
+  const { cluster, random } = site;
+  const fetchReport = () =>
+    cluster.until('the shards', async () => {
+      const report = await fetchShardsReport(cluster.memberPorts[0]!);
+      return report.groups.every(({ error }) => error === null) && report;
+    });
+  const before = await fetchReport();
+  const slotCount = before.slotCount!;
+  const first = random(slotCount);
+  const last = Math.min(slotCount - 1, first + random(slotCount / 4));
+  const { name } = before.groups.find(({ ranges }) => !rangeContaining(ranges, first))!;
+  const moving = cluster.command(['shards', 'move', `${first}-${last}`, name], alreadyMovedPattern);
+  await Promise.all([moving, perhapsCrash(site)]);
+  const after = await fetchReport();
+  return after.groups.find(({ ranges }) => rangeContaining(ranges, first))?.name === name;
+}
+
+/** Sends costly appends at a rising rate, until a leader refuses some. */
+async function overload(site: Site, application: Application): Promise<boolean> {
+  const { cluster, timeline, ledger, newKey } = site;
+  const countRefusals = () => cluster.metric('requests_refused_total');
+  const refusalsBefore = await countRefusals();
+  const journals: Journal[] = [];
+  const flood = async (client: JournalWriter): Promise<void> => {
+    const appends: Promise<unknown>[] = [];
+    const seen = { refusals: 0 };
+    const record = (outcome: AppendOutcome): void => {
+      if (outcome.type === 'notDone' && /overload/iu.test(outcome.reason)) seen.refusals++;
+    };
+    for (let round = 1; round <= 50 && seen.refusals === 0; round++) {
+      const journal = new Journal(newKey('flood'), 'costly', application.auditor, timeline);
+      journals.push(journal);
+      for (let n = 0; n < 100 + 20 * round; n++) appends.push(journal.append(client).then(record));
+      await sleep(200);
+    }
+    await Promise.all(appends);
+    timeline.note(`${seen.refusals} of ${appends.length} appends were refused`);
+    timeline.count('refusals for overload', seen.refusals);
+  };
+  await timeline.excusing('all', () => application.withBulkClient(flood));
+  await ledger.retire(journals);
+  return (await countRefusals()) > refusalsBefore;
+}
+
+/** Adds large values until they are refused, keeps the memory full for a while, and frees it. */
+async function fillMemory(site: Site, application: Application): Promise<boolean> {
+  const { timeline, ledger, newKey, random } = site;
+  const ballast = 'x'.repeat(200_000);
+  const journals: Journal[] = [];
+  let refusals = 0;
+  const fill = async (client: JournalWriter): Promise<void> => {
+    while (refusals < 8 && journals.length * ballast.length < 3 * maxMemoryBytes) {
+      const journal = new Journal(newKey('ballast'), 'plain', application.auditor, timeline);
+      journals.push(journal);
+      const outcome = await journal.append(client, ballast);
+      if (outcome.type === 'notDone' && /memory/u.test(outcome.reason)) refusals++;
+    }
+  };
+  await timeline.excusing('all', async () => {
+    await application.withBulkClient(fill);
+    timeline.note(`${refusals} of ${journals.length} large values were refused`);
+    await Promise.all([sleep(500 + random(2_000)), perhapsCrash(site)]);
+    await ledger.retire(journals);
+  });
+  return refusals > 0;
+}

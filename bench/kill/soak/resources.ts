@@ -1,0 +1,75 @@
+/** Decides whether the memory, files and sockets of long-lived processes level off. */
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { median } from '../../percentile.js';
+import { megabytes } from './probe.js';
+import type { Timeline } from './timeline.js';
+
+/**
+ * `growth` is the noise that is tolerated between the last two thirds of the samples, and `max`
+ * limits every sample. Each group keeps up to 8 MiB of log behind a snapshot, in files of 16 MiB.
+ */
+const limits = {
+  heapMB: { growth: 4, max: 400 },
+  buffersMB: { growth: 20, max: 500 },
+  residentMB: { growth: 64, max: 1_000 },
+  openFiles: { growth: 3, max: 100 },
+  sockets: { growth: 6, max: 150 },
+  files: { growth: 3, max: 50 },
+  diskMB: { growth: 40, max: 400 },
+} as const;
+
+type Resource = keyof typeof limits;
+export type Usage = Readonly<Partial<Record<Resource, number>>>;
+
+/** Fewer samples cannot tell a trend from the warm-up. */
+const samplesMin = 15;
+
+export class Resources {
+  readonly #timeline: Timeline;
+  readonly #series = new Map<string, { resource: Resource; values: number[] }>();
+
+  constructor(timeline: Timeline) {
+    this.#timeline = timeline;
+  }
+
+  checkLimits(owner: string, usage: Usage): void {
+    for (const [resource, value] of entriesOf(usage)) {
+      const { max } = limits[resource];
+      if (value > max) this.#timeline.violate(`${owner} has ${value} ${resource}, above ${max}`);
+    }
+  }
+
+  record(owner: string, usage: Usage): void {
+    this.#timeline.note(`usage of ${owner}: ${JSON.stringify(usage)}`);
+    this.checkLimits(owner, usage);
+    for (const [resource, value] of entriesOf(usage)) {
+      const name = `${owner} ${resource}`;
+      if (!this.#series.has(name)) this.#series.set(name, { resource, values: [] });
+      this.#series.get(name)!.values.push(value);
+    }
+  }
+
+  /** Reports what still grows. Returns the medians of each third, for the series long enough. */
+  judge(): readonly (readonly string[])[] {
+    return [...this.#series].flatMap(([name, { resource, values }]) => {
+      if (values.length < samplesMin) return [];
+      const third = values.length / 3;
+      const medians = [0, 1, 2].map((n) => median(values.slice(n * third, (n + 1) * third)));
+      const texts = medians.map((value) => value.toFixed(1));
+      if (medians[2]! - medians[1]! > limits[resource].growth && medians[2]! > medians[0]!)
+        this.#timeline.violate(`${name} does not level off: ${texts.join(', ')}`);
+      return [[name, ...texts]];
+    });
+  }
+}
+
+const entriesOf = (usage: Usage) => Object.entries(usage) as [Resource, number][];
+
+export function folderUsage(folder: string): Usage {
+  const sizes = readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((name) => {
+    const stats = statSync(join(folder, name), { throwIfNoEntry: false });
+    return stats?.isFile() ? [stats.size] : [];
+  });
+  return { files: sizes.length, diskMB: megabytes(sizes.reduce((sum, size) => sum + size, 0)) };
+}
