@@ -22,8 +22,8 @@ const limits = {
 type Resource = keyof typeof limits;
 export type Usage = Readonly<Partial<Record<Resource, number>>>;
 
-/** Fewer samples cannot tell a trend from the warm-up. */
-const samplesMin = 15;
+/** Each third must hold a round of faults, since the first full memory enlarges pools for good. */
+const samplesMin = 27;
 
 export class Resources {
   readonly #timeline: Timeline;
