@@ -22,6 +22,8 @@ import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
  */
 export interface RequestPort {
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void;
+  /** @internal Called before a request is sent again, so that the port can avoid a dead server. */
+  beforeRetry?(): void;
 }
 
 export interface SessionClientOptions {
@@ -129,6 +131,7 @@ export class SessionClient {
             answer: response,
             atMs: this.#nowMs(),
           });
+        if (attempt > 1) this.#port.beforeRetry?.();
         if (call.kind !== 'command') return this.#port.request(call, respond);
         const pending = this.#calls.get(requestId)!;
         if (attempt === 1 && this.#shedder.sheds(pending.startMs, pending.timeoutMs, nowMs))

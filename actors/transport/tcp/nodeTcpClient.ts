@@ -78,6 +78,9 @@ export interface TcpClientOptions {
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
 const unverifiedAddressTimeoutMs = 1_000;
 
+/** A retry avoids a server that has owed a response for this long, in ms. */
+const suspicionMs = 1_500;
+
 const noBytes = new Uint8Array(0);
 
 export class TcpClient {
@@ -106,6 +109,10 @@ export class TcpClient {
    * Each stream maps to a timer that closes the stream if the responses take too long.
    */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
+  /** The time of the first request, other than a watch, since each stream's latest response. */
+  readonly #silentSinceMs = new WeakMap<TcpForwardStream, number>();
+  /** The streams that the client has left for their silence, and that are still silent. */
+  readonly #suspectedStreams = new Set<TcpForwardStream>();
   readonly #switchIntervalMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
   #retryCount = 0;
@@ -156,6 +163,18 @@ export class TcpClient {
     if (this.#retryTimer === undefined) this.#dial();
   }
 
+  /**
+   * Switches away from a silent server, since `silenceMs` exceeds the timeout of a typical call.
+   * The server may only be slow, so its connection stays open until another one has done better.
+   */
+  beforeRetry(): void {
+    const stream = this.#stream;
+    if (stream === undefined) return;
+    if (performance.now() < (this.#silentSinceMs.get(stream) ?? Infinity) + suspicionMs) return;
+    this.#switchServer(stream);
+    if (stream !== this.#stream) this.#suspectedStreams.add(stream);
+  }
+
   close(done: () => void = () => {}): void {
     this.#isClosed = true;
     clearTimeout(this.#retryTimer);
@@ -179,8 +198,8 @@ export class TcpClient {
       ? this.#unverifiedAddressLimits
       : this.#limits;
     const handshake = this.#createHandshake();
-    const stream = new TcpForwardStream(outgoing, handshake, limits, 0, {
-      onResponse: () => this.#onResponse(address),
+    const stream: TcpForwardStream = new TcpForwardStream(outgoing, handshake, limits, 0, {
+      onResponse: () => this.#onResponse(stream, address),
       onEnd: (reason) => {
         this.#onStreamEnded(stream, address, reason);
         if (handshake.lastingFailure !== undefined || hasCertificateError(outgoing.socket))
@@ -220,6 +239,8 @@ export class TcpClient {
     const wasIdle =
       stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
     if (wasIdle) this.#lastResponseMs = performance.now();
+    if (request.kind !== 'watch' && !this.#silentSinceMs.has(stream))
+      this.#silentSinceMs.set(stream, performance.now());
     stream.request(request, (response) => {
       // Every connection has a limit on watches, and a switch would end the others.
       if (suggestsFailover(request, response) && !isTooManyWatches(response) && !stream.isEnded)
@@ -227,6 +248,9 @@ export class TcpClient {
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
       done(response);
+      // The watches of a silent server must move too.
+      if (this.#suspectedStreams.size > 0 && response.type === 'done')
+        for (const suspected of this.#suspectedStreams) suspected.close('the server is silent');
     });
     this.#silenceTimer ??= setTimeout(() => this.#checkSilence(), this.#silenceMs);
   }
@@ -239,7 +263,9 @@ export class TcpClient {
     return queuedRequests;
   }
 
-  #onResponse(address: Address): void {
+  #onResponse(stream: TcpForwardStream, address: Address): void {
+    this.#silentSinceMs.delete(stream);
+    this.#suspectedStreams.delete(stream);
     this.#addresses.markResponsive(address);
     this.#lastResponseMs = performance.now();
     this.#retryCount = 0;
@@ -267,6 +293,7 @@ export class TcpClient {
 
   #onStreamEnded(stream: TcpForwardStream, address: Address, reason: string): void {
     clearTimeout(this.#drainingStreams.get(stream));
+    this.#suspectedStreams.delete(stream);
     const wasDraining = this.#drainingStreams.delete(stream);
     if (this.#isClosed || wasDraining) return;
     this.#stream = undefined;

@@ -9,6 +9,7 @@ import { appendEntries, requestVote } from '../../../properties/testSupport/char
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
+import { SessionClient } from '../../client/sessionClient.js';
 import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import type { Forwarded } from '../transport.js';
 import { withCancellation } from '../watchCancellation.js';
@@ -389,6 +390,31 @@ it.each([
   expect(types).toEqual([]);
   vi.advanceTimersByTime(1);
   expect(types).toEqual(['unknown']);
+});
+
+it('a session leaves a frozen server within the timeout of a call, with its watches', async () => {
+  const { open, deliver } = startNetwork();
+  let frozenId: string | undefined;
+  for (const id of ['a', 'b']) {
+    (await open(id)).transport.clients$!.subscribe((request) => {
+      frozenId ??= id;
+      if (id !== frozenId && request.kind === 'query')
+        request.answer({ type: 'done', index: 1, bytes: query.bytes });
+    });
+  }
+  const port = tcpClientPort({ cluster: 'c', servers: Object.values(servers) });
+  onTestFinished(() => port.close());
+  const clock = new ManualClock();
+  const types: string[] = [];
+  port.request({ ...query, kind: 'watch' }, ({ type }) => types.push(`watch ${type}`));
+  const client = new SessionClient({ port, clock });
+  client.submit('query', query.bytes, 5_000, ({ type }) => types.push(type));
+  for (let ms = 0; ms < 3_000; ms += 500) {
+    await deliver();
+    vi.advanceTimersByTime(500);
+    clock.advance(500);
+  }
+  expect(types).toEqual(['done', 'watch unknown']);
 });
 
 it.each([

@@ -100,6 +100,7 @@ function pooledPort(
         done(response);
       });
     },
+    beforeRetry: () => first.beforeRetry(),
     close(done) {
       let openCount = pool.length;
       for (const { port } of pool) port.close(() => --openCount === 0 && done?.());
