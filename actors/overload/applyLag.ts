@@ -58,6 +58,11 @@ export class ApplyLagThrottle {
     return burstMs - this.#debtMs - (this.#server.workMs - this.#workMs);
   }
 
+  /** The log time that a follower has yet to apply, in ms, as it last told this leader. */
+  lagMsOf(id: ServerId): number {
+    return this.#reports.get(id)?.conflictTerm ?? 0;
+  }
+
   onStep(event: ServerEvent, { leadership, configuration }: ServerContext): void {
     const isReport = event.type === 'AppendEntriesResponse' && event.success;
     if (isReport) this.#reports.set(event.from, event);

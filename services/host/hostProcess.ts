@@ -402,7 +402,12 @@ export class HostProcess implements KvServer, HasMonitoredSource {
 
   #onGroupEvent(group: GroupServer, type: RaftEvent['type']): void {
     // Once this server is removed from a group, that group is treated as remote.
-    if (type === 'removed') this.#dropGroup(group);
+    if (type === 'removed') {
+      // That includes the last group, whose other members must finish this process's transactions.
+      group.isRemoved = group.shardStatus().plan.number > 0;
+      if (group.isRemoved) this.#hosted.delete(group.name);
+      this.#dropGroup(group);
+    }
     // One group may elect this process while the startup of another is slow, or hangs.
     if (type === 'electionWon' && this.#state === 'new' && this.#hasSeveralGroups)
       this.#clock.defer(() => this.#startLeaderTasks());

@@ -16,6 +16,8 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
 /** A group that has a server in this process. */
 export interface HostedGroup extends LocalGroup {
   readonly port: GroupAccess;
+  /** Whether the server has left the group, so that requests must go to the other members. */
+  readonly isRemoved?: boolean;
 }
 
 /** Returns the names of all groups. The group that holds the plan is first on every process. */

@@ -69,6 +69,8 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
+  /** Set if the process reaches this group through its other members. */
+  isRemoved = false;
   readonly startup: IdentifiedGroup['startup'];
   /** The `CommandPort` for this group's commands and queries, which is this object itself. */
   readonly port = this;
@@ -202,6 +204,10 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
 
   transfer(to: ServerId): void {
     this.adminCommands.beginTransfer(to);
+  }
+
+  applyLagMsOf(follower: ServerId): number {
+    return this.actor.lagThrottle.lagMsOf(follower);
   }
 
   pollVersions(done: (servers: VersionsByServer) => void): void {

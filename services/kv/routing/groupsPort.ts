@@ -91,7 +91,7 @@ export class GroupsPort implements CommandPort {
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, executeOnce, clock, timeoutMs = 5_000 } = options;
     const access = (name: string): GroupAccess => {
-      for (const group of hosted) if (group.name === name) return group.port;
+      for (const group of hosted) if (group.name === name && !group.isRemoved) return group.port;
       return remote(name);
     };
     const { routingTable } = new OwnerLoader({

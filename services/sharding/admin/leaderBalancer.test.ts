@@ -12,6 +12,7 @@ function cluster(leaders: string[], interrupted?: string) {
   /** For each server that is down, the time of its failure in ms. */
   const down = new Map<string, number>();
   const silentMs = (id: string) => clock.monotonicMs() - (down.get(id) ?? clock.monotonicMs());
+  const applyLagsMs = new Map<string, number>();
   const events = leaders.map(() => new Subject<RaftEvent>());
   const processes = ids.map((id) => {
     const groups = leaders.map((_, index): BalancedGroup => {
@@ -25,6 +26,7 @@ function cluster(leaders: string[], interrupted?: string) {
           ...statusOf(ids, silentMs),
           ...(interrupted && { versions: {} as never }),
         }),
+        applyLagMsOf: (follower) => applyLagsMs.get(follower) ?? 0,
         pollVersions: (done) => done(new Map([[interrupted!, { wantsToLead: false } as never]])),
         events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
         transfer: (to) => void (leaders[index] = to),
@@ -46,7 +48,7 @@ function cluster(leaders: string[], interrupted?: string) {
       subject.next({ type: 'electionWon', term: 2 });
     }
   };
-  return { runBalancers, elect, down, clock };
+  return { runBalancers, elect, down, clock, applyLagsMs };
 }
 
 function statusOf(ids: readonly string[], silentMs: (id: string) => number): Status {
@@ -72,6 +74,15 @@ describe('leaders of several groups', () => {
     const { runBalancers, elect } = cluster(['s1', 's1', 's1'], 's2');
     elect('leaderSilent');
     expect(runBalancers().toSorted()).toEqual(['s1', 's1', 's3']);
+  });
+
+  it('wait for a server that has the whole log, but is still replaying it', () => {
+    const { runBalancers, elect, applyLagsMs } = cluster(['s1', 's1']);
+    applyLagsMs.set('s2', 60_000);
+    elect('leaderSilent');
+    expect(runBalancers()).toEqual(['s1', 's1']);
+    applyLagsMs.clear();
+    expect(runBalancers()).toEqual(['s1', 's2']);
   });
 
   it('stay where an operator has transferred them', () => {

@@ -20,6 +20,8 @@ export interface BalancedGroup {
   status(): Status;
   readonly events$: Observable<RaftEvent>;
   transfer(to: ServerId): void;
+  /** The log time that a follower has stored but not applied, in ms. */
+  applyLagMsOf?(follower: ServerId): number;
   pollVersions?(done: (servers: VersionsByServer) => void): void;
 }
 
@@ -33,6 +35,8 @@ interface LeaderBalancerOptions {
 const silenceMaxMs = 1_000;
 /** A follower that lags by this many entries is not made leader, as clients would stall. */
 const lagEntriesMax = 1_000;
+/** A transfer waits while its target has this much log time to apply, as after a restart. */
+const applyLagMsMax = 1_000;
 /** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
 
@@ -99,9 +103,10 @@ export class LeaderBalancer {
     if (leastLoaded === undefined || leaderCountOf(id) - leaderCountOf(leastLoaded) < 2) return;
     // Schedule another round of balancing, since more transfers may be needed.
     this.scheduleBalancing();
-    groups
-      .findLast((group) => group.isLeader && group.status().followers[leastLoaded] !== undefined)
-      ?.transfer(leastLoaded);
+    const group = groups.findLast(
+      (it) => it.isLeader && it.status().followers[leastLoaded] !== undefined,
+    );
+    if ((group?.applyLagMsOf?.(leastLoaded) ?? 0) < applyLagMsMax) group?.transfer(leastLoaded);
   }
 
   scheduleBalancing(): void {
