@@ -15,6 +15,7 @@ import { guideFiles } from './guide.fixture.js';
 import { startLedger } from './ledger.fixture.js';
 import {
   heldAccounts,
+  nameInFirstHalf,
   runPatterns,
   startBatch,
   untilCalled,
@@ -113,8 +114,9 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
     await runPatterns(world, name, fault, () => large.allow(endingCount));
     expect(await renderingCount()).toBeGreaterThan(0);
   };
-  await during('firstLeader', () => killLeader('main'));
-  await during('secondLeader', () => killLeader('main/2'));
+  // Both rounds use the same group, so its leader dies in one of them.
+  await during(nameInFirstHalf('first'), () => killLeader('main'));
+  await during(nameInFirstHalf('second'), () => killLeader('main/2'));
   const killWorkers = async () => {
     await Promise.all(workers.map((worker) => worker.kill()));
     workers = await startWorkers('v1.ts');

@@ -3,6 +3,8 @@ import { expect, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
+import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
+import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import { type Account, type Ledger, streamLength } from './ledger.fixture.js';
 
 export interface World {
@@ -173,6 +175,15 @@ export async function runPatterns(
   for (const workload of workloads) workload.proceed();
   await reserveSeats(world, name, fault);
   await Promise.all([finishJob(), ...workloads.map((workload) => workload.finish())]);
+}
+
+/** Returns a name for which the show, the copy and the agent are in the lower shards. */
+export function nameInFirstHalf(prefix: string): string {
+  const highestShard = (name: string) =>
+    Math.max(shardOf('show', name), shardOf('copy', `${name}-table`), shardOf('agent', name));
+  return range(999)
+    .map((n) => prefix + n)
+    .find((name) => highestShard(name) < shardCount / 2)!;
 }
 
 /** Returns the accounts of the activities that `runPatterns` keeps running during its fault. */
