@@ -28,14 +28,18 @@ const tenantLimit = 25;
 
 const modules = {
   'v1.ts': `
-    export { machines } from './machines.ts';
+    import { replicate } from 'raftchart';
+    import { charts, create } from './machines.ts';
+    export const options = { create, finalKeptMs: { job: 1000 } };
+    export const machines = replicate(charts, options);
     export const access = { authorize: () => false };`,
   'v2.ts': `
     import { replicate } from 'raftchart';
-    import { charts, create } from './machines.ts';
+    import { charts } from './machines.ts';
+    import { options } from './v1.ts';
     export { access } from './v1.ts';
     const migrate = (old) => ({ ...old, context: { ...old.context, isMigrated: true } });
-    export const machines = replicate(charts, { create, version: 2, migrate });`,
+    export const machines = replicate(charts, { ...options, version: 2, migrate });`,
 };
 
 /** Waits until another process has taken over each activity that the fault has interrupted. */
@@ -107,10 +111,12 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
   await (await startBatch(world, 'small', 1))();
   expect(await renderingCount()).toBe(jobCount);
 
+  const untilOpen = (count: number) =>
+    eventually(() => expect(large.openCount).toBeGreaterThanOrEqual(count));
   /** Each fault also meets running jobs of the large batch, of which up to `endingCount` end. */
-  const during = async (name: string, fault: () => Promise<void>, endingCount = 2_000) => {
+  const during = async (name: string, fault: () => Promise<void>, endingCount = 500) => {
     large.allow(0);
-    await eventually(() => expect(large.openCount).toBeGreaterThanOrEqual(2 * tenantLimit));
+    await untilOpen(tenantLimit);
     await runPatterns(world, name, fault, () => large.allow(endingCount));
     expect(await renderingCount()).toBeGreaterThan(0);
   };
@@ -122,9 +128,15 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
     workers = await startWorkers('v1.ts');
     await untilTakenOver(world, 'workers');
     // The ledger still withholds the calls of the dead workers, beside their repetitions.
-    await eventually(() => expect(large.openCount).toBeGreaterThanOrEqual(4 * tenantLimit));
+    await untilOpen(4 * tenantLimit);
   };
+  large.allow(0);
+  await untilOpen(2 * tenantLimit);
   await during('workers', killWorkers, 0);
+
+  // Each new server checks every instance, so the deploy is cheaper with the last 1,000 jobs.
+  large.allow(jobCount - 1_000 - large.calls.length + large.openCount);
+  await untilCalled(large, jobCount - 1_000);
   await during('deploy', async () => {
     const previous = workers;
     workers = await startWorkers('v2.ts');
@@ -140,8 +152,6 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
   await finishBatch();
   expect(large.concurrencyMax()).toBe(2 * tenantLimit);
   expect((await client.actor('batch', 'large').read(patient)).context.isMigrated).toBe(true);
-  expect((await client.count({ machine: 'job', prefix: 'large', ...patient })).byState).toEqual({
-    ended: jobCount,
-  });
+  expect(await renderingCount()).toBe(0);
   for (const run of [...cluster.runs, ...workers]) run.assertRunning();
 });
