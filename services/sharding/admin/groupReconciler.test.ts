@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -85,7 +85,7 @@ function host(...names: readonly string[]) {
     },
     log: (line) => lines.push(line),
   });
-  return { clock, state, changes, announced, lines, reconciler, frontsOf };
+  return { clock, state, changes, announced, lines, reconciler, frontsOf, groups };
 }
 
 const planWith = (...names: readonly string[]): ShardConfiguration => ({
@@ -217,4 +217,50 @@ it('a process that may be a copy does not write its addresses into the plan', ()
   state.isDisplaced = false;
   clock.advance(300);
   expect(changes).toEqual([{ type: 'locate', groups: { main: ['c:1'] } }]);
+});
+
+it('an action runs once at a time, and rests only after a failure', () => {
+  const [{ clock, reconciler }, run] = [host('main'), vi.fn()];
+  const countAfter = (ms: number): number => {
+    clock.advance(ms);
+    reconciler.attemptAction('it fails', run);
+    return run.mock.calls.length;
+  };
+  expect([0, 9_000].map(countAfter)).toEqual([1, 1]);
+  run.mock.lastCall![0](undefined);
+  expect(countAfter(0)).toBe(2);
+  run.mock.lastCall![0]('no');
+  expect([1_999, 1].map(countAfter)).toEqual([2, 3]);
+});
+
+it.each([
+  [true, [], 1],
+  [true, ['s9'], 0],
+  [false, [], 0],
+])(
+  'after a relocation, a leader (%s) that wants %j records %i addresses',
+  (leads, wanted, count) => {
+    const { state, changes, reconciler, groups } = host('main');
+    state.plan = { ...planWith('main'), epoch: 'e' };
+    if (!leads) state.followed.add('main');
+    groups[0]!.members = (done) =>
+      done({ wanted, members: [{ address: 'c:1', role: 'voter' }] } as never);
+    reconciler.start();
+    reconciler.stop();
+    reconciler.start();
+    expect(changes).toEqual([{ type: 'locate', groups: { main: ['c:1'] } }].slice(0, count));
+  },
+);
+
+it('a process that leads again waits for the new groups again', () => {
+  const { clock, state, changes, reconciler } = host('main', 'main/2');
+  state.followed.add('main');
+  reconciler.start();
+  state.followed.add('main/2');
+  clock.advance(10_000);
+  state.followed.delete('main/2');
+  clock.advance(10_000);
+  expect(changes).toEqual([]);
+  clock.advance(250);
+  expect(changes).toHaveLength(1);
 });

@@ -23,8 +23,11 @@ function hosted(name: string, plan: ShardConfiguration, lastIndex = 9, hasLeader
   } satisfies RemovableGroup;
 }
 
-/** Returns the groups that a process stops within 10 s. Its first group has the newest plan. */
-function stopped(groups: readonly RemovableGroup[], plannerPlan: ShardConfiguration | undefined) {
+/** Starts a process. Its first group has the newest plan. */
+function startRemoval(
+  groups: readonly RemovableGroup[],
+  plannerPlan: ShardConfiguration | undefined,
+) {
   const clock = new ManualClock();
   const names: string[] = [];
   const clientFor = (name: string): GroupClient & { close(): void } => ({
@@ -37,7 +40,7 @@ function stopped(groups: readonly RemovableGroup[], plannerPlan: ShardConfigurat
     members: (done) => done(undefined),
     close: () => {},
   });
-  new GroupRemoval({
+  const removal = new GroupRemoval({
     plan: () => groups[0]!.shardStatus().plan,
     ownGroup: groups[0]!.name,
     connectionTo: clientFor,
@@ -46,7 +49,14 @@ function stopped(groups: readonly RemovableGroup[], plannerPlan: ShardConfigurat
     clock,
     groups: () => groups.filter(({ name }) => !names.includes(name)),
     onRemoved: (removed) => removed.forEach(({ name }) => void names.push(name)),
-  }).start();
+  });
+  removal.start();
+  return { clock, names, removal };
+}
+
+/** Returns the groups that a process stops within 10 s. */
+function stopped(...setup: Parameters<typeof startRemoval>) {
+  const { clock, names } = startRemoval(...setup);
   for (let step = 0; step < 100; step++) clock.advance(100);
   return names;
 }
@@ -71,4 +81,27 @@ it.each<[string, readonly RemovableGroup[], ShardConfiguration | undefined]>([
   ['owns the folders of another one', [hosted('main/2', drained), main], drained],
 ])('keeps a group that %s', (_, groups, plan) => {
   expect(stopped(groups, plan)).toEqual([]);
+});
+
+it('the grace of a removed group starts again if it has joined in between', () => {
+  const groups = [hosted('main/2', drained)];
+  const { clock, names } = startRemoval(groups, drained);
+  for (const [plan, ms] of [
+    [drained, 2_000],
+    [rejoined, 500],
+    [drained, 2_499],
+  ] as const) {
+    Object.assign(groups[0]!, hosted('main/2', plan));
+    clock.advance(ms);
+  }
+  expect(names).toEqual([]);
+  clock.advance(1);
+  expect(names).toEqual(['main/2']);
+});
+
+it('a stopped process checks no more', () => {
+  const { clock, removal } = startRemoval([hosted('main/2', drained)], drained);
+  removal.stop();
+  removal.start();
+  expect(clock.timers).toBe(0);
 });

@@ -189,3 +189,32 @@ describe('a process whose groups have no ids yet', () => {
     expect(identities.genuineGroups.map(({ name }) => name).join('')).toBe(names);
   });
 });
+
+it('an idle process notices a changed identity in its next pass', () => {
+  const plan = { number: 1, groups: { a: ['a:1'] }, identities: { a: { id: 'x', life: 0 } } };
+  const status = { plan, identity: { id: 'x', sites: { s1: 'a:1' } as object } };
+  const readStatus = vi.fn(() => ({ members: [{ id: 's1', address: 'a:1' }] }));
+  const groups = [
+    {
+      name: 'a',
+      serverId: 's1',
+      startup: { servers: {} },
+      status: readStatus,
+      shardStatus: () => ({ ...status }),
+    },
+  ];
+  const [clock, control] = [new ManualClock(), vi.fn()];
+  const identities = new HostedIdentities({
+    groups,
+    clock,
+    plan: () => plan,
+    peers: { control },
+  } as never);
+  identities.start();
+  readStatus.mockClear();
+  clock.advance(800);
+  expect(readStatus).not.toHaveBeenCalled();
+  status.identity = { id: 'x', sites: {} };
+  clock.advance(100);
+  expect(control).toHaveBeenCalledOnce();
+});

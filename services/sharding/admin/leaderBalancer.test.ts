@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -105,4 +105,42 @@ describe('leaders of several groups', () => {
     elect('leaderSilent');
     expect(runBalancers()).toEqual(['s1', 's1', 's1']);
   });
+});
+
+it.each([
+  [{ lagEntries: 999, silentMs: 999 }, 's1', 1],
+  [{ lagEntries: 1_000 }, 's1', 0],
+  [{ silentMs: 1_000 }, 's1', 0],
+  [{}, undefined, 0],
+])(
+  'a follower with %j in one group, whose leader is %s, gets %i groups',
+  (last, leaderId, count) => {
+    const [clock, transfer] = [new ManualClock(), vi.fn()];
+    const groups = [{}, {}, last].map((fields) => {
+      const status = statusOf(['s2'], () => 0);
+      Object.assign(status.followers['s2']!, fields);
+      return {
+        name: '',
+        isLeader: true,
+        leaderId: () => (fields === last ? leaderId : 's1'),
+        status: () => status,
+        events$: new Subject<RaftEvent>(),
+        transfer,
+      };
+    });
+    const balancer = new LeaderBalancer({ id: 's1', groups, clock });
+    balancer.scheduleBalancing();
+    clock.advance(1_500);
+    balancer.balance();
+    expect(transfer).toHaveBeenCalledTimes(count);
+  },
+);
+
+it("an operator's transfer stays after the leaders have been balanced", () => {
+  const leaders = ['s1', 's1', 's2', 's3'];
+  const { runBalancers, elect } = cluster(leaders);
+  elect('leaderSilent');
+  runBalancers();
+  leaders.fill('s1');
+  expect(runBalancers()).toEqual(['s1', 's1', 's1', 's1']);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
 import type { ClusterSurvey } from './fetchGroupStates.js';
-import { type PlanRequest, planEventFor } from './planRequests.js';
+import { decodePlanRequest, type PlanRequest, planEventFor } from './planRequests.js';
 
 const range = (first: number, last: number, group: string) => ({ first, last, group });
 const plan: ShardConfiguration = {
@@ -46,4 +46,21 @@ it('a cancellation leaves open moves with their source, and the rest with a sile
     number: 3,
     owners: [range(0, 3, 'a'), range(4, 5, 'b'), range(6, 9, 'c')],
   });
+});
+
+it.each([{ type: 'cancel' }, { type: 'lose', groups: ['a'] }])(
+  '%j gets no internal field from an operator',
+  (request) => {
+    expect(decodePlanRequest(JSON.stringify({ ...request, reinstate: ['c'] }), 'a')).toEqual(
+      request,
+    );
+  },
+);
+
+it.each([
+  ['a', { a: {}, b: {} }],
+  ['b', { b: {} }],
+])('%s may leave if %j respond', (name, statuses) => {
+  const request = { type: 'leave', groups: [name] } as const;
+  expect(planEventFor(request, surveyOf(statuses))).toBe(request);
 });

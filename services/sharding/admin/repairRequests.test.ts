@@ -32,3 +32,14 @@ it.each([
   expect(openAt.mock.calls).toEqual(opened);
   expect(join).toHaveBeenCalledTimes(joinCount);
 });
+
+it.each([
+  '{',
+  '{"type":"rebalance"}',
+  '{"type":"join","groups":{"c":["c:1"]}}',
+  '{"type":"join","groups":{"b":[]}}',
+])('%s is left to the planner', (text) => {
+  const [done, otherwise] = [vi.fn(), vi.fn()];
+  runRepairRequest({ plan: () => ({ groups: { b: [] } }) } as never, text, done, otherwise);
+  expect([done.mock.calls, otherwise.mock.calls]).toEqual([[], [[]]]);
+});

@@ -1,8 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { planErrors } from '../shards/planErrors.js';
 import { AdminClient, type AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
 import { type ProcedureOutcome, ShardsProcedure } from './shardsProcedure.js';
+import { hasTakenEffect, isStillPlanned } from './shardsProgress.js';
 import type { ShardGroupReport, ShardsReport } from './shardsReport.js';
 
 const lastSlot = 16_383;
@@ -194,4 +196,59 @@ it('a join of a member under another spelling of its address was already done', 
     },
   );
   expect(outcome).toMatchObject({ type: 'done', wasDone: true, planCount: 1 });
+});
+
+it.each([
+  ['all processes are', undefined, 9_000, 'done'],
+  ['all processes are', undefined, 12_000, 'undecided'],
+  ['the destination is', cluster(10, 100, silentGroup), 9_000, 'done'],
+  ['the destination is', cluster(10, 100, silentGroup), 12_000, 'undecided'],
+])('a change waits ten seconds while %s down (%#)', (_, meanwhile, downMs, type) => {
+  const report: Processes['report'] = (__, nowMs, planCount) => {
+    if (planCount === 0) return cluster(0, 0);
+    return nowMs < downMs ? meanwhile : cluster(100, 100);
+  };
+  expect(run(move, { report }).type).toBe(type);
+});
+
+it.each<[AdminReply, boolean]>([
+  [silent, true],
+  [{ type: 'error', text: `ERR ${planErrors.needsUpgrade('main')}` }, true],
+  [{ type: 'error', text: `ERR ${planErrors.groupUnreachable('main/2')}` }, false],
+])('after the reply %j, a change is submitted again: %s', (reply, isRepeated) => {
+  expect(run(move, { report: () => cluster(0, 0), plan: () => reply }).planCount > 1).toBe(
+    isRepeated,
+  );
+});
+
+it('a change fails if no process has ever responded', () => {
+  expect(run(move, { report: () => undefined })).toMatchObject({ type: 'failed', planCount: 0 });
+});
+
+it('a rejected change is done if another operator has made it meanwhile', () => {
+  const report: Processes['report'] = (_, __, count) => cluster(100 * count, 100 * count);
+  expect(run(move, { report, plan: () => ({ type: 'error', text: 'ERR assigned' }) }).type).toBe(
+    'done',
+  );
+});
+
+it('an accepted change that is interrupted twice ends once', () => {
+  const client = { fetchReport: vi.fn((respond) => respond(cluster(10, 100))), request: vi.fn() };
+  const [clock, done] = [new ManualClock(), vi.fn()];
+  const procedure = new ShardsProcedure(move, { client, clock, slotCount: 16_384 }, done);
+  procedure.interrupt();
+  procedure.interrupt();
+  expect([done.mock.calls, clock.timers]).toMatchObject([[[{ type: 'undecided' }]], 0]);
+});
+
+it('a join or a rebalance takes effect once the source has ended its moves', () => {
+  const join = { type: 'join', groups: { 'main/2': [] } } as const;
+  const reports = [
+    cluster(10, 100),
+    cluster(10, 100, { ranges: [{ first: 0, last: 99 }] }),
+    cluster(100, 100),
+  ];
+  for (const request of [join, { type: 'rebalance' } as const])
+    expect(reports.map((it) => hasTakenEffect(it, request, 16_384))).toEqual([false, false, true]);
+  expect(isStillPlanned(cluster(0, 0, { isLeaving: true }), join)).toBe(false);
 });

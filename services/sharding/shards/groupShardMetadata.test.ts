@@ -178,3 +178,39 @@ it('a plan has at most 100 groups', () => {
   const groups = Object.fromEntries(Array.from({ length: 100 }, (_, n) => [`main/${n + 2}`, []]));
   expect(group('main', true).plan({ type: 'join', groups }).reason).toContain('at most 100 groups');
 });
+
+it('a plan may reach each of its limits', () => {
+  const groups = Object.fromEntries(Array.from({ length: 98 }, (_, n) => [`main/${n + 2}`, []]));
+  const longest = { ['x'.repeat(255)]: Array.from({ length: 255 }, (_, n) => `a:${n}`) };
+  const deepest = JSON.parse('['.repeat(99) + ']'.repeat(99));
+  expect(
+    group('main', true).plan({ type: 'join', groups: { ...groups, ...longest }, deepest }).verdict,
+  ).toBe('planned');
+});
+
+it('a group with a plan records the addresses of its servers, and its leader', () => {
+  const { shards, carryOut, plan } = group('main', true);
+  const announce = (server: string, front: string, isLeader = false) =>
+    carryOut({ order: 'announce', server, front, isLeader }).verdict;
+  expect(announce('s3', 'c:1')).toBe('notAnnounced');
+  plan(joined);
+  announce('s1', 'a:1', true);
+  announce('s2', 'b:1');
+  announce('s2', 'b:1', true);
+  announce('s1', '');
+  expect([shards.pack().fronts, shards.pack().leader]).toEqual([{ s2: 'b:1' }, 's2']);
+});
+
+it('a planner records an id once, and moves nothing while it recovers', () => {
+  const { carryOut, plan } = group('main', true);
+  plan(joined);
+  carryOut({ order: 'identify', id: 'x' });
+  const record = () =>
+    carryOut({ order: 'amend', amendment: { type: 'identify', ids: { main: 'x' } } });
+  expect([record(), record()]).toMatchObject([
+    { configuration: { identities: { main: { id: 'x' } } } },
+    { verdict: 'notPlanned' },
+  ]);
+  carryOut({ order: 'recover', id: 'r', disputed: { first: 0, last: 0 } });
+  expect(plan({ type: 'leave', groups: ['main/2'] }).reason).toContain('waits for the other');
+});

@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest';
 import {
   identityRecord,
   incarnationOf,
+  isGroupDrained,
   lastRecoveryOf,
   pendingRecoveryOf,
   plannedIdOf,
   recoveryFields,
   type ShardConfiguration,
+  supersedes,
   unplanned,
 } from './shardConfiguration.js';
 
@@ -39,4 +41,10 @@ describe('a stored plan', () => {
     const plan = { ...JSON.parse(stored), ...recoveryFields({ pendingRecovery: undefined }) };
     expect(JSON.stringify(plan)).toBe(stored.replace('"seeking":7,', ''));
   });
+});
+
+it('a replaced planner supersedes nothing, and a group that never joined is not drained', () => {
+  const current = { ...unplanned, number: 2, planner: 'a', takeovers: [1] };
+  expect(supersedes({ ...unplanned, number: 9, planner: 'b' }, current)).toBe(false);
+  expect(isGroupDrained(current, 'c')).toBe(false);
 });

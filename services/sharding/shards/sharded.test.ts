@@ -10,6 +10,7 @@ import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardOrder } from './controlCommands.js';
 import { jsonShardCodec } from './shardCodec.js';
 import { sharded } from './sharded.js';
+import { ShardedWatches } from './shardedWatches.js';
 
 interface Request {
   readonly shard: number;
@@ -347,4 +348,15 @@ it('a deposed leader stops its moves, broadcasts, transactions and other work', 
   plan({ type: 'limit', bytesPerSecond: 1 });
   begin();
   expect([await timersAfterwards(), stopOwn.mock.calls, propose.mock.calls]).toEqual([0, [[]], []]);
+});
+
+it.each(['answered', 'cancelled'])('a watch that was %s leaves nothing behind', (ending) => {
+  const [watch, cancelInner, redirectFor, respond] = [vi.fn(), vi.fn(), vi.fn(), vi.fn()];
+  const watches = new ShardedWatches({ watch: watch.mockReturnValue(cancelInner), redirectFor });
+  const cancel = watches.add('query', respond, respond, respond);
+  if (ending === 'cancelled') cancel();
+  for (const value of [1, 2]) watch.mock.lastCall![1](value);
+  watches.changeOwnership(() => {});
+  expect(respond.mock.calls).toEqual(ending === 'answered' ? [[1]] : []);
+  expect([cancelInner.mock.calls, redirectFor.mock.calls]).toEqual([[[]], []]);
 });

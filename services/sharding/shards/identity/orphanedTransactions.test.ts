@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { unplanned } from '../shardConfiguration.js';
-import { finishOrphans } from './orphanedTransactions.js';
+import { finishOrphans, locksInvolving } from './orphanedTransactions.js';
 
 it.each([
   ['stays locked if the last participant is silent', undefined, []],
@@ -23,4 +23,10 @@ it.each([
   finishOrphans({ ...options, log() {} } as never, done);
   expect(decisions).toEqual(expected);
   expect(done).toHaveBeenCalledOnce();
+});
+
+it('a group is involved in the locks that it holds, and in those that it has begun', () => {
+  const transactions = [{ from: 'a', transaction: 1 }];
+  const statuses = new Map([['b', { transactions } as never]]);
+  expect(['a', 'b', 'c'].map((group) => locksInvolving(group, statuses).length)).toEqual([1, 1, 0]);
 });

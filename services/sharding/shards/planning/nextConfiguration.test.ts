@@ -54,3 +54,14 @@ it('reinstates a leaving group if all others are lost, which older servers canno
   expect(after(reinstating).ranges).toEqual([{ first: 0, last: 9, group: 'east' }]);
   expect([lose, reinstating].map(needsLevel4)).toEqual([false, true]);
 });
+
+it('rejects an empty join, an unknown owner and a known plan, and cancels a single shard', () => {
+  const cancelAt = (group: string) => after({ ...cancel, owners: [{ first: 9, last: 9, group }] });
+  expect(() => after({ type: 'join', groups: {} })).toThrow('name a group');
+  expect(() => cancelAt('north')).toThrow('north is no group');
+  expect(cancelAt('east').ranges).toHaveLength(2);
+  const learn = { type: 'learn', configuration: draining } as const;
+  expect(() => nextConfiguration({ ...draining, takeovers: [3] }, learn, 10)).toThrow(
+    'already known',
+  );
+});

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { jsonShardCodec } from '../shardCodec.js';
 import { PlanExchange } from './planExchange.js';
 
@@ -17,4 +17,29 @@ it.each([
     isProvisional: () => false,
   });
   expect(await new Promise((resolve) => exchange.sendPlan('b', resolve))).toEqual(status);
+});
+
+const later = { ...plan, number: 2 };
+
+it.each([
+  [plan, { order: 'follow', configuration: later }],
+  [
+    { ...plan, takeovers: [1] },
+    { order: 'plan', event: { type: 'learn', configuration: later } },
+  ],
+] as const)('a sender of %j merges the later plan that it gets back', async (own, command) => {
+  const [propose, onStatus] = [vi.fn(), vi.fn()];
+  const response = Promise.resolve({ verdict: 'followed', status: { plan: later } });
+  new PlanExchange({
+    leaderContext: { propose } as never,
+    codec: jsonShardCodec,
+    neighbours: { execute: () => response },
+    plan: () => own,
+    isProvisional: () => false,
+  }).sendPlan('b', onStatus);
+  await response;
+  expect([propose.mock.calls, onStatus.mock.calls]).toEqual([
+    [[jsonShardCodec.order(command)]],
+    [[]],
+  ]);
 });

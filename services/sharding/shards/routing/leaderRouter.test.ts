@@ -19,3 +19,27 @@ it('a command whose connection throws does not count as applied', () => {
   clock.advance(2_000);
   expect([execute.mock.calls, done.mock.calls]).toEqual([[['b', 'command']], [[false]]]);
 });
+
+it.each([
+  ['b', 'bcbc'],
+  ['', ''],
+])('a command for the owner %j follows redirects, and forgets a silent group', (owner, route) => {
+  const [clock, targets, done] = [new ManualClock(), [] as string[], vi.fn()];
+  const execute = (to: string) => {
+    targets.push(to);
+    throw new Error(to === 'b' ? 'MOVED 7 c' : 'no connection');
+  };
+  const send = leaderRouter({
+    group: 'a',
+    machine: { shardsOf: () => [7] },
+    neighbours: { execute },
+    clock,
+    status: () => ({ owned: [], open: [], plan: unplanned, fronts: {} }),
+    redirectTargetOf: (shard) => (shard === 7 ? owner : 'x'),
+  });
+  for (let n = 0; n < 2; n++) {
+    send('command', done);
+    clock.advance(2_000);
+  }
+  expect([targets, done.mock.calls]).toEqual([route.split(''), [[false], [false]]]);
+});
