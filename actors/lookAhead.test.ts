@@ -5,6 +5,7 @@ import { appendEntries } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './applying/leaderContext.js';
 import type { LogAhead } from './applying/logAhead.js';
+import { DecodedCommands } from './applying/logAhead.js';
 
 function start() {
   const given = {} as { log: LogAhead<Uint8Array>; leader: LeaderContext<Uint8Array> };
@@ -116,4 +117,27 @@ it('tells followers early that its own entry is committed, but not a client’s'
   };
   expect(lagAfter(() => given.leader.propose(Uint8Array.of(1), () => {}))).toBe(0);
   expect(lagAfter(() => s1.proposes(2))).toBe(1);
+});
+
+it('a command that was read ahead is applied as the same object, unless it was far ahead', () => {
+  const bytes = Uint8Array.of(1);
+  const decode = vi.fn(() => ({}));
+  const commands = new DecodedCommands(decode);
+  const log = {
+    callsAt: (index: number) => ({ commands: [index === 0 ? undefined : bytes] }),
+    decisionAt: () => bytes,
+  };
+  const view = commands.viewOf(log as never, () => bytes);
+  const [first] = view.callsAt(1).commands;
+  expect(
+    [view.decisionAt(1), commands.take(bytes, 1), commands.take(bytes, 1)].map(
+      (it) => it === first,
+    ),
+  ).toEqual([true, true, false]);
+  expect([1_025, 1_026].map((index) => view.decisionAt(index) === commands.take(bytes, 1))).toEqual(
+    [true, false],
+  );
+  expect(commands.take(bytes, 1)).toEqual({});
+  decode.mockImplementation(() => JSON.parse('{'));
+  expect([0, 1].map((index) => view.callsAt(index).commands)).toEqual([[undefined], []]);
 });

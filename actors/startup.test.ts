@@ -1,7 +1,7 @@
 /** Tests the check that a store belongs to the server that opens it. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { logStart } from '../machines/log.js';
-import { validateIdentity } from './startup.js';
+import { Startup, validateIdentity } from './startup.js';
 import type { Identity, Recovered } from './store/logStore.js';
 
 function recovered(identity: Identity | undefined): Recovered {
@@ -35,4 +35,21 @@ describe('a store', () => {
       expect(error.message).not.toContain('\n');
     }
   });
+});
+
+it.each([0, 1])('a server that is stopped during step %i of its start goes no further', (step) => {
+  const [open, restoreAtStartup, isStopped, done] = [vi.fn(), vi.fn(), vi.fn(), vi.fn()];
+  new Startup({
+    id: 'S1',
+    clusterId: 'proof',
+    store: { open },
+    snapshots: { restoreAtStartup },
+    isStopped,
+  } as never).start(done);
+  isStopped.mockReturnValue(step === 0);
+  open.mock.lastCall![0](undefined, { ...recovered(ownIdentity), snapshot: logStart });
+  isStopped.mockReturnValue(true);
+  restoreAtStartup.mock.lastCall?.[1]();
+  expect(restoreAtStartup).toHaveBeenCalledTimes(step);
+  expect(done.mock.calls).toEqual([[new Error('server S1 was stopped while it started')]]);
 });

@@ -46,3 +46,15 @@ describe('tasks', () => {
     expect(completed).toEqual([0, 1, 2, 3]);
   });
 });
+
+it('tasks run once each, also after an earlier backlog', () => {
+  const { made, ask, turn } = startSlices();
+  for (let taskId = 0; taskId < 6; taskId++) {
+    ask(taskId, 64 * 1024, 5);
+    if (taskId % 3 < 2) continue;
+    expect(made).not.toContain(taskId);
+    turn();
+    turn();
+  }
+  expect(made).toEqual([0, 1, 2, 3, 4, 5]);
+});

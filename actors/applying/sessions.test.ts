@@ -235,3 +235,27 @@ it('an erased result frees its bytes, and its command is not applied again', () 
   expect([2, 3, 1].map((sequence) => command(id, sequence))).toEqual(['3 ok', 'fresh', 'expired']);
   expect([ids(), sessions.answerBytes]).toEqual([[], 0]);
 });
+
+it.each([
+  [1, 0, 0, false],
+  [2, 0, 100, true],
+  [2, 0, 101, false],
+  [2, 2, 0, true],
+  [2, 3, 0, false],
+  [4, 1, 0, true],
+  [5, 1, 0, false],
+])(
+  'command %i, from %i at %i ms, is predicted to be fresh: %s',
+  (sequence, firstUnacknowledged, stampMs, isFresh) => {
+    const { sessions, open, command } = createTable({
+      sessionExpiryMs: 100,
+      requestsInFlightMax: 4,
+    });
+    const entry = { sessionId: open(), sequence, firstUnacknowledged, stampMs };
+    command(entry.sessionId, 1);
+    expect([
+      sessions.isFresh(entry),
+      command(entry.sessionId, sequence, entry) === 'fresh',
+    ]).toEqual([isFresh, isFresh]);
+  },
+);

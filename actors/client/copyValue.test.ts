@@ -30,3 +30,14 @@ it('the result of a local query is not the state itself', async () => {
   (await cluster.query(undefined, { consistency: 'local' })).push(2);
   expect(await cluster.query(undefined)).toEqual([1]);
 });
+
+it('a copy fails with the error of a getter, and stops below 1,000 levels', () => {
+  const broken = {
+    get field() {
+      return JSON.parse('{');
+    },
+  };
+  expect(() => copyValue(broken)).toThrow(SyntaxError);
+  const deepest: unknown = JSON.parse('['.repeat(1_001) + ']'.repeat(1_001));
+  expect([deepest, [deepest]].map((value) => copyValue(value) === value)).toEqual([false, true]);
+});

@@ -1,8 +1,9 @@
 /** Tests the client side of watches, including retries. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
+import { whenCancelled } from '../transport/watchCancellation.js';
 import { WatchRequests } from './watchRequests.js';
 
 const bytes = Uint8Array.of(1);
@@ -80,4 +81,19 @@ describe('a client’s watch', () => {
       expect(outcome).toMatchObject({ type: 'notDone', cause: 'stopped' });
     expect([calls.length, clock.timers]).toEqual([2, 0]);
   });
+});
+
+it.each([
+  ['send cancel cancel', 1],
+  ['cancel send', 1],
+  ['send answer cancel', 0],
+])('after "%s", the server gets %i cancellations', (steps, count) => {
+  const [{ calls, ask }, onCancelled] = [scriptedWatches(), vi.fn()];
+  const actions: Record<string, () => void> = {
+    cancel: ask(),
+    send: () => whenCancelled(calls[0]!.request, onCancelled),
+    answer: () => calls[0]!.answer(done),
+  };
+  for (const step of steps.split(' ')) actions[step]!();
+  expect(onCancelled).toHaveBeenCalledTimes(count);
 });

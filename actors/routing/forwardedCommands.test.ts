@@ -1,12 +1,16 @@
 /** Tests how a server finds the outcome of a forwarded command whose response is lost. */
-import { describe, expect, it } from 'vitest';
+
+import { Subject } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
 import {
   lost,
   requested,
   startRouter,
   timeoutMs,
 } from '../../properties/testSupport/harnesses/routerHarness.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
+import { ForwardedCommands } from './forwardedCommands.js';
 
 /** Returns a router that has applied entry 1, and has forwarded the commands 1 to 3 to `b`. */
 function startForwarding() {
@@ -85,5 +89,47 @@ describe('a forwarded command whose response is lost', () => {
     electNextLeader(2);
     expect(ended).toEqual({ 1: ['unknown'], 2: ['unknown'], 3: ['unknown'] });
     expect(names('c')).toEqual([]);
+  });
+});
+
+describe('the recovery of a response', () => {
+  function start() {
+    const [applied$, events$, clock] = [new Subject(), new Subject(), new ManualClock()];
+    const snapshot = { context: { log: { termAt: () => 3 } } };
+    const actor = { applied$, events$, lastApplied: 1, snapshot };
+    const commands = new ForwardedCommands({ actor, clock, random: () => 0 } as never);
+    const lose = (id: number, term: number) => {
+      const [{ sequence }, done] = [commands.tag(id, requested('command', id), term, 1), vi.fn()];
+      commands.recover(id, done);
+      return { sequence, responses: done.mock.calls };
+    };
+    const apply = (index: number, term: number, sequence = 0) =>
+      applied$.next({
+        entry: { index, term, sessionId: 0, sequence },
+        outcome: { type: 'threw', error: new Error('no') },
+      });
+    return { applied$, events$, clock, lose, apply };
+  }
+
+  it('ends as unknown at a snapshot of a later term, which affects no later command', () => {
+    const { events$, lose, apply } = start();
+    const first = lose(1, 2);
+    events$.next({ type: 'snapshotInstalled', index: 9 });
+    expect(first.responses).toMatchObject([[{ type: 'unknown' }]]);
+    const second = lose(2, 3);
+    apply(10, 4);
+    expect(second.responses).toMatchObject([[{ type: 'notDone' }]]);
+  });
+
+  it('reports the error of its entry at once, and then leaves nothing running', () => {
+    const { applied$, clock, lose, apply } = start();
+    for (const index of [2, 4]) {
+      const { sequence, responses } = lose(index, 2);
+      apply(index, 2, sequence);
+      expect([responses, clock.timers]).toEqual([[[{ type: 'threw', message: 'no' }]], 1]);
+      apply(index + 1, 2);
+      clock.advance(300);
+      expect([applied$.observed, clock.timers]).toEqual([false, 0]);
+    }
   });
 });

@@ -285,3 +285,31 @@ it.each([
     }).handshake;
   expect(reasonOf(sideOf('b', ofB).replyTo(sideOf('a', ofA).hello('raft', 'b')))).toMatch(expected);
 });
+
+it.each([
+  ['north/a', false, false],
+  ['north/b', false, true],
+  ['south/a', true, true],
+])('a client of north gives up a server a that is certified as %s: %s, %s', (name, ...expected) => {
+  const client = new ClientHandshake('north', 'secret');
+  const peer = {
+    names: new Set([`raftchart://${name}`]),
+    certificateError: undefined,
+    isClient: false,
+  };
+  client.validatePeerIdentity(peer);
+  const hasFailedEarly = client.lastingFailure !== undefined;
+  client.validateReply(
+    {
+      type: 'accepted',
+      version: 1,
+      serverId: 'a',
+      storeId: 's',
+      recoveryEpoch: 0,
+      featureLevel: 5,
+    },
+    peer,
+  );
+  expect([hasFailedEarly, client.lastingFailure !== undefined]).toEqual(expected);
+  expect([client.hello().token, client.featureLevel]).toEqual(['secret', 5]);
+});

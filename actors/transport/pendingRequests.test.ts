@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { PendingRequests } from './pendingRequests.js';
+import { overloadRefusal } from '../../machines/outcome.js';
+import { PendingRequests, suggestsFailover, transportResponses } from './pendingRequests.js';
+import { RejectionLatch } from './rejectionLatch.js';
 import type { ForwardAnswer } from './transport.js';
 
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no' };
@@ -30,3 +32,20 @@ describe('PendingRequests', () => {
     expect(pending.size).toBe(1);
   });
 });
+
+it.each([
+  [notDone, 0, true, true],
+  [unknown, 0, false, false],
+  [unknown, 7, true, false],
+  [overloadRefusal, 0, false, false],
+  [transportResponses.overloaded, 0, false, true],
+])(
+  '%j in session %i means failover (%s) or blocks a stream (%s)',
+  (response, sessionId, ...expected) => {
+    const [request, latch] = [{ kind: 'command', sessionId } as never, new RejectionLatch(false)];
+    latch.record(request, response);
+    expect([suggestsFailover(request, response), latch.rejectionOf(request) === response]).toEqual(
+      expected,
+    );
+  },
+);

@@ -89,3 +89,12 @@ it('refuses overlapping writes, and any use after the store has closed', () => {
   ]);
   expect([opened.mock.lastCall![1].length, snapshots.newest]).toEqual([2, baseAt(2)]);
 });
+
+it('a snapshot that could not be created does not hold up an erasure', () => {
+  const [{ disk, snapshots }, done] = [start(), vi.fn()];
+  disk.grow = (_, onCreated) => onCreated(new Error('full'), undefined as never);
+  snapshots.create(baseAt(0), done);
+  snapshots.open(baseAt(0), done);
+  expect(done.mock.calls.join()).toMatch(/full.*does not exist/u);
+  expect([1, 2].map((index) => snapshots.hasFileBefore(index))).toEqual([false, true]);
+});

@@ -61,9 +61,10 @@ it.each<[string, boolean, Change]>([
   ['catches a failed write', false, quietly((c) => c.lines[0].id++)],
   ['catches a failed clone', false, quietly((c) => structuredClone(c.lines[0]))],
 ])('a step that %s has the same result in the cache', (_, isShared, change) => {
-  const countObjects: Change = (c) => (c.objects = new Set([c.selected, ...c.lines]).size);
+  const inspect: Change = (c) =>
+    (c.seen = [new Set([c.selected, ...c.lines]).size, types.isDate(c.lines.at(-1).at)]);
   const [cached, plain] = [stepperOf(new LargeStates()), stepperOf(undefined)];
-  const changes = [undefined, change, countObjects, change];
+  const changes = [undefined, change, inspect, change];
   const results = changes.map(cached);
   expect(results.map(({ seen }) => seen)).toEqual(changes.map((it) => plain(it).seen));
   expect(results.map((it) => it.isShared)).toEqual([false, isShared, isShared, isShared]);
