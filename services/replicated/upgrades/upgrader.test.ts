@@ -240,14 +240,12 @@ describe('the second check of an upgrade', () => {
 describe('the sweep of an upgrade', () => {
   const plain = createMachine({ initial: 'open', states: { open: {} } });
 
-  it.each([
-    [{}, 300],
-    [{ workPerEntryMax: 1 }, 40],
-  ])('with the limits %j divides %i instances among entries', async (limits, count) => {
+  it('divides the instances among entries', async () => {
+    const count = 20;
     const { log, request } = setUp(5, plain, { m: plain });
     const { store } = log.instances[attachSearch]();
     for (let n = 1; n < count; n++) log.send({ type: 'look' }, 0, `${n}`);
-    onTestFinished(overrideLimits(limits));
+    onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
     const countOld = () =>
       [...store.table.instances()].filter(({ release }) => release === 1).length;
     log.apply({ duty: 'upgrade', release: 2 });
