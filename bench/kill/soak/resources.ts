@@ -1,7 +1,7 @@
 /** Decides whether the memory, files and sockets of long-lived processes level off. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { median } from '../../percentile.js';
+import { percentile } from '../../percentile.js';
 import { megabytes } from './probe.js';
 import type { Timeline } from './timeline.js';
 
@@ -50,19 +50,26 @@ export class Resources {
     }
   }
 
-  /** Reports what still grows. Returns the medians of each third, for the series long enough. */
+  /** Reports what still grows. Returns the level of each third, for the series long enough. */
   judge(): readonly (readonly string[])[] {
     return [...this.#series].flatMap(([name, { resource, values }]) => {
       if (values.length < samplesMin) return [];
       const third = values.length / 3;
-      const medians = [0, 1, 2].map((n) => median(values.slice(n * third, (n + 1) * third)));
-      const texts = medians.map((value) => value.toFixed(1));
-      if (medians[2]! - medians[1]! > limits[resource].growth && medians[2]! > medians[0]!)
+      const levels = [0, 1, 2].map((n) => levelOf(values.slice(n * third, (n + 1) * third)));
+      const texts = levels.map((value) => value.toFixed(1));
+      if (levels[2]! - levels[1]! > limits[resource].growth && levels[2]! > levels[0]!)
         this.#timeline.violate(`${name} does not level off: ${texts.join(', ')}`);
       return [[name, ...texts]];
     });
   }
 }
+
+/** Returns the lower quartile, because samples also catch the passing cost of a fault. */
+const levelOf = (values: readonly number[]): number =>
+  percentile(
+    values.toSorted((a, b) => a - b),
+    25,
+  );
 
 const entriesOf = (usage: Usage) => Object.entries(usage) as [Resource, number][];
 

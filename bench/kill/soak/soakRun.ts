@@ -117,11 +117,11 @@ class Soak {
     const { counts, longestUnexplainedMs, violations } = this.#site.timeline;
     const rows = [...counts.keys()].sort().map((what) => [what, String(counts.get(what))]);
     rows.push(['longest unexplained wait, ms', longestUnexplainedMs.toFixed(0)]);
-    const medians = this.#resources.judge();
+    const levels = this.#resources.judge();
     const resourceLines =
-      medians.length === 0
+      levels.length === 0
         ? ['The run was too short to show whether resources level off.']
-        : tableLines(['median', 'first third', 'second', 'last'], medians);
+        : tableLines(['lower quartile', 'first third', 'second', 'last'], levels);
     print(['', ...tableLines([name, 'count'], rows), '', ...resourceLines].join('\n'));
     return violations.map((line) => `${name}: ${line}`);
   }
