@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
 import { systemClock } from '../../../actors/time/clock.js';
 import type { ReloadingTls } from '../../../actors/transport/tcp/nodeTls.js';
+import type { ClientSocket } from './clientSocket.js';
 import { createRedisTlsServer, loadRedisTls } from './nodeRedisTls.js';
 import type {
   ClientListener,
-  ClientSocket,
   ClientsName,
   ListenerHandlers,
   RedisPlatform,

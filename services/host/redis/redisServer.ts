@@ -33,12 +33,13 @@ import type { RedisStatistics } from '../../operations/monitoring/observation.js
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import { ClientMemory } from './clientMemory.js';
+import type { ClientSocket } from './clientSocket.js';
 import type { CommandPort } from './commandPort.js';
 import { CommandStats } from './commandStats.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { ErrorCounts } from './errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
-import type { ClientListener, ClientSocket, RedisPlatform, RedisTlsSource } from './platform.js';
+import type { ClientListener, RedisPlatform, RedisTlsSource } from './platform.js';
 import { ReplyWriter } from './respReply.js';
 import { type ClientState, type FrontEnd, type RedisService, zeroTotals } from './session.js';
 import { ConfigSettings } from './settings.js';
