@@ -52,7 +52,7 @@ export function* unexplainedCallDelays(
       ...causes.disturbances(group),
       ...ofCaller,
       ...slowSteps,
-      ...causes.movesAtLevel5(group),
+      ...causes.slowSeals(group),
       ...causes.backlogs(call, history, group),
     ];
     const healthyMs = uncoveredMs(call, prolonged(obstacles, retryMs));

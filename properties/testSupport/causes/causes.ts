@@ -217,13 +217,15 @@ export class Causes {
   }
 
   /**
-   * Returns the moves at feature level 5. A request for a moving shard needs a seal of its own
-   * there, and a new leader pauses before each seal.
+   * Returns when seals of feature level 5 may delay requests. There, a leader that is new or has
+   * stalled pauses before each seal, and a request for a moving shard needs a seal of its own.
    */
-  movesAtLevel5(group: string): Period[] {
+  slowSeals(group: string): Period[] {
+    // The search with editions stalls each server's processor every few steps.
+    const hasStalls = 'editions' in this.setup;
     return this.#whileStatus(
       group,
-      ({ moving, featureLevel }) => moving.length > 0 && featureLevel === 5,
+      ({ moving, featureLevel }) => featureLevel === 5 && (hasStalls || moving.length > 0),
     );
   }
 

@@ -31,6 +31,12 @@ it('gives work in flight to the right code, through random deploys and rollbacks
   expect(missed()).toEqual([]);
 });
 
+it('refuses a rollback with which one group would skip a conversion', async () => {
+  const reached = new Set<string>();
+  expect(await playDeploys(602_980_052, reached)).toBeUndefined();
+  expect(reached).toContain('the check has refused to skip a conversion');
+});
+
 it('moves the leaders away from processes whose steps were interrupted', async () => {
   // With the last seed, the balancer sees an idle process that has other charts.
   for (const seed of [1, 2, 3, 568_951_999])

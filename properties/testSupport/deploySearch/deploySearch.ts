@@ -204,7 +204,13 @@ class DeployRun {
   /** Returns why `actors check` refuses an edition. */
   async #check(edition: Edition): Promise<string | undefined> {
     const report = await findUnfitInstances(this.#code[edition.number]!, this.#admin).catch(String);
-    if (typeof report === 'string') return report;
+    if (typeof report === 'string') {
+      // One group has run an edition with a conversion that the other group would skip.
+      const skipped = /migratePayloads\.desk\.events\.\D+(\d+)$/u.exec(report);
+      if (this.#isRisky && Number(skipped?.[1]) > edition.lastType)
+        throw new Excused('the check has refused to skip a conversion');
+      return report;
+    }
     if (report.unfit.length === 0) return undefined;
     const refusal = `the check refuses edition ${edition.number}: ${report.unfit[0]!.reason}`;
     if (!this.#isRisky) throw new Violated(deployLaws.progress, refusal);

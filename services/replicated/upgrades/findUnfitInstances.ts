@@ -176,7 +176,7 @@ class FitCheck {
       for (const [path, version] of Object.entries(conversions)) {
         if (version <= from || (kept?.[path] ?? 0) > from || !release.machines.has(name)) continue;
         const option = `migratePayloads.${publicName}.${path}`;
-        const remedy = `finish the deploy of version ${version}, or keep ${option}`;
+        const remedy = `finish the deploy of version ${version} with code that has ${option}`;
         throw new RaftError('RAFT_VERSION', 'notDone', `a group is at version ${from}: ${remedy}`);
       }
     }
