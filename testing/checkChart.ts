@@ -83,7 +83,8 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   readonly warnings: readonly string[];
   /**
    * What the verdict takes for granted, such as `bus.emit causes no error` or `the machine has a
-   * parent`. Absent if there is nothing.
+   * parent`. Absent if there is nothing. If an invariant forbids the status `error`, a side effect
+   * that needs an assumption makes the search incomplete instead.
    */
   readonly assumptions?: readonly string[];
 }
@@ -152,6 +153,10 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   model.checkOutside(
     Array.from(shortestPaths.values(), ({ state }) => state),
     [invariants, canReach].flatMap(Object.values),
+    () =>
+      Object.values(invariants).some((condition) =>
+        forbidsErrors(condition, shortestPaths.values()),
+      ),
   );
   const arrivalsWhere = (property: string, condition: Condition, result: boolean) =>
     model.platform.runStep(0, () =>
@@ -241,6 +246,19 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
 
 /** The failures of an incomplete search are replayed until their paths have this many steps. */
 const candidateStepsMax = 5_000;
+
+/** Whether an invariant that holds would fail if an action threw. */
+function forbidsErrors(condition: Condition, paths: Iterable<SearchPath>): boolean {
+  const error = new Error('an action has thrown');
+  try {
+    return [...paths].some(
+      ({ state: { snapshot } }) =>
+        !condition({ ...snapshot, status: 'error', error }) && condition(snapshot),
+    );
+  } catch {
+    return true;
+  }
+}
 
 /** Returns the path to one of `failures` with the steps of the child machines, if there is one. */
 function confirmedByChildren(

@@ -280,10 +280,10 @@ describe('a complete search', () => {
     );
   });
 
-  it('names such a call, also if an invariant forbids errors', () => {
+  it('does not rule out an error of such a call', () => {
     const machine = chart(acting(() => readdirSync('none')));
-    expect(checkChart(machine, { invariants: { Alive }, strict: true }).assumptions).toContain(
-      'readdirSync causes no error',
+    expect(() => checkChart(machine, { invariants: { Alive }, strict: true })).toThrow(
+      'cannot prove that readdirSync causes no error',
     );
   });
 

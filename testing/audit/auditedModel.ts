@@ -251,8 +251,15 @@ export class AuditedModel implements Model {
       this.#markImpure('the chart changes its context in place; return new values from `assign`');
   }
 
-  /** Records a gap for all that the code of `states`, or a condition, may read outside. */
-  checkOutside(states: readonly ModelState[], conditions: readonly unknown[]): void {
+  /**
+   * Records a gap for all that the code of `states`, or a condition, may read outside the chart.
+   * `forbidsErrors` says that an invariant fails if an action throws.
+   */
+  checkOutside(
+    states: readonly ModelState[],
+    conditions: readonly unknown[],
+    forbidsErrors: () => boolean,
+  ): void {
     this.#recheckEffects();
     const reads = this.#reads;
     for (const { machine } of states.flatMap(({ children = [] }) => children))
@@ -266,6 +273,13 @@ export class AuditedModel implements Model {
     for (const name of effects.doubts.keys())
       if (!effects.stepNames.has(name)) this.assumptions.add(`${name} causes no error`);
     if (reads.mentions('_parent') || effects.mentions('_parent')) this.assumptions.add(hasParent);
+    // A proof that nothing throws must not assume it.
+    const assumed = [...this.assumptions].findLast((it) => it !== hasParent);
+    if (assumed !== undefined && forbidsErrors())
+      this.proofGaps.add(
+        `an invariant forbids errors, but the search cannot prove that ${assumed}; ` +
+          `list any payload that it reads in \`events\`, or ${provideRemedy}`,
+      );
     for (const logic of logics) effects.add(Object(logic).config);
     reads.addMembersOf(held);
     for (const { config } of this.#machines) reads.add(config.context);

@@ -75,7 +75,7 @@ function statusOf(machine: AnyStateMachine): string {
 
 describe.each([false, true])('with children: %s', (children) => {
   const check = (machine: AnyStateMachine) =>
-    checkChart(machine, { canReach, invariants: { Runs }, children, onWarning() {} });
+    checkChart(machine, { canReach, children, onWarning() {} });
   function expectError(machine: AnyStateMachine): void {
     const { isComplete, warnings } = check(machine);
     expect([isComplete, warnings.join()]).toEqual([false, expect.stringContaining('may throw')]);
@@ -285,6 +285,9 @@ describe.each([false, true])('with children: %s', (children) => {
     { exit: () => localStorage.clear() },
   ])('a run on guessed data needs an assumption: %#', (open) => {
     expect(check(chart(open))).toMatchObject({ ok: true, assumptions: expect.any(Array) });
+    expect(checkChart(chart(open), { invariants: { Runs }, children, onWarning() {} }).ok).toBe(
+      false,
+    );
   });
 
   const refute = (open: object) =>
