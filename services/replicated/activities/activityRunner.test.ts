@@ -377,6 +377,7 @@ it('in a shortage of memory, preferred instances go first, and the others wait i
   const memoryGuard = {
     isBeyondReserve: true,
     preferred: () => ['m/1', 'm/5', 'm/gone'],
+    awaitsParent: () => false,
     admitAttempt: (_: object, address: string) => admitted.has(address),
   };
   const { set, running, reserve, clock } = lead({}, { memoryGuard });
@@ -389,6 +390,22 @@ it('in a shortage of memory, preferred instances go first, and the others wait i
   memoryGuard.isBeyondReserve = false;
   clock.advance(20);
   expect([running(), clock.timers]).toEqual([[5, 2, 1, 3, 4], 0]);
+});
+
+it('in a shortage of memory, others pass a child that waits for its parent', () => {
+  const held = new Set(['m/1', 'm/2']);
+  const memoryGuard = {
+    isBeyondReserve: true,
+    preferred: () => ['m/1'],
+    awaitsParent: (address: string) => held.has(address),
+    admitAttempt: () => true,
+  };
+  const { set, running, clock } = lead({}, { memoryGuard });
+  for (const number of [1, 2, 3]) set(number);
+  expect(running()).toEqual([3]);
+  held.clear();
+  clock.advance(20);
+  expect(running()).toEqual([3, 1, 2]);
 });
 
 it('a claim in the step starts its activity at once, even while another claim is in flight', () => {

@@ -10,6 +10,7 @@ import type { FairQueue } from './fairQueue.js';
 export interface FinisherGuard {
   readonly isBeyondReserve: boolean;
   preferred(lane: object): Iterable<string>;
+  awaitsParent(address: string, store: InstanceStore): boolean;
   admitAttempt(lane: object, address: string, activity: Activity): boolean;
 }
 
@@ -25,6 +26,8 @@ interface ThrottleHost<Task> {
 
 export class MemoryThrottle<Task extends { readonly number: number }> {
   readonly #host: ThrottleHost<Task>;
+  /** The tasks that wait for the parents of their instances. Others pass them until the retry. */
+  readonly #passed = new Set<Task>();
   #isRetryScheduled = false;
 
   constructor(host: ThrottleHost<Task>) {
@@ -45,6 +48,7 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
     this.#retryLater();
     const preferred = new Set(guard.preferred(waiting));
     for (const address of preferred) {
+      if (guard.awaitsParent(address, store)) continue;
       for (const activity of store.get(address)?.activities ?? []) {
         const task = this.#host.tasks.get(activity.number);
         if (task && waiting.isReady(task) && guard.admitAttempt(waiting, address, activity))
@@ -52,10 +56,15 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
       }
     }
     for (const task of waiting.values()) {
+      if (this.#passed.has(task)) continue;
       const pending = findPendingActivity(store, task.number);
       if (pending !== undefined) {
         const { address } = pending.instance;
         if (preferred.has(address)) continue;
+        if (guard.awaitsParent(address, store)) {
+          this.#passed.add(task);
+          continue;
+        }
         if (!guard.admitAttempt(waiting, address, pending.activity)) return;
       }
       yield task;
@@ -68,6 +77,7 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
     this.#isRetryScheduled = true;
     scheduleRetry(this.#host.clock, 'request', () => {
       this.#isRetryScheduled = false;
+      this.#passed.clear();
       this.#host.retry();
     });
   }

@@ -134,7 +134,6 @@ export class MemoryGuard {
   /** Whether an attempt may start beyond the reserve. */
   admitAttempt(lane: object, address: string, activity: Activity): boolean {
     const store = this.#host.getStore();
-    if (this.#awaitsParent(address, store)) return false;
     const request = this.#requestFor(lane, address, store);
     if (this.#loans!.admitAttempt(request, activity)) return true;
     this.#host.onWait(`the activity ${activity.source} of ${address}`);
@@ -158,7 +157,7 @@ export class MemoryGuard {
       this.#loans?.onSent(address, sentBytes);
       return true;
     }
-    if (reserveUsed > 1 && outputBytes > 0 && this.#awaitsParent(address, store)) return false;
+    if (reserveUsed > 1 && outputBytes > 0 && this.awaitsParent(address, store)) return false;
     const isNew = base.text === '';
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
@@ -185,7 +184,10 @@ export class MemoryGuard {
       if (this.#reserveUsed(store) < reserveUsed) return false;
     }
     // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
-    const request = this.#requestFor([machine, from, to].join(), address, store);
+    const request = {
+      ...this.#requestFor([machine, from, to].join(), address, store),
+      isMessage: !isFromClient && !isTimer,
+    };
     if (this.#loans!.admitStep(request, next, addsToBacklog ? sentBytes : 0)) return true;
     this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
     return false;
@@ -195,12 +197,32 @@ export class MemoryGuard {
    * Whether the output of a child instance would join a backlog. Loans cannot bound that, because
    * the removal of a child repays its loan while its output still waits.
    */
-  #awaitsParent(address: string, store: InstanceStore): boolean {
+  awaitsParent(address: string, store: InstanceStore): boolean {
     const parent = store.get(address)?.parent?.address;
-    if (parent === undefined || !this.#hasBacklog(store) || takesOutcomes(parent, store))
+    if (
+      parent === undefined ||
+      !this.#hasBacklog(store) ||
+      this.#takesOutput(parent, address, store)
+    )
       return false;
     this.#host.onWait(`the child ${address}, whose parent ${parent} takes no outputs`);
     return true;
+  }
+
+  #takesOutput(parent: string, child: string, store: InstanceStore): boolean {
+    if (store.isServed(parent)) {
+      const { failure, pause } = store.get(parent) ?? {};
+      return failure === undefined && pause === undefined;
+    }
+    const [{ outbox, serves }, shard] = [store, shardOfAddress(parent)];
+    if (!outbox.isFullFor(shard, 0)) return true;
+    const isExcessive =
+      bytesPerCharacter * outbox.outcomeLength > reserveFraction * this.#groupLimitBytes;
+    if (isExcessive && this.#loans?.isFirstFinisher(child) !== true) return false;
+    // Other messages may wait for the very memory that the end of a child frees.
+    return outbox
+      .batchFor(shard, serves)
+      .some(({ to, link }) => to !== parent && link?.kind !== 'outcome');
   }
 
   #hasBacklog({ backlogBytes }: InstanceStore): boolean {
@@ -263,19 +285,6 @@ function canComplete({ type, states }: AnyStateNode): boolean {
   return type === 'parallel'
     ? children.every(canComplete)
     : children.some((it) => it.type === 'final');
-}
-
-function takesOutcomes(parent: string, store: InstanceStore): boolean {
-  if (store.isServed(parent)) {
-    const { failure, pause } = store.get(parent) ?? {};
-    return failure === undefined && pause === undefined;
-  }
-  const [{ outbox, serves }, shard] = [store, shardOfAddress(parent)];
-  if (!outbox.isFullFor(shard, 0)) return true;
-  // Other messages may wait for the very memory that the end of a child frees.
-  return outbox
-    .batchFor(shard, serves)
-    .some(({ to, link }) => to !== parent && link?.kind !== 'outcome');
 }
 
 /** Returns the memory of an output as a message. A short one takes less than its instance frees. */

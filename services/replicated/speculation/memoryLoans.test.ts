@@ -4,6 +4,7 @@ import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { limits } from '../sandbox/limits.js';
 import { InstanceStore } from '../state/instanceStore.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { MemoryGuard } from './memoryGuard.js';
 import { MemoryLoans } from './memoryLoans.js';
@@ -211,8 +212,43 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
         const draft = { ...instanceOf('m/2'), state, text: JSON.stringify(state) };
         return admits('message', draft);
       };
-      const attempts = guard.admitAttempt({}, 'm/2', child.activities[0]!);
+      const attempts = !guard.awaitsParent(child.address, store);
       expect([attempts, ends(10), ends(1_000)]).toEqual([isAdmitted, true, isAdmitted]);
+    },
+  );
+
+  const keys = Array.from({ length: 2_000 }, (_, n) => `m/${n + 3}`);
+  const neighbour = keys.find((it) => shardOfAddress(it) === shardOfAddress('m/1'))!;
+
+  it('bounds the outputs that wait behind other messages, except for a first finisher', () => {
+    const { guard, store, admits } = startGuard(150_000, 65_537);
+    store.change({ ...instanceOf('m/2'), parent: { address: 'm/1', id: 'a' } });
+    vi.spyOn(store, 'isServed').mockReturnValue(false);
+    const other = { from: 'm/3', to: neighbour, event: 'x'.repeat(300_000) };
+    store.outbox.add(other, 0);
+    expect(guard.awaitsParent('m/2', store)).toBe(false);
+    store.outbox.add({ ...other, to: 'm/1', link: { kind: 'outcome', id: 'b' } }, 0);
+    expect(guard.awaitsParent('m/2', store)).toBe(true);
+    expect(admits('message', instanceOf('m/2', 'b', 50_000))).toBe(true);
+    expect(guard.awaitsParent('m/2', store)).toBe(false);
+  });
+
+  it.each([true, false])(
+    'lets messages into the shard of a finisher with children: %s',
+    (hasChild) => {
+      const { store, admits } = startGuard(150_000);
+      const parent = instanceOf('m/1');
+      const actors = hasChild ? [{ number: 1, link: { address: 'm/c', id: 'a' } }] : [];
+      store.change({ ...parent, text: JSON.stringify({ ...JSON.parse(parent.text), actors }) });
+      store.change(instanceOf(neighbour));
+      const grows = (address: string, cause = 'message') =>
+        admits(cause, instanceOf(address, 'b', 50_000));
+      expect([grows('m/1'), grows('m/2'), grows(neighbour, 'client')]).toEqual([
+        true,
+        false,
+        false,
+      ]);
+      expect(grows(neighbour)).toBe(hasChild);
     },
   );
 

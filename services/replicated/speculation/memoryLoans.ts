@@ -8,15 +8,20 @@
  *
  * Instances in a loop could share out an account before any of them ends. So only a few of them
  * (finishers) get its second half, and the first of those goes on even if nothing is left.
+ * If it awaits child instances, the messages for its shard go on too, since the outputs queue
+ * behind them (priority inheritance).
  *
  * The progress of an attempt takes no loan of its own: it would wait for a finisher, which may need
  * the slot of that attempt. It counts as part of the outcome, and a few attempts report at once.
  */
+import { linkedActorsOf } from '../messages/links.js';
+import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { type Activity, liveActivitiesOf } from '../state/instance.js';
 import { bytesOf, type SizedInstance } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 
 /** Further kinds of work share one account. */
 const accountsMax = 64;
@@ -63,6 +68,8 @@ export interface LoanRequest {
   readonly store: InstanceStore;
   /** The memory that the group may still take. */
   readonly freeBytes: number;
+  /** Whether a message causes the step, so that later messages for its shard wait with it. */
+  readonly isMessage?: boolean;
 }
 
 export class MemoryLoans {
@@ -133,6 +140,12 @@ export class MemoryLoans {
       for (const { address, role } of finishers) if (role === 'finisher') yield address;
   }
 
+  /** Whether other work may wait for the end of this instance. */
+  isFirstFinisher(address: string): boolean {
+    const [first] = this.#loans.get(address)?.account.finishers ?? [];
+    return first?.address === address;
+  }
+
   /** Counts the messages of an activity's outcome or progress. */
   onSent(address: string, bytes: number): void {
     const loan = this.#loans.get(address);
@@ -157,7 +170,8 @@ export class MemoryLoans {
     this.#loans.delete(address);
   }
 
-  #grant(loan: Loan, { work, store, freeBytes }: LoanRequest, bytes: number): boolean {
+  #grant(loan: Loan, request: LoanRequest, bytes: number): boolean {
+    const { work, store, freeBytes } = request;
     if (loan.owedBytes >= loanBytesMax || limits.finishersMax < 1) return false;
     const hasRoom = ({ owedBytes }: Account): boolean => owedBytes + bytes < freeBytes;
     if (loan.role !== 'borrower') {
@@ -172,7 +186,7 @@ export class MemoryLoans {
       // The step that gave the first one its place may never have been committed.
       if (first !== undefined) this.settle(first.address, store);
       const hasPlace = hasRoom(account) && account.activeFinisherCount < limits.finishersMax;
-      if (!hasPlace && account.finishers.size > 0) return false;
+      if (!hasPlace && account.finishers.size > 0 && !mayBlock(request, first!)) return false;
     }
     setRole(loan, 'borrower');
     loan.account = account;
@@ -227,6 +241,14 @@ export class MemoryLoans {
       });
     return accounts.get(key)!;
   }
+}
+
+/** Whether the outputs that a finisher awaits may queue behind the cause of a step. */
+function mayBlock({ isMessage, address, store }: LoanRequest, finisher: Loan): boolean {
+  if (!isMessage || shardOfAddress(address) !== shardOfAddress(finisher.address)) return false;
+  const parent = store.get(finisher.address);
+  if (parent === undefined || parent.pause !== undefined || !isRunning(parent)) return false;
+  return linkedActorsOf(parseState(parent.text)).length > 0;
 }
 
 function setRole(loan: Loan, role: Loan['role']): void {

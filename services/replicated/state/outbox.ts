@@ -86,6 +86,8 @@ export class Outbox {
   #hash: number;
   /** The total length of the parked messages. */
   parkedLength: number;
+  /** The part of `length` that the outcomes of child instances take. */
+  outcomeLength: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -96,6 +98,7 @@ export class Outbox {
     this.#lengths = new Map(base && base.#lengths);
     this.#length = base?.length ?? 0;
     this.parkedLength = base?.parkedLength ?? 0;
+    this.outcomeLength = base?.outcomeLength ?? 0;
     this.#hash = base?.hash ?? 0;
   }
 
@@ -120,6 +123,7 @@ export class Outbox {
     const length = sign * lengthOf(message);
     this.#hash = (this.#hash + sign * digestOf(message.to, message.event).low) | 0;
     this.#length += length;
+    if (message.link?.kind === 'outcome') this.outcomeLength += length;
     const total = (this.#lengths.get(to) ?? 0) + length;
     if (total === 0) this.#lengths.delete(to);
     else this.#lengths.set(to, total);
@@ -161,6 +165,11 @@ export class Outbox {
     if (this.#base === undefined) this.#parked.delete(address);
     else this.#parked.set(address, []);
     return bounces.map(({ isParked: _isParked, number: _number, ...bounce }) => bounce);
+  }
+
+  /** Returns the parked messages of an instance, oldest first. */
+  parkedOf(address: string): readonly Message[] {
+    return this.#parkedFor(address);
   }
 
   #parkedFor(address: string): NumberedMessage[] {
