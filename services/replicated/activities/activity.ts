@@ -4,7 +4,7 @@
  */
 import { type AnyActorRef, type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/random.js';
-import { localProgress, withoutProgress } from './progress.js';
+import { localProgress, withoutProgress, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
 export interface ActivityCall<I = unknown> {
@@ -31,7 +31,10 @@ export interface ActivityCall<I = unknown> {
   readonly attempt: number;
 }
 
-/** The whole argument of an activity's function. `C` is the type of its checkpoint. */
+/**
+ * The whole argument of an activity's function. `C` is the type of its checkpoint. These three
+ * fields are not enumerable, so `{ ...call }` lacks them.
+ */
 export interface ProgressCall<I = unknown, C = any> extends ActivityCall<I> {
   /** The last checkpoint that an earlier attempt of this invocation has saved. */
   readonly checkpoint: C | undefined;
@@ -149,7 +152,7 @@ export function activity<O, I = unknown, C = any>(
   ): PromiseLike<O> => {
     prefix ??= randomPrefix();
     const id = `${prefix}-${self.sessionId}`;
-    return work({ input, signal, token: 0, id, attempt: 1, checkpoint: undefined, ...progress });
+    return work(withProgress({ input, signal, token: 0, id, attempt: 1 }, progress));
   };
   const logic = fromPromise<O, I>((args) => run(args, localProgress(args.self, args.signal)));
   // `checkChart` reads `config`, and proves nothing about logic that passes `self` on.

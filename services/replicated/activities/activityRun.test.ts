@@ -292,9 +292,11 @@ it('a stray rejection is logged if a side effect has caused it, and is otherwise
   });
   const log = vi.fn();
   for (const each of [log, () => {}]) logStrayRejections(each);
-  const reject = () => on.mock.calls[0]![1](new Error('stray'));
+  const reject = () => on.mock.calls[1]![1](new Error('stray'));
   runDetached(reject, 'the owner');
   runDetached(() => runDetached(reject), 'an outer owner');
   expect(reject).toThrow('stray');
   expect(log.mock.calls).toEqual([[expect.stringContaining('the owner did not await')]]);
+  for (const owner of [undefined, 'the owner']) runDetached(on.mock.calls[0]![1], owner);
+  expect(log.mock.calls.slice(1)).toEqual([[expect.stringContaining('the owner threw')]]);
 });

@@ -30,7 +30,7 @@ import {
 } from './activity.js';
 import { type InvokedActivity, idempotencyKeyOf } from './activityClaims.js';
 import { runDetached } from './nodeActivityScope.js';
-import { endedError, type Progress, progressFunctions } from './progress.js';
+import { endedError, type Progress, progressFunctions, withProgress } from './progress.js';
 import { runLogic } from './runLogic.js';
 import { storablePartsOf } from './storableParts.js';
 import type {
@@ -221,7 +221,7 @@ export class ActivityRun {
       this.#abortController === controller &&
       runDetached(() => this.#report(() => this.#packReport(kind, value)));
     const relay = (delivery: Delivery) => report('delivery', delivery);
-    const { sendBack, saveCheckpoint } = progressFunctions((read) => {
+    const progress = progressFunctions((read) => {
       const queued =
         this.#abortController === controller &&
         runDetached(() => this.#report(() => this.#packProgress(read())));
@@ -229,7 +229,7 @@ export class ActivityRun {
         ? queued.stored!
         : Promise.reject(this.#stopReason ?? endedError(controller.signal));
     });
-    const callFields: Omit<ProgressCall, 'signal'> = {
+    const callFields: Omit<ActivityCall, 'signal'> = {
       // Pass a copy, so that the activity cannot mutate the input in the replicated state.
       input:
         activity.input === undefined
@@ -238,10 +238,9 @@ export class ActivityRun {
       token: this.token,
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
-      checkpoint: checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors),
-      sendBack,
-      saveCheckpoint,
     };
+    const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors);
+    withProgress(callFields, progress, saved);
     // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
     const call = withLazyFields<ProgressCall>(callFields, ['signal'], () => controller.signal);
     const [pending, logic] = [this.#pending, this.#logic];

@@ -27,12 +27,17 @@ export function runDetached<T>(run: () => T, owner?: string): T {
 
 /**
  * Logs the unhandled rejections of activities and actions, which then do not end the process. Any
- * other one is treated as before. Only the first call in a process has an effect.
+ * other one is treated as before. Also names the activity or action that an uncaught exception
+ * comes from. Only the first call in a process has an effect.
  */
 export function logStrayRejections(log: (line: string) => void): void {
   if (globals[ownersKey] !== undefined) return;
   setRejectionLog(log);
   const owners = (globals[ownersKey] = new hooks!.AsyncLocalStorage<string>());
+  process.on('uncaughtExceptionMonitor', () => {
+    const owner = owners.getStore();
+    if (owner !== undefined) log(`${owner} threw in a callback, and nothing caught the error`);
+  });
   // Node calls this listener in the context of the rejected promise.
   process.on('unhandledRejection', (reason) => {
     const owner = owners.getStore();

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createActor, waitFor } from 'xstate';
+import { createActor, createMachine, waitFor } from 'xstate';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import { replicate } from '../replicate.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { type JobCall, Jobs } from '../testSupport/jobs.fixture.js';
 import { type ActivityCall, type ActivityWork, activity } from './activity.js';
@@ -193,4 +194,15 @@ it('a function without progress can be called without it', async () => {
   const call: ActivityCall<number> = { input: 1, signal, token: 0, id: '', attempt: 1 };
   activity(work, { concurrency: { key: (input) => input.toFixed(), limit: 1 } });
   expect(await work(call)).toBe(1);
+});
+
+it('the argument without its signal can be cloned, in a cluster and outside', async () => {
+  const keys: string[] = [];
+  const src = activity(async ({ signal: _, ...job }) =>
+    keys.push(Object.keys(structuredClone(job)).join()),
+  );
+  const m = createMachine({ invoke: { src, onError: {} } });
+  createActor(m).start();
+  await (await new Jobs().serve(replicate({ m }))).start('k');
+  expect(keys).toEqual(['input,token,id,attempt', 'input,token,id,attempt']);
 });

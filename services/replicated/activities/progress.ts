@@ -26,6 +26,19 @@ export const withoutProgress: ProgressFunctions = {
   saveCheckpoint: () => Promise.resolve(),
 };
 
+/** The fields are not enumerable, because activities clone, post or store their argument's rest. */
+export function withProgress<T extends object, C>(
+  call: T,
+  { sendBack, saveCheckpoint }: ProgressFunctions,
+  checkpoint?: C,
+): T & ProgressFunctions & { readonly checkpoint: C | undefined } {
+  const hide = (name: string, value: unknown): T =>
+    Object.defineProperty(call, name, { value, writable: true, configurable: true });
+  hide('checkpoint', checkpoint);
+  hide('sendBack', sendBack);
+  return hide('saveCheckpoint', saveCheckpoint) as never;
+}
+
 /** Returns the functions of a call. `read` returns their arguments, or throws for wrong ones. */
 export function progressFunctions(
   report: (read: () => Progress) => Promise<void>,

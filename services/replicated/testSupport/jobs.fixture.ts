@@ -25,7 +25,9 @@ export class Jobs {
   machine(options: ActivityOptions<any> = {}, src = 'work') {
     const work = activity(
       (call) =>
-        new Promise((resolve, reject) => void this.calls.push({ ...call, resolve, reject })),
+        new Promise(
+          (resolve, reject) => void this.calls.push(Object.assign(call, { resolve, reject })),
+        ),
       options,
     );
     const append = assign(({ context, event }: any) => ({
