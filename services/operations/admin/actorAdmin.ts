@@ -247,6 +247,8 @@ export interface InstanceDump {
   readonly rules: number;
   /** @internal The structure of the charts that the instances follow. */
   readonly charts?: unknown;
+  /** @internal By address, the types and versions of the events that wait for failed instances. */
+  readonly parked?: Readonly<Record<string, unknown>>;
   /** @internal On the last page of a group: what a migration may add to its memory. */
   readonly room?: { readonly bytes: number; readonly heapBytes: number };
   readonly lastNumber: number;

@@ -1,4 +1,5 @@
 /** Serves an operator's queries in one group: charts, descriptions, histories and messages. */
+
 import type {
   ActivityDescription,
   ActivityWait,
@@ -22,6 +23,7 @@ import { type PackedActor, packError, unpackError } from '../packing/packedState
 import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
 import { instanceLine } from '../state/instancesSnapshot.js';
 import { type Message, sentAtMs } from '../state/outbox.js';
+import { parkedEventsOf } from '../upgrades/droppedConversions.js';
 import type { Diagnostics } from './diagnostics.js';
 import { parseHistory } from './historyRecorder.js';
 
@@ -85,11 +87,17 @@ export function inspect(
 
 function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: number): InstanceDump {
   const lines: string[] = [];
+  const parked: Record<string, unknown> = {};
   let page: number | undefined = firstPage;
   for (let length = 0; page !== undefined && length < dumpLengthMax; ) {
     const { instances, next } = store.table.pagesFrom(page, 1);
-    for (const instance of instances)
+    for (const instance of instances) {
       length += lines[lines.push(instanceLine(instance)) - 1]!.length;
+      const events = parkedEventsOf(store, instance.address);
+      if (events.length === 0) continue;
+      parked[instance.address] = events;
+      length += JSON.stringify(events).length;
+    }
     page = next;
   }
   const { release, upgradedFrom, rules, lastNumber } = store;
@@ -104,6 +112,7 @@ function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: num
     lastNumber,
     atMs,
     ...(room && { room }),
+    ...(Object.keys(parked).length > 0 && { parked }),
     ...charts,
     ...cursor,
   };

@@ -38,6 +38,8 @@ interface EventSource {
   readonly onAdmitted?: (() => void) | undefined;
   /** Fails the instance instead of running the step. `retry` then delivers the event. */
   readonly error?: Error | undefined;
+  /** Called with the reason if the step must wait. */
+  readonly onWait?: ((shortage: string) => void) | undefined;
   /** Returns true if it has dealt with the step's error, so that the instance does not fail. */
   readonly recover?: (thrown: unknown) => boolean;
 }
@@ -143,7 +145,10 @@ export class InstanceSteps {
     } catch (thrown) {
       if (thrown instanceof CannotApply) throw thrown;
       if (thrown instanceof StepTimeout) this.chargeTimeout();
-      if (this.mustWait(thrown)) return false;
+      if (this.mustWait(thrown)) {
+        source.onWait?.(asError(thrown).message);
+        return false;
+      }
       onAdmitted?.();
       if (source.recover?.(thrown) === true) return true;
       const error = asError(thrown);

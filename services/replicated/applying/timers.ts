@@ -4,6 +4,7 @@ import { removeTimer } from '../evaluation/instanceDraft.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { Instance, Timer } from '../state/instance.js';
+import { level7MissingPattern } from '../state/instanceCommand.js';
 import { madeBy } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { Upgrader } from '../upgrades/upgrader.js';
@@ -64,8 +65,10 @@ export class Timers {
       const instance = store.get(address);
       // An earlier timer may have cancelled this one or removed the instance.
       const timer = instance?.timers.find((other) => other.number === number);
-      if (timer !== undefined && !this.#fire(instance!, timer))
-        throw new Backpressure(outboxFullReason);
+      let shortage = '';
+      if (timer === undefined || this.#fire(instance!, timer, (it) => (shortage = it))) continue;
+      // For every other shortage, the entries of earlier releases must replay with their text.
+      throw new Backpressure(level7MissingPattern.test(shortage) ? shortage : outboxFullReason);
     }
   }
 
@@ -85,7 +88,7 @@ export class Timers {
   }
 
   /** Fires a timer. Under backpressure, holds the instance's timers back and returns false. */
-  #fire(instance: Instance, timer: Timer): boolean {
+  #fire(instance: Instance, timer: Timer, onWait?: (shortage: string) => void): boolean {
     const { context, steps, writer } = this.parts;
     if (timer.event === undefined) {
       this.expire(instance);
@@ -94,7 +97,7 @@ export class Timers {
     const delivery = madeBy(timer.from, { event: timer.event, to: timer.to });
     const timers = removeTimer(instance.timers, timer);
     invariant(timers.length < instance.timers.length, 'TimerFiresOnce');
-    const source = { number: timer.number, cause: 'timer' } as const;
+    const source = { number: timer.number, cause: 'timer', onWait } as const;
     // A timer may fire on the way to another step, whose cause it does not share.
     const { trace, isFromClient } = context;
     steps.setCause(undefined);

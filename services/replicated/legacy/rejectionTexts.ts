@@ -7,6 +7,7 @@ import type { RejectionReason } from '../../../actors/raftError.js';
 import {
   earlierReleaseReason,
   invalidStartReason,
+  level7MissingPattern,
   noCodeReason,
 } from '../state/instanceCommand.js';
 
@@ -36,7 +37,7 @@ const specialCases = {
   /** The group is below feature level 7, and the call has `create: false`. */
   noCreateOption: new RegExp(`^${invalidStartReason}$`, 'u'),
   /** The group is below feature level 7, and the step needs that. */
-  noLevel7: /^.{1,40} needs feature level 7 \(.*; try again later$/u,
+  noLevel7: level7MissingPattern,
   /** The server runs 0.5.0. */
   noErasure: /^invalid system command: \{"duty":"(?:erase|purge)"/u,
   /** 0.2.0 has mistaken a list query for the query of one instance. */

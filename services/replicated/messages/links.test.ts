@@ -309,6 +309,23 @@ describe('a deploy', () => {
     expect(deployment.leader.versions?.notReady).toMatch('keep input');
   });
 
+  it('must convert an output that waits for a failed parent', async () => {
+    const { run, deployment, parentWith, child, broken } = await start();
+    const machines = { parent: parentWith({}), child };
+    const migratePayloads: object = { parent: { actors: { job: { output: String } } } };
+    const unfitFor = async (next: Parameters<typeof findUnfitInstances>[0]) =>
+      (await deployment.settle(findUnfitInstances(next, actorAdmin(deployment.connection)))).unfit;
+    broken.add('parent');
+    await run('p go', 'c finish');
+    const converting = replicate(machines, { version: 2, migratePayloads });
+    await deployment.deploy(converting);
+    expect(await unfitFor(converting)).toEqual([]);
+    const next = replicate(machines, { version: 3 });
+    expect(await unfitFor(next)).toMatchObject([{ key: 'p' }]);
+    await deployment.deploy(next);
+    expect(deployment.leader.versions?.notReady).toMatch('keep actors.job.output');
+  });
+
   it('is refused if an activity replaces a running child', async () => {
     const { run, deployment, parentWith, child } = await start();
     await run('p go');
@@ -343,6 +360,13 @@ it('a group at an earlier level neither sends nor takes such messages', async ()
     });
   const log = new InstancesLog(createMachine({})).adoptNewestRules();
   expect(() => log.apply({ duty: 'deliverExtended', messages: [] })).toThrow('earlier release');
+});
+
+it('a call behind a timer that waits for the level is told so', async () => {
+  const states = { a: { after: { 1: 'b' } }, b: { invoke: { src: instance('child') } } };
+  const { run } = await start({ src: createMachine({ initial: 'a', states }) }, 6);
+  await run('p go');
+  await expect(run('p leave')).rejects.toThrow('needs feature level 7');
 });
 
 it('wrong arguments, and use outside a cluster, get a clear message', async () => {

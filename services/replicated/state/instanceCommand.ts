@@ -136,6 +136,8 @@ export const level4MissingReason =
 /** The error text for a `start` that is not valid, as `false` is below feature level 7. */
 export const invalidStartReason = 'start must be an object';
 
+export const level7MissingPattern = /^.{1,40} needs feature level 7 \(.*; try again later$/u;
+
 export function level7MissingMessage(feature: string): string {
   const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
   return `${feature} needs feature level 7 (${remedy}); try again later`;

@@ -12,6 +12,7 @@ import { type MachineRelease, type Migrations, storedNameOf } from '../machineVe
 import type { Packed } from '../packing/pack.js';
 import { Rejection } from '../rejection.js';
 import { type Instance, parseAddress } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
 import type { StoredChart, StoredCharts } from '../state/storedCharts.js';
 import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
@@ -91,11 +92,34 @@ export class ConversionCheck {
   }
 }
 
+/** What selects the conversion of a message, without its payload. */
+export interface ParkedEvent {
+  readonly event: Packed;
+  readonly from: number;
+}
+
+/** Returns the events of earlier versions that wait for a failed instance. */
+export function parkedEventsOf(
+  { outbox, release }: InstanceStore,
+  address: string,
+): readonly ParkedEvent[] {
+  return outbox.parkedOf(address).flatMap(({ event: json, release: from = release, isBounce }) => {
+    if (from >= release) return [];
+    const { type, machine, event } = JSON.parse(json) as Record<
+      'type' | 'machine' | 'event',
+      Packed
+    >;
+    const returned = isBounce && { machine, event: { type: String(typeOfPacked(event)) } };
+    return { event: { type, ...returned }, from };
+  });
+}
+
 /** Throws if `release` lacks a function for a payload that an instance holds or awaits. */
 export function assertKeepsConversions(
   instance: Omit<Instance, 'digest'>,
   charts: StoredCharts | undefined,
   release: MachineRelease,
+  parked: readonly ParkedEvent[] = [],
 ): void {
   const { address, pause, failure, timers, release: own } = instance;
   const check = new ConversionCheck(charts, release, address);
@@ -103,6 +127,7 @@ export function assertKeepsConversions(
     check.event(JSON.parse(message.event), message.release ?? own);
   for (const { event, from = own } of failure ? [failure, ...failure.timers] : timers)
     check.event(event, from);
+  for (const { event, from } of parked) check.event(event, from);
   const start = failure?.onRetry;
   if (typeof start === 'object')
     new ConversionCheck(charts, release, start.to).startInput(start.release ?? own);

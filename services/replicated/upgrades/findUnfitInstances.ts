@@ -20,7 +20,12 @@ import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSn
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions, conversionsOf } from './droppedConversions.js';
+import {
+  assertKeepsConversions,
+  conversionsOf,
+  type ParkedEvent,
+  parkedEventsOf,
+} from './droppedConversions.js';
 import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 import { isLeftBehind, reasonOf } from './upgrader.js';
@@ -63,8 +68,12 @@ export async function findUnfitInstances(
   const check = new FitCheck(definitionOf(machines).releases);
   if (!('dump' in source)) {
     const { stores, createdMs } = await readBackup(source);
-    for (const store of stores)
-      check.add({ ...store.counters, atMs: createdMs }, store.table.instances());
+    for (const store of stores) {
+      const parked = Object.fromEntries(
+        [...store.failed].map((it) => [it, parkedEventsOf(store, it)]),
+      );
+      check.add({ ...store.counters, atMs: createdMs, parked }, store.table.instances());
+    }
     return check.report();
   }
   let cursor: string | undefined;
@@ -202,7 +211,8 @@ class FitCheck {
       finalKeptMs,
     };
     try {
-      assertKeepsConversions(instance, group.charts, release);
+      const parked = group.parked?.[instance.address] as readonly ParkedEvent[] | undefined;
+      assertKeepsConversions(instance, group.charts, release, parked);
       const adapted = withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
         upgradeDraft({ previous, release }, instance, options),
       );

@@ -28,7 +28,7 @@ import {
   upgradeEvent,
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions } from './droppedConversions.js';
+import { assertKeepsConversions, parkedEventsOf } from './droppedConversions.js';
 import { sliceMsMax } from './fitCheck.js';
 import { addGrowth, growthOf, noGrowth } from './migrationGrowth.js';
 import {
@@ -293,7 +293,13 @@ export class Upgrader {
   /** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
   protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
     if (isLeftBehind(instance, release)) return undefined;
-    assertKeepsConversions(instance, this.host.getStore().charts, release);
+    const store = this.host.getStore();
+    assertKeepsConversions(
+      instance,
+      store.charts,
+      release,
+      parkedEventsOf(store, instance.address),
+    );
     const previous = this.#previousReleaseOf(instance);
     return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
   }
