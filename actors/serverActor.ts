@@ -484,7 +484,9 @@ export class ServerActor {
     const { transfer, noOpIndex } = this.#context!.leadership!;
     if (transfer !== undefined) return `server ${this.id} is handing over to ${transfer.to}`;
     if (this.#mailbox.has('TransferLeadership')) return `server ${this.id} is handing over`;
-    const event = { type: 'TransferLeadership', to, atMs: this.#time.clock.monotonicMs() } as const;
+    const atMs = this.#time.clock.monotonicMs();
+    const target = to ?? this.lagThrottle.betterSuccessor(this.#context!, atMs);
+    const event = { type: 'TransferLeadership', to: target, atMs } as const;
     // During a step the event is only queued, so its guard gives the result in advance.
     if (this.commitIndex >= noOpIndex && mayTransfer(this.#context!, event)) {
       this.#mailbox.postFirst(event);

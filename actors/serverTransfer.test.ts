@@ -1,5 +1,5 @@
 /** Tests the promises of `transferLeadership` and `takeSnapshot`. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { WatchedStore } from '../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
 import { fromReducer } from './applying/fromReducer.js';
@@ -22,6 +22,8 @@ async function startCluster(ids: readonly string[]) {
   const servers = Object.fromEntries(ids.map((id) => [id, id]));
   const stores = new Map<string, WatchedStore>();
   const started: Counter[] = [];
+  /** The servers that report a minute of unapplied entries. */
+  const replaying = new Set<string>();
   /** Advances the clock until the promise settles, for at most 10 s. */
   const wait = async <T>(promise: Promise<T>): Promise<T> => {
     const settled: true[] = [];
@@ -39,8 +41,15 @@ async function startCluster(ids: readonly string[]) {
     const bootstrapOptions = { id, cluster: 'proof', servers, store };
     await wait(bootstrapServer(bootstrapOptions));
     const transport = network.transport(id);
+    const send = transport.send.bind(transport);
+    transport.send = (to, group, message) => {
+      const lags = replaying.has(id) && message.type === 'AppendEntriesResponse' && message.success;
+      send(to, group, lags ? { ...message, conflictTerm: 60_000 } : message);
+    };
     const server = createServer({ ...bootstrapOptions, stateMachine: counter, transport, clock });
     await wait(server.start());
+    // A failed server sets the process's exit code unless it is stopped.
+    onTestFinished(() => void server.stop());
     started.push(server);
   }
   const leader = async (): Promise<Counter> => {
@@ -54,12 +63,25 @@ async function startCluster(ids: readonly string[]) {
   const first = await leader();
   await wait(first.execute(1));
   const others = started.filter((server) => server !== first);
-  return { clock, network, stores, wait, first, others };
+  return { clock, network, stores, wait, first, others, replaying };
 }
 
 const threeIds = ['a', 'b', 'c'];
 
 describe('transferLeadership', () => {
+  it.each([
+    [[0], 1],
+    [[1], 0],
+    [[0, 1], 0],
+  ])('while the followers %j replay their logs, chooses follower %i', async (indexes, chosen) => {
+    const { clock, wait, first, others, replaying } = await startCluster(threeIds);
+    for (const index of indexes) replaying.add(others[index]!.id);
+    clock.advance(200);
+    await wait(first.transferLeadership());
+    clock.advance(50);
+    expect(others[chosen]!.status().role).toBe('leader');
+  });
+
   it('makes the requested server leader', async () => {
     const { clock, wait, first, others } = await startCluster(threeIds);
     const [next] = others;

@@ -13,6 +13,7 @@ import type { ServerContext, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { AppendEntriesResponse, Message } from '../../machines/messages.js';
 import { isQuorum } from '../../machines/quorum.js';
+import { transferTarget } from '../../machines/rules/transfer.js';
 
 /** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
 const lagMsMax = 200;
@@ -25,6 +26,8 @@ const burstMs = 20;
 const creditMsMax = 3_000;
 /** Limits the wait after one long entry, in ms of work. */
 const debtMsMax = 200;
+/** A follower that lacks this many committed entries may not get them within a transfer. */
+const missingEntriesMax = 1_000;
 
 /** Completes a response that a follower is about to send while its applier has entries left. */
 export function addApplyLag(
@@ -61,6 +64,17 @@ export class ApplyLagThrottle {
   /** The log time that a follower has yet to apply, in ms, as it last told this leader. */
   lagMsOf(id: ServerId): number {
     return this.#reports.get(id)?.conflictTerm ?? 0;
+  }
+
+  /** Returns a voter that keeps up, if the statechart would hand over to one that does not. */
+  betterSuccessor(context: ServerContext, atMs: number): ServerId | undefined {
+    const event = { type: 'TransferLeadership', to: undefined, atMs } as const;
+    const usual = transferTarget(context, event);
+    if (usual === undefined || this.lagMsOf(usual) < lagMsMax) return undefined;
+    return transferTarget(context, event, (id) => {
+      const missingCount = context.commitIndex - context.leadership!.progress[id]!.matchIndex;
+      return this.lagMsOf(id) < lagMsMax && missingCount < missingEntriesMax;
+    });
   }
 
   onStep(event: ServerEvent, { leadership, configuration }: ServerContext): void {

@@ -68,9 +68,10 @@ export function timeoutNowEffect(context: ServerContext, to: ServerId): Effect {
 }
 
 /** Returns the requested voter, or else the responsive voter with the highest `matchIndex`. */
-function transferTarget(
+export function transferTarget(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
+  isEligible: (server: ServerId) => boolean = () => true,
 ): ServerId | undefined {
   const isVoter = (server: ServerId) =>
     configuration.voters.some((voterSet) => voterSet.includes(server));
@@ -80,7 +81,7 @@ function transferTarget(
   const { progress } = leadership!;
   const responsive = others.filter((server) => {
     const silentMs = event.atMs - (progress[server]?.contactMs ?? Number.NEGATIVE_INFINITY);
-    return silentMs < settings.electionTimeoutMinMs;
+    return silentMs < settings.electionTimeoutMinMs && isEligible(server);
   });
   return responsive.reduce<ServerId | undefined>(
     (best, server) =>
