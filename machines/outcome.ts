@@ -36,3 +36,9 @@ export function isOverloadRefusal(response: {
 }): boolean {
   return response.type === 'notDone' && response.reason === overloadRefusal.reason;
 }
+
+/**
+ * How long before its caller's timeout a server gives up a command that it cannot run, in ms. The
+ * client does not retry it in that time: the retry could end as unknown, or follow later commands.
+ */
+export const rejectionLeadMs = (timeoutMs: number): number => Math.min(250, timeoutMs / 4);

@@ -4,6 +4,9 @@
  * Requests are sent in order. One that is rejected as `notDone` is retried in its original order,
  * unless the leader is overloaded (`../overload/admissionQueue.ts`).
  *
+ * While a known obstacle such as a full disk keeps a command here, it is rejected just before its
+ * caller's timeout. The caller then knows the cause, and that the command has had no effect.
+ *
  * If the leader is lost, an unanswered query or command of a session is retried too. Any other
  * command gets its outcome from this server's log (`forwardedCommands.ts`), or else ends as
  * `unknown`. Watches and membership reports need no leader, and are served locally.
@@ -13,7 +16,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
-import { isOverloadRefusal } from '../../machines/outcome.js';
+import { isOverloadRefusal, rejectionLeadMs } from '../../machines/outcome.js';
 import { RequestTimer } from '../observing/requestTimer.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
@@ -74,6 +77,9 @@ interface Route {
 
 /** How long the stream to a deposed leader stays open for its last responses, in ms. */
 const deposedLeaderGraceMs = 100;
+/** The assumed timeout for opening a session, in ms. Its client retries, and notes the cause. */
+const openSessionTimeoutMs = 500;
+const obstacleCheckMs = 20;
 
 export class Router {
   readonly timer: RequestTimer;
@@ -94,6 +100,7 @@ export class Router {
   #lastRejection: string | undefined;
   #cancelExpiryCheck: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
+  #cancelObstacleCheck: Cancel | undefined;
 
   constructor(options: RouterOptions) {
     this.#options = options;
@@ -159,6 +166,7 @@ export class Router {
     this.#isStopped = true;
     this.#cancelExpiryCheck?.();
     this.#cancelRetry?.();
+    this.#cancelObstacleCheck?.();
     this.#localHandler.stop();
     const route = this.#route;
     if (route !== undefined) {
@@ -194,6 +202,34 @@ export class Router {
       this.#isSending = false;
     }
     if (this.#isStopped) this.#rejectQueued();
+    else this.#scheduleObstacleCheck();
+  }
+
+  #scheduleObstacleCheck(): void {
+    if (this.#queue.length === 0) return;
+    this.#cancelObstacleCheck ??= this.#options.clock.schedule(obstacleCheckMs, () => {
+      this.#cancelObstacleCheck = undefined;
+      this.#rejectObstructed();
+      this.#scheduleObstacleCheck();
+    });
+  }
+
+  #rejectObstructed(): void {
+    const reason = this.obstacle();
+    if (reason === undefined) return;
+    const due = new Set(this.#queue.filter((request) => this.#isCallerDue(request)));
+    this.#queue = this.#queue.filter((request) => !due.has(request));
+    for (const { done } of due) done({ type: 'notDone', reason });
+  }
+
+  /** Whether a response must leave now to arrive within the caller's own timeout. */
+  #isCallerDue({ payload, deadlineMs }: RoutedRequest): boolean {
+    const timeoutMs = payload.kind === 'openSession' ? openSessionTimeoutMs : payload.timeoutMs;
+    if (timeoutMs === undefined) return false;
+    const waitedMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs - deadlineMs;
+    // This router's own timeout would end a retry in flight as unknown, too.
+    const limitMs = Math.min(timeoutMs, this.#timeoutMs);
+    return waitedMs >= limitMs - rejectionLeadMs(limitMs);
   }
 
   /**
@@ -294,6 +330,7 @@ export class Router {
     if (!isResultOmitted) this.#forwarded.forget(request.id);
     if (isResultOmitted) this.#completeLocally(response.index, request);
     else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
+    else if (this.#isCallerDue(request)) request.done(response);
     else this.#onRejected(route, request, response.reason);
     if (route.isDraining && route.inFlight.size === 0) this.#drainQueue();
   }

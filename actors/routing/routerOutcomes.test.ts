@@ -10,6 +10,7 @@ import {
   startRouter,
   timeoutMs,
 } from '../../properties/testSupport/harnesses/routerHarness.js';
+import { SessionClient } from '../client/sessionClient.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a command of a session that loses its response', () => {
@@ -53,6 +54,29 @@ describe('a command of a session that loses its response', () => {
 
   it('is not retried if the leader itself could not send the result', () => {
     expect(loseResponse({ type: 'unknown', reason: 'too long' }).outcomes).toEqual(['unknown']);
+  });
+});
+
+describe.each([1_000, 5_000, 12_000])('with full disks, a call of %i ms', (callMs) => {
+  it.each([
+    { leader: undefined, hasSession: true },
+    { leader: undefined, hasSession: false },
+    { leader: 'b', hasSession: true },
+    { leader: 'b', hasSession: false },
+  ])('ends as notDone, and names the cause: %j', ({ leader, hasSession }) => {
+    const { router, actor, clock, follow, atOnce } = startRouter();
+    const client = new SessionClient({ port: router, clock });
+    const reason = 'the disk is full';
+    follow('b');
+    atOnce.answer = done();
+    if (hasSession) client.submit('command', Uint8Array.of(1), callMs, () => {});
+    atOnce.answer = { type: 'notDone', reason };
+    if (leader === undefined) Object.assign(actor, { diskFullReason: reason });
+    follow(leader);
+    const outcomes: unknown[] = [];
+    client.submit('command', Uint8Array.of(2), callMs, (outcome) => outcomes.push(outcome));
+    clock.advance(callMs);
+    expect(outcomes).toMatchObject([{ type: 'notDone', reason: expect.stringContaining(reason) }]);
   });
 });
 

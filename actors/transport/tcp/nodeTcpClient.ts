@@ -113,6 +113,8 @@ export class TcpClient {
   readonly #silentSinceMs = new WeakMap<TcpForwardStream, number>();
   /** The streams that the client has left for their silence, and that are still silent. */
   readonly #suspectedStreams = new Set<TcpForwardStream>();
+  /** The number of pending commands of sessions on each stream. */
+  readonly #commandCounts = new WeakMap<TcpForwardStream, number>();
   readonly #switchIntervalMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
   #retryCount = 0;
@@ -241,16 +243,21 @@ export class TcpClient {
     if (wasIdle) this.#lastResponseMs = performance.now();
     if (request.kind !== 'watch' && !this.#silentSinceMs.has(stream))
       this.#silentSinceMs.set(stream, performance.now());
+    const [counts, isInSession] = [this.#commandCounts, request.sessionId !== 0];
+    if (isInSession) counts.set(stream, (counts.get(stream) ?? 0) + 1);
     stream.request(request, (response) => {
+      if (isInSession) counts.set(stream, counts.get(stream)! - 1);
       // Every connection has a limit on watches, and a switch would end the others.
       if (suggestsFailover(request, response) && !isTooManyWatches(response) && !stream.isEnded)
         this.#switchServer(stream);
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
       done(response);
-      // The watches of a silent server must move too.
+      // The watches of a silent server must move too. But a read does not show that writes work
+      // elsewhere, and closing would make the outcome of a waiting command unknown.
       if (this.#suspectedStreams.size > 0 && response.type === 'done')
-        for (const suspected of this.#suspectedStreams) suspected.close('the server is silent');
+        for (const suspected of this.#suspectedStreams)
+          if (isInSession || !counts.get(suspected)) suspected.close('the server is silent');
     });
     this.#silenceTimer ??= setTimeout(() => this.#checkSilence(), this.#silenceMs);
   }

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   eventually,
   openPair,
@@ -17,6 +17,33 @@ function sendCommand(client: TcpClientPort): ForwardAnswer[] {
 }
 
 describe('a client', () => {
+  it.each([
+    ['query', 'notDone'],
+    ['command', 'unknown'],
+  ])('whose %s succeeds elsewhere gets %s from a silent server', async (kind, outcome) => {
+    const pair = await pairOf();
+    await openPair(pair);
+    const held: Forwarded[] = [];
+    for (const id of ['a', 'b'] as const)
+      pair[id].clients$.subscribe((request) => {
+        if (request.kind !== 'members' && held.push(request) > 1)
+          request.answer({ type: 'done', index: 1, bytes: request.bytes });
+      });
+    const servers = [pair.ports.a, pair.ports.b].map((port) => `${loopback}:${port}`);
+    const client = tcpClientPort({ servers, cluster: 'contract' });
+    onTestFinished(() => new Promise<void>((resolve) => client.close(resolve)));
+    const query = sessionlessRequest('query', Uint8Array.of(1));
+    const command = { ...query, kind: 'command', sessionId: 7, sequence: 1 } as const;
+    const first = new Promise((resolve) => client.request(command, resolve));
+    await eventually(() => held.length === 1, 'a server holds the command');
+    const now = vi.spyOn(performance, 'now').mockReturnValue(Number.MAX_SAFE_INTEGER);
+    client.beforeRetry!();
+    now.mockRestore();
+    await new Promise((resolve) => client.request(kind === 'query' ? query : command, resolve));
+    held[0]!.answer({ type: 'notDone', reason: 'the disk is full' });
+    expect(await first).toMatchObject({ type: outcome });
+  });
+
   it('leaves a server that ends a command of a session as unknown', async () => {
     const pair = await pairOf();
     await openPair(pair);

@@ -4,7 +4,7 @@
  */
 
 import { minOf } from '../../arrays.js';
-import { isOverloadRefusal, overloadRefusal } from '../../outcome.js';
+import { isOverloadRefusal, overloadRefusal, rejectionLeadMs } from '../../outcome.js';
 import type {
   CallOutcome,
   ClientContext,
@@ -118,10 +118,14 @@ export function restBeforeRetry(
   const request = findInFlight(client, number)!;
   const { retryMinMs, retryMaxMs } = client.settings;
   const backoffMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(30, request.attempts - 1));
+  const isTooLate =
+    request.kind === 'command' &&
+    answer.type === 'notDone' &&
+    atMs + backoffMs > request.deadlineMs - rejectionLeadMs(request.timeoutMs);
   const requestInBackoff: ClientRequest = {
     ...request,
     state: 'resting',
-    dueMs: atMs + backoffMs,
+    dueMs: isTooLate ? request.deadlineMs : atMs + backoffMs,
     isUncertain: request.isUncertain || answer.type !== 'notDone',
     reason: 'reason' in answer ? answer.reason : request.reason,
   };

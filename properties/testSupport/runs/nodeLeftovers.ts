@@ -30,7 +30,7 @@ const ofRequests: FieldsByClass = {
   Mailbox: '#events #pendingProposals #isBusy #isFlushDeferred',
   PendingProposals: '#proposalsByIndex',
   ReadQueue: '#queuedReads #inFlightReads #confirmedBatches',
-  Router: '#queue #isSending #cancelRetry',
+  Router: '#queue #isSending #cancelRetry #cancelObstacleCheck',
   ServerActor: '#unsentEvents',
   SnapshotSender: '#transfers',
   SnapshotReceiver: '#transfer',
