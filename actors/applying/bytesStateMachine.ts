@@ -18,8 +18,8 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
   withLimits?(command: Uint8Array): Uint8Array | undefined;
   /** Whether a leader should apply more of its entries before it appends this command. */
   shouldDelay?(command: Uint8Array): boolean;
-  /** Whether a command runs a client's code, so that earlier commands say little about its cost. */
-  isScript?(command: Uint8Array): boolean;
+  /** Identifies the client's code that a command runs, if any, so that its cost can be learned. */
+  scriptIdOf?(command: Uint8Array): number | undefined;
   /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
   watch?(
     query: Uint8Array,

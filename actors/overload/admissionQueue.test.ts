@@ -17,11 +17,11 @@ function busyLeader() {
     isReplicationBehind: false,
     lagThrottle: { backlogMsMax: Infinity },
     admitted: { add() {}, delete: (): boolean => false },
-    requestClock: { isPaused: false },
+    requestClock: { isPaused: false, monotonicMs: () => clock.monotonicMs() },
     overload: { waiting: 0, refused: 0 },
     stateMachine: {
       shouldDelay: () => false,
-      isScript: () => false,
+      scriptIdOf: (): number | undefined => undefined,
       lookAhead: () => () => true,
       isUrgent: (it: Uint8Array) => it[0] === urgent,
     },
@@ -55,6 +55,57 @@ function busyLeader() {
   return { clock, server, log, pending, failures, send, drain };
 }
 
+/** Sends long scripts at once, after many cheap commands, and runs the leader until it is idle. */
+function flood(count: number, costMs: number, cheapScriptId?: number) {
+  const { clock, server, pending, failures, send, drain } = busyLeader();
+  const finish = () =>
+    pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
+  drain();
+  server.stateMachine.scriptIdOf = () => cheapScriptId;
+  for (let n = 0; n < 2_000; n++) {
+    send(0);
+    finish();
+  }
+  server.stateMachine.scriptIdOf = () => 2;
+  server.requestClock = { isPaused: true, monotonicMs: () => 0 };
+  for (let n = 0; n < count; n++) send(1, 5_000, 0);
+  const startMs = clock.monotonicMs();
+  let loggedMax = 0;
+  while (pending.length > 0) {
+    loggedMax = Math.max(loggedMax, pending.length);
+    server.workMs += costMs;
+    clock.advance(costMs);
+    finish();
+    clock.advance(1);
+  }
+  return { loggedMax, elapsedMs: clock.monotonicMs() - startMs, failures: [...new Set(failures)] };
+}
+
+describe('costly scripts after cheap commands', () => {
+  it.each([undefined, 1])('are refused in time in a flood (earlier script: %s)', (earlier) => {
+    const { loggedMax, elapsedMs, failures } = flood(2_000, 20, earlier);
+    expect([loggedMax, failures]).toEqual([21, ['1 overloaded']]);
+    expect(elapsedMs).toBeLessThan(5_000);
+  });
+
+  it('time out behind a series of very long ones', () => {
+    const { clock, server, failures, send } = busyLeader();
+    server.stateMachine.scriptIdOf = () => 1;
+    server.requestClock.isPaused = true;
+    for (let n = 0; n < 50; n++) send(1, 5_000, 0);
+    for (let n = 0; n < 7; n++) {
+      server.lastApplied++;
+      clock.advance(1_000);
+    }
+    expect(failures).toHaveLength(50);
+  });
+
+  it('may outlast their timeout in a small burst, for up to 30 s', () => {
+    expect(flood(512, 20)).toMatchObject({ loggedMax: 21, failures: [] });
+    expect(flood(512, 150).elapsedMs).toBeLessThan(30_000);
+  });
+});
+
 describe('the admission queue', () => {
   it('lets urgent commands pass, and sessions take turns', () => {
     const { log, send, drain } = busyLeader();
@@ -82,7 +133,7 @@ describe('the admission queue', () => {
   ])('with a round trip of %i ms, the log holds %i cheap scripts', (roundTripMs, count) => {
     const { clock, server, log, pending, send, drain } = busyLeader();
     drain();
-    server.stateMachine.isScript = () => true;
+    server.stateMachine.scriptIdOf = () => 1;
     for (let n = 0; n < 1_000; n++) {
       send(0);
       clock.advance(roundTripMs);
@@ -150,12 +201,16 @@ describe('the admission queue', () => {
     expect(log).toEqual([1, 2]);
   });
 
-  it.each(['a rejection', 'a new term'])('rejects all waiting commands after %s', (cause) => {
-    const { clock, server, log, pending, failures, send } = busyLeader();
-    for (const n of [1, 2]) send(n);
-    if (cause === 'a new term') server.term++;
-    else pending.shift()!({ type: 'notDone', reason: 'the disk is full' });
-    clock.advance(1);
-    expect([log, failures.slice(-2)]).toEqual([[], ['1 notDone', '2 notDone']]);
-  });
+  it.each(['a rejection', 'a new term', 'a full disk'])(
+    'rejects all waiting commands after %s',
+    (cause) => {
+      const { clock, server, log, pending, failures, send } = busyLeader();
+      for (const n of [1, 2]) send(n);
+      if (cause === 'a new term') server.term++;
+      else if (cause === 'a full disk') Object.assign(server, { diskFullReason: cause });
+      else pending.shift()!({ type: 'notDone', reason: 'the disk is full' });
+      clock.advance(1);
+      expect([log, failures.slice(-2)]).toEqual([[], ['1 notDone', '2 notDone']]);
+    },
+  );
 });

@@ -8,6 +8,9 @@
  * state machine cannot tell whether all entries in flight fit into memory, and while
  * the followers apply too slowly (`applyLag.ts`).
  *
+ * Each script has its own estimate too (`scriptCosts.ts`). A small burst that only this estimate
+ * keeps out of the log waits as it would there: long entries do not count toward its timeout.
+ *
  * Invariants:
  * - A request that this queue refuses has not reached the log, and never will.
  *   No clock affects that.
@@ -26,7 +29,8 @@ import type { ForwardRequest } from '../transport/transport.js';
 import { type AdmittedCommands, transitMs } from './admittedCommands.js';
 import type { ApplyLagThrottle } from './applyLag.js';
 import { Backlog } from './backlog.js';
-import { LoadShedder } from './loadShedder.js';
+import { burstWaitMsMax, LoadShedder } from './loadShedder.js';
+import { ScriptCosts } from './scriptCosts.js';
 
 /** The work that the log may hold, in ms. It keeps the leader busy during a long round trip. */
 const backlogMsMax = 200;
@@ -34,10 +38,12 @@ const backlogMsMax = 200;
 const memoryWaitMsMax = 2_000;
 const checkIntervalMs = 1;
 const refusalIntervalMs = 20;
-/** The most scripts in the log. They finish in time, or are so long that timeouts pause. */
+/** The most scripts in the log, however cheap they seem, and in a burst whose timeouts pause. */
 const scriptCountMax = 512;
 /** A longer round trip than this raises that limit in proportion, or it would cap the rate. */
 const scriptRoundTripMs = 50;
+/** A queue that has seen more long entries and more scripts than this holds a flood. */
+const floodThreshold = { longEntries: 2, scripts: 25 } as const;
 
 export interface Leader {
   readonly term: number;
@@ -45,10 +51,11 @@ export interface Leader {
   readonly lastApplied: number;
   readonly workMs: number;
   readonly isReplicationBehind: boolean;
-  readonly requestClock: Pick<RequestClock, 'isPaused'>;
+  readonly diskFullReason?: string | undefined;
+  readonly requestClock: Pick<RequestClock, 'isPaused' | 'monotonicMs'>;
   readonly stateMachine: Pick<
     BytesStateMachine,
-    'shouldDelay' | 'isUrgent' | 'isScript' | 'lookAhead'
+    'shouldDelay' | 'isUrgent' | 'scriptIdOf' | 'lookAhead'
   >;
   readonly lagThrottle: Pick<ApplyLagThrottle, 'backlogMsMax'>;
   readonly admitted: Pick<AdmittedCommands, 'add' | 'delete'>;
@@ -60,6 +67,9 @@ interface Waiting {
   readonly respond: Respond;
   readonly arrivalMs: number;
   readonly deadlineMs: number;
+  readonly scriptId: number | undefined;
+  /** For a request of a burst of scripts: its arrival by the server's `requestClock`. */
+  readonly burstArrivalMs: number | undefined;
 }
 
 /** The waiting requests of a session in their order, by sequence number or a negative serial. */
@@ -78,6 +88,13 @@ export class AdmissionQueue {
   /** The lanes by session id. The first has its turn next, and none is empty. */
   readonly #lanes = new Map<number, Lane>();
   #serial = 0;
+  readonly #scriptCosts = new ScriptCosts();
+  /** Since the queue was last empty: whether only `#scriptCosts` has made requests wait. */
+  #isScriptBurst = false;
+  /** Since the queue was last empty: how many scripts have entered it. */
+  #queuedScriptCount = 0;
+  /** Since the queue was last empty: how many very long entries have begun. */
+  #longEntryCount = 0;
   #scriptCount = 0;
   /** The shortest latency of a script since the log last had none, in ms. */
   #scriptLatencyMs = 0;
@@ -86,7 +103,7 @@ export class AdmissionQueue {
   #term = 0;
   /** How long the latest request took from this queue to its result, in ms, and its size. */
   #latest = { latencyMs: 0, bytes: 0 };
-  #progress = { lastApplied: 0, atMs: 0 };
+  #progress = { lastApplied: 0, atMs: 0, isLong: false };
   #nextRefusalsMs = 0;
   #cancelCheck: Cancel | undefined;
 
@@ -110,10 +127,15 @@ export class AdmissionQueue {
     }
     if (!isCommandKind(request.kind) || !this.#server.isLeader) return respond;
     const lacksMemory = this.#lacksMemory(request);
-    if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs))
-      return this.#admit(request, respond, timeoutMs);
+    const scriptId = this.#server.stateMachine.scriptIdOf?.(request.bytes);
+    if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs, scriptId))
+      return this.#admit(request, scriptId, respond, timeoutMs);
     if (!lacksMemory && this.#isUrgent(request)) return respond;
-    this.#enqueue(request, timeoutMs, respond);
+    if (this.#lanes.size === 0)
+      [this.#isScriptBurst, this.#queuedScriptCount, this.#longEntryCount] = [true, 0, 0];
+    this.#isScriptBurst &&= !lacksMemory && this.#hasRoom(timeoutMs);
+    if (scriptId !== undefined) this.#queuedScriptCount++;
+    this.#enqueue(request, timeoutMs, respond, scriptId);
     return undefined;
   }
 
@@ -136,7 +158,9 @@ export class AdmissionQueue {
   }
 
   /** The real wait can be a multiple of the backlog, since the leader has other things to do. */
-  #hasRoom(remainingMs: number): boolean {
+  #hasRoom(remainingMs: number, scriptId?: number): boolean {
+    if (scriptId !== undefined && this.#scriptCosts.backlogMsOf(scriptId) > backlogMsMax)
+      return false;
     const scriptFactor = Math.max(1, this.#scriptLatencyMs / scriptRoundTripMs);
     if (this.#scriptCount >= scriptFactor * scriptCountMax) return false;
     const throttledMs = this.#server.lagThrottle.backlogMsMax;
@@ -155,6 +179,7 @@ export class AdmissionQueue {
 
   #admit(
     request: ForwardRequest,
+    scriptId: number | undefined,
     respond: Respond,
     remainingMs: number,
     dequeuedMs?: number,
@@ -162,17 +187,17 @@ export class AdmissionQueue {
     const { bytes } = request;
     const { length } = bytes;
     const { stateMachine, admitted } = this.#server;
-    const endScript = stateMachine.isScript?.(bytes) === true ? this.#beginScript() : undefined;
+    const endScript = scriptId === undefined ? undefined : this.#beginScript(scriptId);
     if (stateMachine.lookAhead !== undefined) admitted.add(bytes, remainingMs);
     this.#backlog.onAdmitted(length);
     return (response) => {
-      endScript?.();
       const wasRefused = stateMachine.lookAhead !== undefined && admitted.delete(bytes);
       // A cached result has the index of its first attempt. Like a refusal, it shows no cost.
       const isNew = response.type === 'done' && response.index > this.#lastResultIndex;
       if (isNew) this.#lastResultIndex = response.index;
       const wasApplied = !wasRefused && (isNew || response.type === 'threw');
-      this.#backlog.onFinished(length, wasApplied);
+      const workMs = this.#backlog.onFinished(length, wasApplied);
+      endScript?.(workMs);
       if (wasApplied && dequeuedMs !== undefined)
         this.#latest = { latencyMs: this.#waitClock.monotonicMs() - dequeuedMs, bytes: length };
       respond(response);
@@ -180,16 +205,18 @@ export class AdmissionQueue {
     };
   }
 
-  #beginScript(): () => void {
+  #beginScript(scriptId: number): (workMs: number | undefined) => void {
+    const cost = this.#scriptCosts.onAdmitted(scriptId);
     const [isFirst, startMs] = [this.#scriptCount++ === 0, this.#clock.monotonicMs()];
-    return () => {
+    return (workMs) => {
+      this.#scriptCosts.onFinished(cost, workMs);
       this.#scriptCount--;
       const ms = this.#clock.monotonicMs() - startMs;
       if (isFirst || ms < this.#scriptLatencyMs) this.#scriptLatencyMs = ms;
     };
   }
 
-  #enqueue(request: ForwardRequest, timeoutMs: number, respond: Respond): void {
+  #enqueue(request: ForwardRequest, timeoutMs: number, respond: Respond, scriptId?: number): void {
     const { sessionId, sequence } = request;
     const nowMs = this.#waitClock.monotonicMs();
     const lane: Lane = this.#lanes.get(sessionId) ?? new Map();
@@ -199,7 +226,11 @@ export class AdmissionQueue {
     // A retry takes the place of its earlier attempt, which then cannot end as unknown.
     const earlier = lane.get(key);
     const arrivalMs = earlier?.arrivalMs ?? nowMs;
-    lane.set(key, { request, respond, arrivalMs, deadlineMs: nowMs + timeoutMs });
+    const deadlineMs = nowMs + timeoutMs;
+    const burstArrivalMs = this.#isScriptBurst
+      ? this.#server.requestClock.monotonicMs()
+      : undefined;
+    lane.set(key, { request, respond, arrivalMs, deadlineMs, scriptId, burstArrivalMs });
     this.#scheduleCheck();
     if (earlier !== undefined) return earlier.respond(overloadRefusal);
     this.#shedder.onArrival(nowMs);
@@ -221,6 +252,8 @@ export class AdmissionQueue {
       this.#cancelCheck = undefined;
       this.#pauseDuringLongEntry();
       this.#checkLeadership();
+      // A refusal for overload would hide this cause.
+      if (this.#server.diskFullReason !== undefined) this.rejectAll(this.#server.diskFullReason);
       const nowMs = this.#waitClock.monotonicMs();
       if (nowMs >= this.#nextRefusalsMs) this.#refuseLate(nowMs);
       this.#admitWaiting(nowMs);
@@ -231,24 +264,41 @@ export class AdmissionQueue {
   #pauseDuringLongEntry(): void {
     const { lastApplied, requestClock } = this.#server;
     const atMs = this.#clock.monotonicMs();
-    if (lastApplied !== this.#progress.lastApplied) this.#progress = { lastApplied, atMs };
+    if (lastApplied !== this.#progress.lastApplied)
+      this.#progress = { lastApplied, atMs, isLong: false };
     const isLong = requestClock.isPaused && atMs - this.#progress.atMs > backlogMsMax;
-    this.#waitClock.setPaused(isLong && this.#lanes.size > 0);
+    if (isLong && !this.#progress.isLong) this.#longEntryCount++;
+    this.#progress.isLong ||= isLong;
+    const isFlood =
+      this.#longEntryCount > floodThreshold.longEntries &&
+      this.#queuedScriptCount > floodThreshold.scripts;
+    this.#waitClock.setPaused(isLong && !isFlood && this.#lanes.size > 0);
   }
 
   #refuseLate(nowMs: number): void {
     this.#nextRefusalsMs = nowMs + refusalIntervalMs;
     const refused: Waiting[] = [];
     for (const lane of this.#lanes.values())
-      lane.forEach(({ request, arrivalMs, deadlineMs }, key) => {
+      lane.forEach((waiting, key) => {
+        const { request, arrivalMs, deadlineMs } = waiting;
         const timeoutMs = deadlineMs - arrivalMs;
         // The cap lets some requests through, which correct an estimate that is too high.
-        const isLate = deadlineMs - nowMs < Math.min(this.#neededMs(request), timeoutMs / 2);
+        const isLate =
+          this.#remainingMs(waiting, nowMs) < Math.min(this.#neededMs(request), timeoutMs / 2);
         if (isLate || this.#shedder.sheds(arrivalMs, timeoutMs, nowMs))
           refused.push(this.#take(lane, key, false));
       });
     this.#server.overload.refused += refused.length;
     for (const { respond } of refused) respond(overloadRefusal);
+  }
+
+  #remainingMs({ arrivalMs, deadlineMs, burstArrivalMs }: Waiting, nowMs: number): number {
+    const remainingMs = deadlineMs - nowMs;
+    if (burstArrivalMs === undefined || this.#queuedScriptCount > scriptCountMax)
+      return remainingMs;
+    const countedMs = this.#server.requestClock.monotonicMs() - burstArrivalMs;
+    const cappedMs = arrivalMs + burstWaitMsMax - nowMs;
+    return Math.max(remainingMs, Math.min(deadlineMs - arrivalMs - countedMs, cappedMs));
   }
 
   /** A request that is smaller than the latest one needs less time. */
@@ -261,12 +311,14 @@ export class AdmissionQueue {
   #admitWaiting(nowMs: number): void {
     // A lane that has had its turn moves to the end, where this loop meets it again.
     for (const [sessionId, lane] of this.#lanes) {
-      const [key, { request, respond, arrivalMs, deadlineMs }] = lane.entries().next().value!;
-      if (!this.#hasRoom(deadlineMs - nowMs)) return;
+      const [key, waiting] = lane.entries().next().value!;
+      const { request, respond, arrivalMs, scriptId } = waiting;
+      const remainingMs = this.#remainingMs(waiting, nowMs);
+      if (!this.#hasRoom(remainingMs, scriptId)) return;
       if (nowMs < arrivalMs + memoryWaitMsMax && this.#lacksMemory(request)) return;
       this.#take(lane, key, true);
       if (this.#lanes.delete(sessionId)) this.#lanes.set(sessionId, lane);
-      this.#run(request, this.#admit(request, respond, deadlineMs - nowMs, nowMs));
+      this.#run(request, this.#admit(request, scriptId, respond, remainingMs, nowMs));
     }
   }
 }

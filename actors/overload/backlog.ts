@@ -52,17 +52,20 @@ export class Backlog {
     this.#weight += weightOf(bytes);
   }
 
-  onFinished(bytes: number, wasApplied: boolean): void {
+  /** Returns the work of an applied request, in ms. */
+  onFinished(bytes: number, wasApplied: boolean): number | undefined {
     this.#count--;
     this.#weight -= weightOf(bytes);
-    if (!wasApplied) return;
+    if (!wasApplied) return undefined;
     const { workMs } = this.#server;
+    const spentMs = workMs - this.#countedWorkMs;
     const current = this.#current;
     const msMax = Math.max(sampleMsMax, msPerWeightMax * weightOf(bytes));
-    current.ms = Math.min(msMax, current.ms + workMs - this.#countedWorkMs);
+    current.ms = Math.min(msMax, current.ms + spentMs);
     current.count++;
     current.weight += weightOf(bytes);
     this.#countedWorkMs = workMs;
     if (current.ms >= sampleMs) [this.#previous, this.#current] = [current, emptySample()];
+    return spentMs;
   }
 }

@@ -16,6 +16,8 @@ const steadyFactorMax = 3;
 const shortWaitMs = 300;
 /** Under lasting overload: the time that a client gives the leader for a request, in ms. */
 export const shortTimeoutMs = 1_000;
+/** The longest wait of a burst of scripts that may outlast its timeout, in ms. */
+export const burstWaitMsMax = 30_000;
 
 export class LoadShedder {
   #waitingCount = 0;

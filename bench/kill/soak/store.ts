@@ -5,7 +5,7 @@ import { type Application, type Site, shuffled } from './application.js';
 import { type AppendStyle, copyOf, type JournalClient } from './journal.js';
 import { hangMs } from './timeline.js';
 
-const costlyScript = `local n = 0 for i = 1, 10000 do n = n + i % 7 end
+const costlyScript = `local n = 0 for i = 1, 200000 do n = n + i % 7 end
 return redis.call('APPEND', KEYS[1], ARGV[1])`;
 /** Clients leave a silent server after this time, except the patient ones. */
 const responseTimeoutMs = 1_500;

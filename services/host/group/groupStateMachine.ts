@@ -30,7 +30,7 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
   isMisdirected?(command: Uint8Array): boolean;
   withLimits?(command: Uint8Array): Uint8Array | undefined;
   shouldDelay?(command: Uint8Array): boolean;
-  isScript?(command: Uint8Array): boolean;
+  scriptIdOf?(command: Uint8Array): number | undefined;
   /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
   watch?(
     query: Uint8Array,
@@ -66,7 +66,7 @@ export interface GroupHooks {
 export interface EntryEnvelope {
   withLimits(request: Uint8Array): Uint8Array | undefined;
   shouldDelay(request: Uint8Array): boolean;
-  isScript(request: Uint8Array): boolean;
+  scriptIdOf(request: Uint8Array): number | undefined;
   /** Whether a log entry starts like one with limits. */
   mayHaveLimits(bytes: Uint8Array): boolean;
   /** Returns the command inside an entry with limits. */
@@ -137,7 +137,7 @@ export function groupStateMachine(
     ...(limiter && {
       withLimits: (request) => limiter.withLimits(request),
       shouldDelay: (request) => limiter.shouldDelay(request),
-      isScript: (request) => limiter.isScript(request),
+      scriptIdOf: (request) => limiter.scriptIdOf(request),
     }),
     isUrgent: (request) => store.isUrgent?.(removeStamp(request) ?? request) === true,
     ...(store.describeCommand && {

@@ -18,9 +18,9 @@ import type { TransactionCommand } from '../../sharding/transactions/transaction
 import {
   changesAtLevel5,
   hasLevel5Opcode,
-  hasScript,
   isOpenEnded,
   mayAddData,
+  scriptIdOf,
 } from '../store/commands/commandTraits.js';
 import {
   decodeLimited,
@@ -67,9 +67,9 @@ export class EntryLimiter implements EntryEnvelope {
     return isCrowded && needOf(withoutStamp(request)).mayAddData;
   }
 
-  /** Implements `BytesStateMachine.isScript`. */
-  isScript(request: Uint8Array): boolean {
-    return hasScript(withoutStamp(request));
+  /** Implements `BytesStateMachine.scriptIdOf`. */
+  scriptIdOf(request: Uint8Array): number | undefined {
+    return scriptIdOf(withoutStamp(request));
   }
 
   /** Implements `BytesStateMachine.withLimits`. */

@@ -17,5 +17,8 @@ it.each([3, 4, 8, 10, 20])('a batch of %i costly scripts repeats little work', (
 it('the leader recognizes scripts, also inside a batch or a transaction', () => {
   const store = new LimitedStore();
   const commands = [store.batch(['SET a 1']), store.batch([call]), store.transaction([call])];
-  expect(commands.map((command) => store.group.isScript!(command))).toEqual([false, true, true]);
+  const idOf = (words: string[]) => store.group.scriptIdOf!(store.batch([words]));
+  const id = idOf(['EVAL', script, '2', 'other', 'keys']);
+  expect(commands.map((command) => store.group.scriptIdOf!(command))).toEqual([undefined, id, id]);
+  expect(idOf(['EVAL', 'return 1', '1', 'k'])).not.toBe(id);
 });

@@ -2,6 +2,7 @@
 
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
 import { capabilities } from '../../../../actors/capabilities.js';
+import { crc32 } from '../../../../actors/wire/crc32.js';
 import {
   CommandReader,
   commandHeaderBytes,
@@ -190,14 +191,28 @@ function hasOpenEndedPart(command: Uint8Array): boolean {
 
 const isScriptOpcode = (opcode: number): boolean => operationsByOpcode[opcode]?.work === scriptWork;
 
-/** Whether a command is, or contains, a call of a script. */
-export function hasScript(command: Uint8Array): boolean {
+/** Returns a hash of the source or SHA-1 of the first script that a command calls, if any. */
+export function scriptIdOf(command: Uint8Array): number | undefined {
   const opcode = command[0] ?? 0;
-  return isContainer(opcode) ? hasScriptPart(command) : isScriptOpcode(opcode);
+  return isContainer(opcode) || isScriptOpcode(opcode) ? firstScriptIdOf(command) : undefined;
 }
 
-const hasScriptPart = (container: Uint8Array): boolean =>
-  unlessMalformed(false, () => hasNestedOpcode(container, isScriptOpcode));
+const firstScriptIdOf = (command: Uint8Array): number | undefined =>
+  unlessMalformed(undefined, () => {
+    if (!isContainer(command[0]!)) return hashOfScript(command);
+    for (const reader = nestedCommandReader(command); reader.hasMore; ) {
+      reader.next();
+      if (reader.start < reader.end && isScriptOpcode(command[reader.start]!))
+        return hashOfScript(command.subarray(reader.start, reader.end));
+    }
+    return undefined;
+  });
+
+function hashOfScript(call: Uint8Array): number {
+  const reader = new CommandReader(call);
+  reader.next();
+  return crc32(call, reader.start, reader.end);
+}
 
 /** The writes that work while memory is full, although some of them add a few bytes. */
 const opcodesAllowedWhenFull = new Set<number>([

@@ -12,7 +12,7 @@
  *
  * This is the one batcher of all clients. Each supplies the format of its batches (`Batching`).
  */
-import { LoadShedder } from '../../../../actors/overload/loadShedder.js';
+import { burstWaitMsMax, LoadShedder } from '../../../../actors/overload/loadShedder.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { filledArray, pushAll } from '../../../../machines/arrays.js';
@@ -72,6 +72,8 @@ interface QueuedCommand<M, O> {
   blockedCount: number;
   /** The maximum length of a batch that starts with this command. It shrinks after a rejection. */
   lengthMax: number;
+  /** How many batches have ended before this command, as batches of costly scripts do. */
+  leftOverCount: number;
   isCompleted: boolean;
 }
 
@@ -110,6 +112,7 @@ export class ShardSequencer<M, O> {
       arrivalMs,
       blockedCount: 0,
       lengthMax: batchLengthMax,
+      leftOverCount: 0,
       isCompleted: false,
     };
     for (const shard of shards) {
@@ -214,9 +217,14 @@ export class ShardSequencer<M, O> {
     const { shedding } = this.#options;
     if (shedding === undefined) return commands;
     const nowMs = shedding.clock.monotonicMs();
-    for (const queued of commands)
-      if (isPending(queued) && this.#shedder.sheds(queued.arrivalMs, defaultTimeoutMs, nowMs))
+    for (const queued of commands) {
+      if (!isPending(queued)) continue;
+      const { arrivalMs, leftOverCount } = queued;
+      // Each batch gets a new timeout, so nothing else ends this wait. One long script is no flood.
+      const isOverdue = leftOverCount > 1 && nowMs - arrivalMs > burstWaitMsMax;
+      if (isOverdue || this.#shedder.sheds(arrivalMs, defaultTimeoutMs, nowMs))
         this.#complete(queued, shedding.refusal, false);
+    }
     return commands.every(isPending) ? commands : commands.filter(isPending);
   }
 
@@ -242,6 +250,8 @@ export class ShardSequencer<M, O> {
       }
       for (let index = 0; index < outcomes.length; index++)
         this.#complete(commands[index]!, outcomes[index]!, true);
+      for (let index = outcomes.length; index < commands.length; index++)
+        commands[index]!.leftOverCount++;
       // The rest of a batch goes out in parts that will fit, or it would queue again for each part.
       const isPartial = outcomes.length < commands.length;
       const lengthMax = isPartial ? Math.max(restLengthMin, outcomes.length) : batchLengthMax;
