@@ -4,6 +4,7 @@ import {
   openPair,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import type { RequestPort } from '../../client/sessionClient.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { type TcpClientPort, tcpClientPort } from './nodeTcpClientPort.js';
@@ -37,7 +38,7 @@ describe('a client', () => {
     const first = new Promise((resolve) => client.request(command, resolve));
     await eventually(() => held.length === 1, 'a server holds the command');
     const now = vi.spyOn(performance, 'now').mockReturnValue(Number.MAX_SAFE_INTEGER);
-    client.beforeRetry!();
+    (client as RequestPort).beforeRetry!();
     now.mockRestore();
     await new Promise((resolve) => client.request(kind === 'query' ? query : command, resolve));
     held[0]!.answer({ type: 'notDone', reason: 'the disk is full' });
