@@ -2,6 +2,8 @@
 import { assign, createMachine } from 'xstate';
 import { activity } from '../../../services/replicated/activities/activity.js';
 import type { Instances } from '../../../services/replicated/instances.js';
+import { instance } from '../../../services/replicated/messages/instanceLogic.js';
+import { reply } from '../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import type { GroupMemory } from '../../../services/replicated/speculation/memoryGuard.js';
 import type { Dice } from '../runs/dice.js';
@@ -45,13 +47,16 @@ export function memoryScenario(dice: Dice): ClientScenario {
   let openBank: () => void;
   const bank = new Promise<void>((resolve) => (openBank = resolve));
   const shipped = new Map<string, string>();
-  const options = { concurrency, interruptionsMax: Infinity };
+  const [hasKeys, hasCheckpoints, hasChild] = [dice.oneIn(3), dice.oneIn(3), dice.oneIn(3)];
+  const byKey = { key: ({ key }: any): string => key.at(-1), limit: 1, total: concurrency };
+  const options = { concurrency: hasKeys ? byKey : concurrency, interruptionsMax: Infinity };
   const charge = activity<any, any>(async ({ input: { key } }) => {
     await bank;
     void checkOutcome(key).catch(() => {});
     return receipt;
   }, options);
-  const ship = activity<any, any>(async ({ input }) => {
+  const ship = activity<any, any>(async ({ input, saveCheckpoint }) => {
+    if (hasCheckpoints) await saveCheckpoint('packed');
     await world.sleep(60);
     shipped.set(input.key, input.end);
     return 'label';
@@ -67,17 +72,23 @@ export function memoryScenario(dice: Dice): ClientScenario {
     {
       context: ({ input }: any) => input,
       initial: 'charging',
-      on: { approve: { actions: assign({ isApproved: true }) } },
+      on: { approve: { actions: [assign({ isApproved: true }), reply('approved')] } },
       states: {
         charging: invoke('charge', 'shipping'),
         shipping: invoke('ship', 'sent'),
-        sent: { after: { 150: 'closed' } },
+        sent: hasChild
+          ? { invoke: { src: 'parcel', onDone: 'closed' } }
+          : { after: { 150: 'closed' } },
         closed: { type: 'final' },
       },
     } as never,
-    { actors: { charge, ship } } as never,
+    { actors: { charge, ship, parcel: instance('parcel') } } as never,
   );
-  const machines: Replicated<any> = replicate({ order }, { finalKeptMs: 1 });
+  const parcel = createMachine({
+    initial: 'sent',
+    states: { sent: { after: { 150: 'arrived' } }, arrived: { type: 'final' } },
+  });
+  const machines: Replicated<any> = replicate({ order, parcel }, { finalKeptMs: 1 });
   const logicOf = (key: string) => machines.actor(world.connection, 'order', key);
   const start = (key: string) => outcomeOf(logicOf(key).start({ input: { key } }));
 
@@ -107,8 +118,8 @@ export function memoryScenario(dice: Dice): ClientScenario {
       new Set(['applied', postponed]),
       'Full Memory Stops Growth',
     );
-    const approval = await outcomeOf(logicOf(accepted[0]!).execute({ type: 'approve' }));
-    checkEqual('an approval', approval, 'applied');
+    const approval = await logicOf(accepted[0]!).execute({ type: 'approve' });
+    checkEqual('an approval', approval.reply, 'approved');
     openBank();
     for (let polls = 0; (await machines.count(world.connection)).total > 0; polls++) {
       check(polls < 400, 'the accepted orders do not end');

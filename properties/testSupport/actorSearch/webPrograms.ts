@@ -108,6 +108,7 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
     // Each user has ids of their own.
     const options = {
       id: dice.pick([undefined, `${page.sent.length}`.padStart(dice.pick([1, 128]))]),
+      snapshot: dice.oneIn(2),
     };
     const execute = () => outcomeOf(page.client.logicOf(page.key).execute(event, options));
     if (dice.oneIn(2)) page.actor.send(event);
@@ -192,6 +193,10 @@ async function obeyRules(world: World, plan: Plan): Promise<void> {
   await stored.start({ input: { owner: 'eve' } });
   await stored.execute(write('secret of an earlier owner'));
   await stored.forget();
+  const missing = await own.execute(write('0'), { create: false }).catch((error) => error.reason);
+  // Nobody may read a missing journal, so only `explain` reveals the reason.
+  checkEqual('the reason', missing, has('explain') ? 'missing' : undefined);
+  checkEqual('whether the journal exists', await stored.exists(), false);
   await expect(forbidden, foreign.start({ input: { owner: 'ann' } }));
   const { actor, emitted, errors } = observe(own, { owner: 'ann' });
   await until(world, () => actor.getSnapshot().exists === true, 'an actor creates its instance');
@@ -206,6 +211,13 @@ async function obeyRules(world: World, plan: Plan): Promise<void> {
     undefined,
   );
   checkEqual('handled', (await own.execute({ type: 'unknown' })).handled, false);
+  checkEqual(
+    'a result without a state',
+    await own.execute({ type: 'unknown' }, { snapshot: false }),
+    { handled: false },
+  );
+  const signal = AbortSignal.abort(new RangeError('the page has left'));
+  await expect('RangeError', own.execute(write('0'), { signal }));
   await expect(forbidden, foreign.read());
   await expect(forbidden, own.execute({ type: 'spawn' }));
   await expect(forbidden, web.client().actor('journal', 'k').execute(write('anonymous')));

@@ -217,6 +217,17 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'repair-waits',
+    bug: "An operator's repair counts as a new call of a client.",
+    breaks: ['Accepted Work Goes First'],
+    text: replaceIn(
+      'services/replicated/state/commandCodec.ts',
+      "'retry', 'forget'",
+      "'retry', 'forget', 'repair'",
+    ),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'refusal-hides-attempt',
     bug: 'A refused retry is reported as not done, although an earlier attempt may have run.',
     breaks: ['Refused Calls Have No Effect'],

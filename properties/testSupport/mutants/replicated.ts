@@ -566,6 +566,16 @@ const tenantMutants: readonly Mutant[] = [
     ['activities/lane.ts', 'if (wasActive) this.activate(task);', 'if (wasActive) return;'],
   ),
   mutant(
+    'worker-ignores-leader',
+    "The leader's attempts lose their slots when a worker takes over.",
+    [progressLaws.limit],
+    [
+      'activities/activityRunner.ts',
+      'this.workers.add(pending);',
+      'this.workers.add(pending); for (const it of task.lane.active) if (it.run) task.lane.release(it);',
+    ],
+  ),
+  mutant(
     'key-keeps-its-turn',
     'A key keeps its turn until it has no more work.',
     [progressLaws.turns],
@@ -585,6 +595,19 @@ export const replicatedMutants: readonly Mutant[] = [
     searchSpace: 'recipes',
   },
   ...interfaceMutants.map((it) => ({ ...it, searchSpace: 'clients' })),
+  {
+    ...mutant(
+      'erasure-hits-neighbours',
+      'An erasure removes the replies of all instances in its shard.',
+      ['Erasure Loses Nothing'],
+      [
+        'state/ids/receiptRecord.ts',
+        'bytes[detailsStart + n] !== prefix[n]',
+        'n < 6 && bytes[detailsStart + n] !== prefix[n]',
+      ],
+    ),
+    searchSpace: 'erasureScenario',
+  },
   ...streamMutants.map((it) => ({ ...it, searchSpace: 'streamScenario' })),
   ...tenantMutants.map((it) => ({ ...it, searchSpace: 'tenantScenario' })),
 ];

@@ -4,10 +4,17 @@ import { expect, it } from 'vitest';
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { TcpClientOptions } from '../../../actors/transport/tcp/nodeTcpClient.js';
+import type { LinkDefinition } from '../../../machines/replicatedParts.js';
 import type { KvServerOptions } from '../../../services/host/serverOptions.js';
-import type { ActorAdmin, AdminFilter } from '../../../services/operations/admin/actorAdmin.js';
+import type {
+  ActorAdmin,
+  AdminFilter,
+  EraseRequest,
+} from '../../../services/operations/admin/actorAdmin.js';
 import type {
   ActivityOptions,
+  AnyConcurrency,
+  ProgressCall,
   RetryOptions,
 } from '../../../services/replicated/activities/activity.js';
 import type { HistoryOptions } from '../../../services/replicated/admin/historyRecorder.js';
@@ -19,6 +26,7 @@ import type { ListOptions, ReplicateOptions } from '../../../services/replicated
 import type { ConnectOptions } from '../../../services/replicated/server/client/nodeOpenClient.js';
 import type { ActivityWorkerOptions } from '../../../services/replicated/server/client/nodeWorker.js';
 import type { ServeMachinesOptions } from '../../../services/replicated/server/machineServer.js';
+import type { WebExecuteOptions } from '../../../services/replicated/web/client/webLogic.js';
 import type { WebLimits } from '../../../services/replicated/web/server/httpEndpoint.js';
 import type { WebClientOptions } from '../../../services/replicated/web/webClient.js';
 import type { WebHandlerOptions } from '../../../services/replicated/web/webHandler.js';
@@ -30,6 +38,7 @@ import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
 import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
 import { drawWebPlan } from '../actorSearch/webPrograms.js';
 import { drawEditions } from '../deploySearch/editions.js';
+import { drawConcurrency } from '../patternSearch/progressPrograms.js';
 import { drawReplyPlan } from '../patternSearch/replyPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
@@ -76,7 +85,12 @@ const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   rewriteHistoryBeforeMs: notDrawn('It gives the guarantees up. Test: applying/replay.'),
 };
 
-const activities: CoverageTable<ActivityOptions & RetryOptions> = {
+type Activities = ActivityOptions &
+  RetryOptions &
+  Exclude<AnyConcurrency, number> &
+  NonNullable<Parameters<ProgressCall['sendBack']>[1]>;
+
+const activities: CoverageTable<Activities> = {
   retry: activity((it) => it.retry === undefined),
   attempts: retry((it) => it.attempts),
   delayMs: retry((it) => it.delayMs),
@@ -87,6 +101,15 @@ const activities: CoverageTable<ActivityOptions & RetryOptions> = {
   concurrency: activity((it) => it.concurrency),
   interruptionsMax: activity((it) => it.interruptionsMax),
   workerOnly: activity((it) => it.workerOnly),
+  key: setBy('tenantScenario'),
+  limit: drawnBy(drawConcurrency)((it) => it.limit),
+  total: drawnBy(drawConcurrency)((it) => it.total),
+  checkpoint: setBy('streamScenario'),
+};
+
+const children: CoverageTable<LinkDefinition> = {
+  machine: setBy('linkPrograms.ts'),
+  key: notDrawn('linkPrograms.ts picks a function, a string or the default for each child.'),
 };
 
 const workers: CoverageTable<ActivityWorkerOptions> = {
@@ -138,6 +161,22 @@ const commands: CoverageTable<ActorAdmin & Record<'check' | 'upgrade', unknown>>
   erase: setBy('erasurePrograms.ts'),
   check: setBy('deployPrograms.ts'),
   upgrade: deploy((it) => it.way === 'upgrade'),
+};
+
+const erasures: CoverageTable<
+  Extract<EraseRequest, { keys: unknown }> & Extract<EraseRequest, { cursor: unknown }>
+> = {
+  machine: setBy('erasurePrograms.ts'),
+  keys: setBy('erasurePrograms.ts'),
+  cursor: notDrawn('erasurePrograms.ts passes each one back, and draws a wait that causes them.'),
+};
+
+const webCalls: CoverageTable<WebExecuteOptions & EventOptions> = {
+  id: setBy('writeAndWatch in webPrograms.ts'),
+  create: setBy('obeyRules in webPrograms.ts'),
+  snapshot: setBy('obeyRules in webPrograms.ts'),
+  signal: setBy('obeyRules in webPrograms.ts'),
+  timeoutMs: setBy('obeyRules in webPrograms.ts'),
 };
 
 const slowReaders = notDrawn('Simulated pages send and read at once. Test: webServers.all.e2e.');
@@ -197,7 +236,19 @@ const processes: CoverageTable<Processes> = {
 };
 
 it.each(
-  Object.entries({ replicate, activities, workers, calls, commands, browsers, recipes, processes }),
+  Object.entries({
+    replicate,
+    activities,
+    children,
+    workers,
+    calls,
+    commands,
+    erasures,
+    webCalls,
+    browsers,
+    recipes,
+    processes,
+  }),
 )('a search draws what the table of %s claims', (_, table) =>
   expect(falseClaims(table)).toEqual([]),
 );

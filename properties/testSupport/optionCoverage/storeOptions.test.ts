@@ -120,6 +120,22 @@ const portCommands: Table = {
   ...each('acl deluser, acl setuser, save, shutdown, debug', notDrawn('It has no effect.')),
 };
 
+const forActors = notDrawn('It is passed on to a call that actorOptions.test.ts lists.');
+const development = notDrawn('It is passed on to `devServer`, which toolOptions.test.ts lists.');
+
+const actorFlags: Table = {
+  ...each('prefix, state, context, status, condition, limit, all, dry-run', forActors),
+  ...each('input, event, id, counts, deploy, concurrency, lease-ms, drain-ms', forActors),
+  ...each('data, port', development),
+  ...each('servers, http', address),
+  ...each('tls-ca, tls-cert, tls-key, client-token-file, plain-text-beyond-loopback', encryption),
+  cluster: naming,
+  token: flags['http-admin-token']!,
+  json: observing,
+  backup: notDrawn('It only reads a real file. Tests: checkActors.all.e2e.'),
+  ...each('reset, supervised', notDrawn('It concerns a real process. Tests: dev.all.e2e.')),
+};
+
 /** A command counts as drawn if a search sends its request, or calls its procedure. */
 const cliCommands: Table = {
   init: founding,
@@ -146,6 +162,10 @@ const cliCommands: Table = {
   ...each('backup, restore', sent('BACKUP')),
   skip: notDrawn('No simulated entry ends every process that applies it. Tests: skip.all.e2e.'),
   ...each('import, export', notDrawn('It is a Redis client of two stores. Tests: copyKeys.')),
+  ...each('actors list, actors show, actors history, actors check, actors start', forActors),
+  ...each('actors send, actors retry, actors pause, actors resume, actors forget', forActors),
+  ...each('actors erase, worker', forActors),
+  dev: development,
 };
 
 const { commands } = program('', actions);
@@ -164,6 +184,14 @@ it('lists every flag of serve and start', () => {
   expect(namesOf(flags)).toEqual(new Set(names));
 });
 
+it('lists every flag of actors, worker and dev', () => {
+  const names = commands
+    .filter((command) => ['actors', 'worker', 'dev'].includes(command.name()))
+    .flatMap((command) => [command, ...command.commands])
+    .flatMap((command) => command.options.map((option) => option.name()));
+  expect(namesOf(actorFlags)).toEqual(new Set(names));
+});
+
 it('lists every administrative command of the Redis port', () => {
   const names = redisCommands
     .flatMap((command) => (command.subcommands.length > 0 ? command.subcommands : command))
@@ -172,15 +200,12 @@ it('lists every administrative command of the Redis port', () => {
   expect(namesOf(portCommands)).toEqual(new Set([...names, 'script flush', 'script kill']));
 });
 
-it('lists every command with which the command line administers the store', () => {
+it('lists every command with which the command line administers a cluster', () => {
   const others = new Set([
     'start',
     'serve',
     'get',
     'set',
-    'dev',
-    'worker',
-    'actors',
     'mapreduce',
     'diagram',
     'lint',

@@ -2,13 +2,14 @@
 
 import { sample } from 'fast-check';
 import { expect, it } from 'vitest';
-import type { FoundOptions } from '../../../actors/bootstrap.js';
+import type { FoundOptions, JoinOptions } from '../../../actors/bootstrap.js';
 import type { TlsOptions } from '../../../actors/transport/tcp/nodeTlsFiles.js';
 import type { MapReduceOptions } from '../../../services/mapReduce/node/nodeRunMapReduce.js';
 import type { RunWorkersOptions } from '../../../services/mapReduce/node/nodeRunWorkers.js';
 import type { RunWorkerOptions } from '../../../services/mapReduce/node/nodeWorker.js';
 import type { RestoreServerOptions } from '../../../services/operations/backup/backup.js';
 import type { BackupFileOptions } from '../../../services/operations/backup/nodeBackupFile.js';
+import type { LogOptions } from '../../../services/operations/monitoring/nodeLogging.js';
 import type { MonitoringOptions } from '../../../services/operations/monitoring/nodeMonitoringHandler.js';
 import type { MessageOptions } from '../../../services/replicated/messages/sendToInstance.js';
 import type { FollowShardsOptions } from '../../../services/replicated/recipes/forwardShardPlan.js';
@@ -32,6 +33,14 @@ const backups: CoverageTable<Backups> = {
   onProgress: observes,
 };
 
+const founding: CoverageTable<JoinOptions & FoundOptions> = {
+  id: required,
+  cluster: required,
+  store: required,
+  servers: required,
+  random: notDrawn('Every run passes a seeded one.'),
+};
+
 const development: CoverageTable<DevServerOptions> = {
   folder: notDrawn('Every run has a temporary folder.'),
   onUnfit: notDrawn('`nodeDevSearch` sets it in the middle of a run, after an unfit edit.'),
@@ -48,12 +57,16 @@ const tls: CoverageTable<TlsOptions> = {
 
 type Others = MessageOptions &
   MonitoringOptions &
+  LogOptions &
   Omit<FollowShardsOptions<unknown>, keyof OwnerOptions>;
 
 const others: CoverageTable<Others> = {
   returnUnhandled: notDrawn('`accountPrograms` sets it during a run, for half of the messages.'),
   create: notDrawn('`linkPrograms` sets it during a run.'),
   prefix: observes,
+  format: observes,
+  level: observes,
+  write: observes,
   liveView: notDrawn('It observes, and calls `ActorAdmin`, which has its own table.'),
   connection: required,
   codec: notDrawn('It is the codec of `sharded`, which has its own table.'),
@@ -90,7 +103,7 @@ const jobs: CoverageTable<MapReduceOptions & RunWorkerOptions & RunWorkersOption
   onLost: observes,
 };
 
-it.each(Object.entries({ backups, development, tls, others, jobs }))(
+it.each(Object.entries({ backups, founding, development, tls, others, jobs }))(
   'a search draws what the table of %s claims',
   (_, table) => expect(falseClaims(table)).toEqual([]),
 );

@@ -90,7 +90,11 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
     }),
   });
   const isOpen = ({ context, event }: any): boolean => context.jobs[event.actorId]?.length === 0;
-  const job = instance('child', ({ input }) => (input.kind === 'collides' ? 'taken' : input.id));
+  const actors = {
+    computed: instance('child', ({ input }) => input.id),
+    generated: instance('child'),
+    fixed: instance('child', 'taken'),
+  };
   const parent = createMachine(
     {
       context: { jobs: {}, unreturned: 0 },
@@ -98,7 +102,10 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
         spawn: {
           actions: enqueueActions(({ context, event: { job: input }, enqueue }: any) => {
             enqueue.assign({ jobs: { ...context.jobs, [input.id]: [] } });
-            enqueue.spawnChild('job', { id: input.id, input: { ...input, version } });
+            enqueue.spawnChild(input.kind === 'collides' ? 'fixed' : input.keyForm, {
+              id: input.id,
+              input: { ...input, version },
+            });
           }),
         },
         stop: { guard: isOpen, ...close(() => 'stopped') },
@@ -131,12 +138,12 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
         },
       },
     },
-    { actors: { job } },
+    { actors },
   );
   const convert = (old: any): object => ({ ...old, version: old.version + 1 });
   const migratePayloads = {
     child: { input: convert },
-    parent: { actors: { job: { output: convert } } },
+    parent: { actors: { computed: { output: convert }, generated: { output: convert } } },
   };
   // A message may return to a parent that is forgotten, which the default listener would print.
   const options = { version, finalKeptMs: 3_600_000, stepTimeoutMs: Infinity, onActionError() {} };
@@ -204,7 +211,7 @@ class LinkRun {
     if (this.#jobs.length === 0 || dice.oneIn(2)) this.#spawn();
     const [job, group] = [dice.pick(this.#jobs.slice(-4)), dice.pick(groupNames)];
     const [child, parent] = [
-      { machine: 'child', key: job.id },
+      { machine: 'child', key: this.#childOf(job.id)?.name.key ?? job.id },
       { machine: 'parent', key: job.parent },
     ];
     const either = dice.pick([child, parent]);
@@ -240,6 +247,7 @@ class LinkRun {
       id: `job${this.#jobs.length}`,
       kind: dice.pick(jobKinds),
       ms: dice.pick([1, 100, 800]),
+      keyForm: dice.pick(['computed', 'generated']),
     };
     const expected = new Set([codes[job.kind] ?? job.id]);
     // It may get `finish`, or the repair, before it fails.
@@ -258,6 +266,10 @@ class LinkRun {
       .flatMap((group) => [...this.#cluster.storeOf(group).table.instances()])
       .map((it) => ({ ...it, name: parseAddress(it.address), state: JSON.parse(it.text) }))
       .filter(({ name }) => name.machine === machine);
+  }
+
+  #childOf(jobId: string) {
+    return this.#instancesOf('child').find(({ state }) => state.context.id === jobId);
   }
 
   /** Repairs all instances, and lets the waiting children end. Returns what is still open. */
@@ -300,13 +312,12 @@ class LinkRun {
       {},
       ...this.#instancesOf('parent').map((it) => it.state.context.jobs),
     );
-    const children = this.#instancesOf('child');
     for (const { id, kind, parent, expected } of this.#jobs) {
       const outcome: string | undefined = outcomes[id]?.join();
       if (outcome !== undefined && !expected.has(outcome))
         throw new Violated(linkLaws.outcomes, `${id}, which ${kind}, has the outcome ${outcome}`);
       this.#reached.add(outcome === id ? 'output' : (outcome ?? 'none'));
-      if (children.find(({ name }) => name.key === id)?.state.value !== 'cancelled') continue;
+      if (this.#childOf(id)?.state.value !== 'cancelled') continue;
       this.#reached.add('cancelled');
       if (outcome === undefined ? !this.#forgottenParents.has(parent) : outcome !== 'stopped')
         throw new Violated(

@@ -32,16 +32,17 @@ export function patchScenario(dice: Dice): ClientScenario {
   const machines = replicate({ chat });
 
   async function stream(world: World): Promise<void> {
-    const { connection, cluster, sleep, below, hasFaults, fail } = world;
+    const { connection, cluster, sleep, below, faults, fail } = world;
     const logic = machines.actor(connection, 'chat', 'k');
     const states = new Set([JSON.stringify(start)]);
     let [context, seen, wholeCount, lifeCount] = [start, '', 0, 1];
     await logic.start();
     const send = async (query: never, options: object): Promise<InstanceChanges> => {
+      const startMs = cluster.clock.monotonicMs();
       await sleep(below(200));
       const response = (await connection.watch(query, options)) as InstanceChanges;
       for (const sent of 'changes' in response ? response.changes : [response])
-        if (JSON.stringify(sent).length > 1_000) wholeCount++;
+        if (JSON.stringify(sent).length > 1_000 && !faults.explain(startMs)) wholeCount++;
       return response;
     };
     const watch = (query: never, options: object = {}) =>
@@ -55,11 +56,13 @@ export function patchScenario(dice: Dice): ClientScenario {
       },
       onStopped: () => {},
     });
-    for (let n = 0; n < 50; n++) {
+    // The stream outlasts the faults, after which the patches must resume.
+    for (let n = 0; n < 50 || faults.explain(cluster.clock.monotonicMs() - 800); n++) {
       await sleep(below(80));
       if (below(20) === 0) {
         await logic.forget();
-        [context, lifeCount] = [start, lifeCount + 1];
+        context = start;
+        if (!faults.explain(cluster.clock.monotonicMs() + 500, Infinity)) lifeCount++;
       }
       const text = world.dice.pick(['a', '"\\', '語', '\ud83d', '\ude00', 'é€ 😀']);
       context = { ...context, count: context.count + 1, text: context.text + text };
@@ -68,7 +71,7 @@ export function patchScenario(dice: Dice): ClientScenario {
     }
     await until(world, () => seen === JSON.stringify(context), 'the watcher has the last state');
     stop();
-    check(hasFaults || wholeCount <= lifeCount, 'whole states and lives:', wholeCount, lifeCount);
+    check(wholeCount <= lifeCount, 'whole states and lives:', wholeCount, lifeCount);
   }
 
   return {

@@ -4,6 +4,7 @@
  * which changes the form of inputs and checkpoints.
  */
 import { assign, createMachine } from 'xstate';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { activity, type ProgressCall } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
 import {
@@ -11,10 +12,12 @@ import {
   type MachinesByName,
   replicate,
 } from '../../../services/replicated/replicate.js';
+import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import {
   type ClientScenario,
   check,
   checkEqual,
+  faultPhaseMs,
   restart,
   spawnWorker,
   until,
@@ -68,6 +71,8 @@ type Machines = ReturnType<typeof machinesOf>;
 
 export function streamScenario(dice: Dice): ClientScenario {
   const [count, hasWorkers, isDeployed] = [dice.between(10, 40), dice.oneIn(2), dice.oneIn(3)];
+  /** With the tiny limit, a checkpoint of two digits just fits. */
+  const hasTinyLimit = dice.oneIn(2);
   /** For each job, the highest checkpoint whose promise has resolved, and that attempt's token. */
   const confirmed = new Map<string, { readonly next: number; readonly token: number }>();
   let world: World;
@@ -80,6 +85,8 @@ export function streamScenario(dice: Dice): ClientScenario {
     if (known !== undefined && known.token < token && !(first >= known.next))
       world.fail(new Violated(progressLaws.exact, `${key} resumes at ${first}, not ${known.next}`));
     for (let n = first; n < count; n++) {
+      if (hasTinyLimit && dice.oneIn(20))
+        await sendBack({ type: 'token', n: 'too large' }, { checkpoint: wrap(version, 100) });
       const next = wrap(version, n + 1);
       const stored =
         n % 5 === 4 ? saveCheckpoint(next) : sendBack({ type: 'token', n }, { checkpoint: next });
@@ -134,30 +141,49 @@ export function streamScenario(dice: Dice): ClientScenario {
   return {
     stateMachine: (id) => codeOf(deployed)(id),
     servers: isDeployed ? 3 : undefined,
+    limits: hasTinyLimit ? { checkpointBytesMax: JSON.stringify(wrap(1, 99)).length } : {},
     programs: { [progressLaws.exact]: run },
   };
 }
 
+export function drawConcurrency(dice: Dice): {
+  readonly limit: number;
+  readonly total: number | undefined;
+} {
+  return { limit: dice.pick([1, 2, 2, Infinity]), total: dice.pick([3, undefined]) };
+}
+
 export function tenantScenario(dice: Dice): ClientScenario {
-  const [limit, total] = [dice.pick([1, 2, 2, Infinity]), dice.pick([3, undefined])];
+  const { limit, total } = drawConcurrency(dice);
   const [workerSlots, isDeployed] = [dice.pick([0, 2, 64]), dice.oneIn(3)];
   const backlog = 14;
   const running = new Set<{ tenant: string; place: unknown; signal: AbortSignal }>();
   const started: string[] = [];
   let world: World;
   let deployed = 1;
-  /** A deposed leader's attempts may overlap the next ones, so each is a place of its own. */
+  let leader: { readonly place: object; readonly context: LeaderContext<any> } | undefined;
+  /** How often the key function will still call its server, although it should be pure. */
+  let impureCallsLeft = dice.pick([0, 40]);
+  /** The workers and the latest leader share the limits. A deposed leader's attempts may overlap. */
+  const scopeOf = (place: unknown): unknown => (place === leader?.place ? 'workers' : place);
   const codeOf = (version: number, place: unknown): Machines => {
-    const key = (input: unknown): string => unwrap(version, input);
+    const key = (input: unknown): string => {
+      if (leader !== undefined && leader.place === place && impureCallsLeft-- > 0)
+        leader.context.propose(toStored({ kind: 'flush' }), () => {});
+      return unwrap(version, input);
+    };
     const work = async ({ input, signal }: ProgressCall): Promise<void> => {
-      const attempt = { tenant: key(input), place, signal };
+      const attempt = { tenant: unwrap(version, input), place, signal };
       started.push(attempt.tenant);
       const all = [...running.add(attempt)].filter(
-        (it) => it.place === place && !it.signal.aborted,
+        (it) => scopeOf(it.place) === scopeOf(place) && !it.signal.aborted,
       );
       const own = all.filter(({ tenant }) => tenant === attempt.tenant);
+      const names = all.map(
+        (it) => `${it.tenant} on a ${it.place === 'workers' ? 'worker' : 'leader'}`,
+      );
       if (own.length > limit || all.length > (total ?? Infinity))
-        world.fail(new Violated(progressLaws.limit, all.map(({ tenant }) => tenant).join()));
+        world.fail(new Violated(progressLaws.limit, names.join(', ')));
       await world.sleep(dice.pick([100, 150, 200, 1_200]));
       running.delete(attempt);
     };
@@ -172,14 +198,21 @@ export function tenantScenario(dice: Dice): ClientScenario {
     const addWorker = async (): Promise<unknown> =>
       workerSlots > 0 &&
       spawnWorker(world, codeOf(deployed, 'workers'), { concurrency: workerSlots });
-    await addWorker();
+    // A late worker runs beside the attempts that the leader has begun.
+    const isWorkerLate = dice.oneIn(2);
+    if (!isWorkerLate) await addWorker();
+    // Some runs start after the faults, which then excuse no unfair turn.
+    if (world.hasFaults && dice.oneIn(4)) await world.sleep(2 * faultPhaseMs);
+    const startMs = world.cluster.clock.monotonicMs();
     const keys = Array.from({ length: backlog }, (_, n) => `big${n}`);
     await Promise.all(keys.map((key) => start(key, 'big')));
     await Promise.all([start('small', 'small'), start('odd', 7)]);
     await until(world, () => started.includes('small'), 'the single job starts');
-    const slots = Math.min(limit, total ?? Infinity, workerSlots || Infinity);
+    const slots = Math.min(limit, total ?? Infinity, (!isWorkerLate && workerSlots) || Infinity);
     // The backlog has one more turn in the lane, and one at the workers.
-    if (!world.hasFaults) check(started.indexOf('small') <= slots + 3, 'the order is', started);
+    if (!world.faults.explain(startMs))
+      check(started.indexOf('small') <= slots + 3, 'the order is', started);
+    if (isWorkerLate) await addWorker();
     if (isDeployed) {
       deployed = 2;
       await restart(world, serverIds);
@@ -193,7 +226,16 @@ export function tenantScenario(dice: Dice): ClientScenario {
     }
   };
   return {
-    stateMachine: (id) => codeOf(deployed, {})(id),
+    stateMachine(id) {
+      const place = {};
+      const machine = codeOf(deployed, place)(id);
+      const lead = machine.lead!.bind(machine);
+      machine.lead = (context) => {
+        if (context.term > (leader?.context.term ?? 0)) leader = { place, context };
+        return lead(context);
+      };
+      return machine;
+    },
     servers: isDeployed ? 3 : undefined,
     programs: { [progressLaws.turns]: run },
   };

@@ -32,6 +32,12 @@ const desk = createMachine({
     peek: { actions: reply(({ context }) => context.count) },
     ask: { actions: forwardTo('clerk') },
     nod: {},
+    echo: {
+      actions: [
+        assign({ count: ({ context }) => context.count + 1 }),
+        reply(({ event }) => event.token),
+      ],
+    },
   },
 });
 
@@ -116,11 +122,40 @@ function createCaller({ cluster }: World, machines: Desks, key: string, plan: Re
   };
 }
 
+/** A reply beyond the limit rejects its step, and none of the others in its entry. */
+async function echoAtLimit(world: World, machines: Desks, lengthMax: number): Promise<void> {
+  const logic = machines.actor(world.connection, 'desk', 'echo');
+  await logic.start();
+  const excesses = world.dice.list(8, 8, () => world.dice.between(-1, 1));
+  const calls = excesses.map(async (excess, n) => {
+    await world.sleep(500 * world.below(4));
+    const token = 'x'.repeat(lengthMax - '""'.length + excess);
+    const outcome = await logic
+      .execute({ type: 'echo', token }, { id: world.dice.pick([undefined, `${n}`]) })
+      .then(
+        (result) => result.reply,
+        (error: RaftError) => error.reason,
+      );
+    checkEqual('a long reply', outcome, excess > 0 ? 'tooLarge' : token);
+  });
+  await Promise.all(calls);
+  const { length } = excesses.filter((excess) => excess <= 0);
+  checkEqual('the count of echoes', (await logic.read()).context.count, length);
+}
+
 export function replyScenario(dice: Dice): ClientScenario {
   const plan = drawReplyPlan(dice);
   const machines = replicate({ desk }, { create: { desk: plan.creates } });
+  const replyLengthMax = dice.pick([80, 1_000]);
+  const run = async (world: World): Promise<void> => {
+    await Promise.all([
+      callDesks(world, machines, plan),
+      echoAtLimit(world, machines, replyLengthMax),
+    ]);
+  };
   return {
     stateMachine: machines,
-    programs: { 'Replies Reach Their Callers': (world) => callDesks(world, machines, plan) },
+    limits: { replyLengthMax },
+    programs: { 'Replies Reach Their Callers': run },
   };
 }

@@ -1,7 +1,8 @@
 /**
  * The workload of the search `sessions` that overloads replicated actors. Steps take virtual time,
  * and calls arrive at a multiple of the capacity or in one burst. Every server and client has its
- * own clock. In a run with faults, only the outcomes are checked. A seed determines a run.
+ * own clock. Throughput and waits are checked without faults. An election, or more than a few
+ * unknown outcomes, need a fault near them. A seed determines a run.
  */
 
 import { assign, createMachine } from 'xstate';
@@ -15,6 +16,7 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
 import type { ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
+import type { SystemCommand } from '../../../services/replicated/activities/systemCommand.js';
 import { shardedConnection } from '../../../services/replicated/client/shardedConnection.js';
 import {
   interrupterOption,
@@ -25,6 +27,7 @@ import { toStored } from '../../../services/replicated/state/commandCodec.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
 import { serverRandom } from '../../../sim/random.js';
 import { nextEventLoopTick } from '../../../testing/nodeTick.js';
+import { FaultTimes } from '../actorSearch/clientWorld.js';
 import { SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
 import { ManualClock } from '../manualClock.js';
 import { Dice } from '../runs/dice.js';
@@ -36,6 +39,31 @@ const loadMs = 9_000;
 const endMs = 90_000;
 /** The work ahead of an urgent command, at the cost of the latest commands (guarantees.md). */
 const windowMsMax = 400;
+
+/** Commands of operators, workers, activities and messages. None of them adds to a ledger. */
+const urgentCommands: readonly SystemCommand[] = [
+  { kind: 'repair', operation: 'resume', machine: 'ledger', key: '0' },
+  { kind: 'erase', machine: 'ledger', key: 'gone' },
+  {
+    kind: 'heartbeat',
+    worker: 'w',
+    release: 1,
+    activities: {},
+    concurrency: 0,
+    leaseMs: 1_000,
+    hasLeft: true,
+  },
+  { kind: 'claim', numbers: [] },
+  { kind: 'assign', assignments: [] },
+  { kind: 'begin', claims: [] },
+  { kind: 'report', number: 1, token: 1, after: 0, reports: [] },
+  { kind: 'settle', number: 1, token: 1 },
+  { kind: 'settleAll', outcomes: [] },
+  { kind: 'deliver', messages: [] },
+  { kind: 'deliverExtended', messages: [] },
+  { kind: 'delivered', watermarks: [] },
+  { kind: 'flush' },
+];
 
 export function drawOverload(seed: number) {
   const dice = new Dice(seed);
@@ -90,6 +118,10 @@ class OverloadRun {
   readonly #callers: ((key: string, id: number) => Promise<string>)[] = [];
   /** The outcome of each call, by its id. */
   readonly #outcomes: string[] = [];
+  readonly #faults = new FaultTimes(() => this.#clock.monotonicMs());
+  /** A lost response explains an unknown outcome, but no election. */
+  readonly #losses = new FaultTimes(() => this.#clock.monotonicMs());
+  readonly #unexplained = { elections: 0, unknownCalls: 0 };
 
   constructor(seed: number, options: Options, clock: ManualClock) {
     [this.#options, this.#clock, this.#dice] = [options, clock, new Dice(seed + 1)];
@@ -115,9 +147,10 @@ class OverloadRun {
     const { load, clientCount, hasFaults, startsCheap } = this.#options;
     for (const id of ids) await this.#startServer(id);
     await sleep(this.#clock, 1_000);
-    for (let n = 0; n < clientCount; n++) this.#addCaller();
+    const losesResponses = hasFaults && this.#dice.oneIn(2);
+    for (let n = 0; n < clientCount; n++) this.#addCaller(losesResponses);
     for (let n = 0; n < clientCount; n++) await this.#call();
-    const { term } = this.#servers[0]!.status();
+    const stopWatching = this.#watchTerms();
     // A load that is not shed delays the urgent command too, so its failure is reported first.
     const results = await Promise.allSettled([
       load === 'burst' ? this.#sendBurst() : this.#offer(load),
@@ -126,12 +159,28 @@ class OverloadRun {
     for (const result of results) if (result.status === 'rejected') throw result.reason;
     if (!hasFaults) await this.#overtakeQueue(1);
     if (!hasFaults && startsCheap) await this.#overtakeQueue(this.#dice.between(2, 4));
-    this.#expect(this.#servers[0]!.status().term === term, 'an election happened');
+    stopWatching();
+    check(this.#unexplained.elections === 0, 'Overload Is Shed', 'an election has no cause');
     await this.#checkLedger();
     await assertNothingLingers(this.#clock, () => this.#servers.map(internalsOf));
     await Promise.all(this.#servers.map((server) => server.stop()));
   }
 
+  #watchTerms(): () => void {
+    let { term } = this.#servers[0]!.status();
+    const subscriptions = this.#servers.map((server) =>
+      server.events$.subscribe(() => {
+        if (server.status().term <= term) return;
+        term = server.status().term;
+        if (!this.#faults.explain(this.#clock.monotonicMs())) this.#unexplained.elections++;
+      }),
+    );
+    return () => {
+      for (const subscription of subscriptions) subscription.unsubscribe();
+    };
+  }
+
+  /** Checks a figure of the whole load, which any fault or a fast clock can spoil. */
   #expect(holds: boolean, problem: string): void {
     check(holds || this.#options.hasFaults, 'Overload Is Shed', problem);
   }
@@ -170,13 +219,15 @@ class OverloadRun {
     await this.#servers.at(-1)!.start();
   }
 
-  #addCaller(): void {
-    const { caller, timeoutMs, hasFaults } = this.#options;
+  #addCaller(losesResponses: boolean): void {
+    const { caller, timeoutMs } = this.#options;
     const [server, clock] = [this.#dice.pick(this.#servers), this.#drawClock()];
     const port: RequestPort = {
       request: (request, done) => {
-        const isResponseLost = hasFaults && this.#dice.oneIn(8);
-        internalsOf(server).port.request(request, (response) => isResponseLost || done(response));
+        const isResponseLost = losesResponses && this.#dice.oneIn(8);
+        internalsOf(server).port.request(request, (response) =>
+          isResponseLost ? this.#losses.add(0) : done(response),
+        );
       },
     };
     const client = Object.assign(new AsyncClient<any, any, any, any>({ port, clock }), { clock });
@@ -198,7 +249,10 @@ class OverloadRun {
   async #call(): Promise<void> {
     const id = this.#outcomes.push('pending') - 1;
     const caller = this.#callers[id % this.#callers.length]!;
+    const startMs = this.#clock.monotonicMs();
     this.#outcomes[id] = await caller(`${id % this.#options.keyCount}`, id);
+    const hasCause = this.#faults.explain(startMs) || this.#losses.explain(startMs);
+    if (this.#outcomes[id] === 'unknown' && !hasCause) this.#unexplained.unknownCalls++;
   }
 
   #count(outcome: string): number {
@@ -222,16 +276,19 @@ class OverloadRun {
     const share = (this.#count('done') * stepMs) / loadMs;
     this.#expect(share >= 0.8, `only ${share} of the capacity succeeded`);
     await sleep(clock, 2_000);
-    const [pending, unknown] = [this.#count('pending'), this.#count('unknown')];
+    const pending = this.#count('pending');
     this.#expect(pending === 0, `${pending} calls still wait 2 s after the load`);
-    this.#expect(unknown < calls.length / 100, `${unknown} of ${calls.length} calls are unknown`);
     await Promise.all(calls);
+    const { unknownCalls } = this.#unexplained;
+    const problem = `${unknownCalls} of ${calls.length} calls are unknown without a cause`;
+    check(unknownCalls < calls.length / 100, 'Overload Is Shed', problem);
   }
 
   /** Sessions take turns anyway, so only commands without one show the priority. */
   async #overtakeQueue(slowdown: number): Promise<void> {
     const { stepMs } = this.#options;
-    if (slowdown > 1) await this.#sendWork(200, stepMs / slowdown);
+    // The bound refers to the latest commands, which could otherwise be the cheap urgent ones.
+    await this.#sendWork(200, stepMs / slowdown);
     await Promise.all([
       this.#sendWork(2_500, stepMs),
       this.#sendUrgent(10, slowdown * windowMsMax),
@@ -250,18 +307,26 @@ class OverloadRun {
   async #sendUrgent(afterMs: number, msMax: number): Promise<void> {
     await sleep(this.#clock, afterMs);
     const startMs = this.#clock.monotonicMs();
-    const outcome = await sendOnce(this.#dice.pick(this.#servers), toStored({ kind: 'flush' }));
-    const ms = this.#clock.monotonicMs() - startMs;
-    check(outcome === 'done' && ms <= msMax, 'Accepted Work Goes First', `${outcome} in ${ms} ms`);
+    const calls = urgentCommands.map(async (command) => {
+      const outcome = await sendOnce(this.#dice.pick(this.#servers), toStored(command));
+      const ms = this.#clock.monotonicMs() - startMs;
+      const problem = `${command.kind} is ${outcome} after ${ms} ms`;
+      check(outcome === 'done' && ms <= msMax, 'Accepted Work Goes First', problem);
+    });
+    await Promise.all(calls);
   }
 
   async #injectFaults(): Promise<void> {
     for (let count = 0; count < 2; count++) {
       await sleep(this.#clock, this.#dice.between(0, loadMs / 2));
       const leader = this.#servers.find((server) => server.status().role === 'leader');
+      const durationMs = this.#dice.between(0, 1_000);
+      this.#faults.add(durationMs);
       if (this.#dice.oneIn(2)) leader?.transferLeadership().catch(() => {});
       const heal = this.#network.isolate(this.#dice.pick(ids), ids);
-      await sleep(this.#clock, this.#dice.between(0, 1_000));
+      await sleep(this.#clock, durationMs);
+      // Long steps can delay the end of the fault.
+      this.#faults.add(0);
       heal();
     }
   }
