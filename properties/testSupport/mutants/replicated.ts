@@ -572,7 +572,7 @@ const tenantMutants: readonly Mutant[] = [
     [
       'activities/activityRunner.ts',
       'this.workers.add(pending);',
-      'this.workers.add(pending); for (const it of task.lane.active) if (it.run) task.lane.release(it);',
+      'this.workers.add(pending); task.lane.active.forEach((t) => t.run && task.lane.release(t));',
     ],
   ),
   mutant(

@@ -164,7 +164,7 @@ export function tenantScenario(dice: Dice): ClientScenario {
   let leader: { readonly place: object; readonly context: LeaderContext<any> } | undefined;
   /** How often the key function will still call its server, although it should be pure. */
   let impureCallsLeft = dice.pick([0, 40]);
-  /** The workers and the latest leader share the limits. A deposed leader's attempts may overlap. */
+  /** Workers and the latest leader share the limits. A deposed leader's attempts may overlap. */
   const scopeOf = (place: unknown): unknown => (place === leader?.place ? 'workers' : place);
   const codeOf = (version: number, place: unknown): Machines => {
     const key = (input: unknown): string => {
