@@ -198,7 +198,7 @@ it('a function without progress can be called without it', async () => {
 
 it('the argument without its signal can be cloned, in a cluster and outside', async () => {
   const keys: string[] = [];
-  const src = activity(async ({ signal: _, ...job }) =>
+  const src = activity(async ({ signal: _signal, ...job }) =>
     keys.push(Object.keys(structuredClone(job)).join()),
   );
   const m = createMachine({ invoke: { src, onError: {} } });
