@@ -43,7 +43,7 @@ it.each([
   [150, 150, undefined, [true, true, 1]],
   [0, 0, {}, [true, true, 1]],
 ])(
-  '%i ms with a step of %i ms and the timeout %j are dangerous, slow, excused: %j',
+  '%i ms with a step of %i ms and the timeout %j are dangerous, slow and excused: %j',
   (elapsedMs, lastStepMs, running, expected) => {
     const { log, steps } = setUp();
     steps.onEntry(entry);
