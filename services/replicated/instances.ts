@@ -250,9 +250,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   dueMs(): number | undefined {
-    if (this.#deployment?.lacksCode === true) return undefined;
+    const { store } = this.#context;
+    // A log of an earlier release gets its first charts with the next step, which a timer may take.
+    const hasCharts = (store.charts ?? this.assumedCharts) !== undefined;
+    if (hasCharts && this.#deployment?.lacksCode === true) return undefined;
     if (this.#replica.upgrader.isAdapting) return 0;
-    const earliest = this.#context.store.earliestTimer();
+    const earliest = store.earliestTimer();
     return earliest && firesAtMs(earliest.timer);
   }
 
