@@ -1,6 +1,6 @@
 /** Runs `raftchart actors erase` on real servers, and searches all their files. */
 import { once } from 'node:events';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -47,10 +47,16 @@ const user = createMachine({
 });
 
 function filesWith(text: string, folder: string): string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => {
-    const path = join(folder, name);
-    return statSync(path).isFile() && holdsSecret(readFileSync(path), text);
-  });
+  try {
+    return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => {
+      const path = join(folder, name);
+      return statSync(path).isFile() && holdsSecret(readFileSync(path), text);
+    });
+  } catch (error) {
+    // A running server has renamed or deleted a listed file.
+    if (Object(error).code === 'ENOENT' && existsSync(folder)) return filesWith(text, folder);
+    throw error;
+  }
 }
 
 it('erases an instance that has moved from three servers with two groups', async () => {

@@ -167,12 +167,15 @@ describe('a worker', () => {
   it('that is cut off loses its attempt to another, and its outcome is ignored', async () => {
     const [onServers, lost, next] = [manual({ workerOnly: true }), manual(), manual()];
     const cluster = await clusterOf(onServers.machines);
-    let [isCutOff, outcomeCount] = [false, 0];
+    let outcomeCount = 0;
+    // If the cut came later, a stall could end the short lease while the worker still hears of it.
+    const isCutOff = () => lost.calls.length > 0;
     const connection: ActorConnection = {
       query: (query) => cluster.query(query),
-      watch: (query) => cluster.watch(query).then((it) => (isCutOff ? new Promise(() => {}) : it)),
+      watch: (query) =>
+        cluster.watch(query).then((it) => (isCutOff() ? new Promise(() => {}) : it)),
       async execute(command: any) {
-        if (isCutOff && command.duty === 'heartbeat') throw new Error('cut off');
+        if (isCutOff() && command.duty === 'heartbeat') throw new Error('cut off');
         const result = await cluster.execute(command);
         if (command.duty === 'settle') outcomeCount++;
         return result;
@@ -181,7 +184,6 @@ describe('a worker', () => {
     stoppedLater(startWorker(lost.machines, connection, { ...quiet, leaseMs: 300 }));
     await send(cluster, 'go');
     const first = await lost.call(1);
-    isCutOff = true;
     stoppedLater(startWorker(next.machines, cluster, quiet));
     const second = await next.call(1);
     first.resolve('stale');
