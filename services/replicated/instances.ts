@@ -299,6 +299,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#workerFeed.onHeartbeat(heartbeat, this.#context.logTimeMs);
         this.#leaderTasks?.onHeartbeat(heartbeat);
       },
+      onLinkWait: (wait) => this.#memoryGuard.onLinkWait(wait),
       onSeal: () => {
         if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
       },

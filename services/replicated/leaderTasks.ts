@@ -61,6 +61,7 @@ export class LeaderTasks {
     // waits, and adopts the version of the first shards that migrate to it.
     if (views.store.release === 0 && version > 1 && views.store.servesAnyShard)
       leaderContext.propose({ kind: 'upgrade', release: version });
+    options.memoryGuard.lead(leaderContext.clock, (wait) => route?.(wait, () => {}));
     this.runner = new ActivityRunner({
       leaderContext,
       getStore,
@@ -77,10 +78,10 @@ export class LeaderTasks {
       getLogTimeMs: () => views.logTimeMs,
     });
     const send: RouteCommand = (command, done) =>
-      route!(command, (isApplied) => {
-        // While the receivers are unreachable, this group may apply no entry.
-        if (!isApplied) diagnostics.checkOutbox(views.store, leaderContext.clock.wallMs());
-        done(isApplied);
+      route!(command, (isApplied, result) => {
+        // While the receivers take no messages, this group may apply no entry.
+        diagnostics.checkOutbox(views.store, leaderContext.clock.wallMs());
+        done(isApplied, result);
       });
     const getPauseMs = () => replica.flushPauseMs;
     this.#outboxSender = new OutboxSender(leaderContext, getStore, route && send, getPauseMs);
@@ -106,6 +107,7 @@ export class LeaderTasks {
     this.runner.reconcile();
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
+    this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
   }
 

@@ -130,6 +130,7 @@ const systemKinds = [
   'deliver',
   'deliverExtended',
   'delivered',
+  'linkWait',
   'results',
   'notice',
   'check',

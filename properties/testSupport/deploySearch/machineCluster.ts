@@ -34,7 +34,7 @@ import { leadChecked } from '../runs/formerLeaders.js';
 
 export const groupNames = ['main', 'main/2'] as const;
 
-export interface ClusterOptions extends Pick<GroupsSchedule, 'servers' | 'settings'> {
+export interface ClusterOptions extends Pick<GroupsSchedule, 'servers' | 'settings' | 'dataBytes'> {
   readonly seed: number;
   readonly abstractLog: boolean;
   /** Whether each group has processes of its own. Otherwise each process serves both. */
@@ -63,11 +63,20 @@ export class MachineCluster {
   #failure: Error | undefined;
 
   constructor(options: ClusterOptions) {
-    const { seed, servers, settings = {}, abstractLog, isSplit } = options;
+    const { seed, servers, settings = {}, abstractLog, isSplit, dataBytes } = options;
     const sites = isSplit ? groupNames.map((name) => [name]) : [groupNames];
     const calm = { forMs: runMsMax, windows: [], load: [], deviations: [] };
+    const memory = dataBytes === undefined ? {} : { dataBytes };
     this.#options = options;
-    this.#schedule = { ...calm, groups: groupNames, sites, servers, settings, abstractLog };
+    this.#schedule = {
+      ...calm,
+      ...memory,
+      groups: groupNames,
+      sites,
+      servers,
+      settings,
+      abstractLog,
+    };
     this.processes = Array.from({ length: sites.length * servers }, (_, n) => n);
     this.#groups = new SimulatedGroups({
       schedule: this.#schedule,

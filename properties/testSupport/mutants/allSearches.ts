@@ -32,6 +32,7 @@ import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
 import { playLinks } from '../patternSearch/linkPrograms.js';
+import { playTrees } from '../patternSearch/treePrograms.js';
 import { playWithCallbacks } from '../raftSearch/callbackCalls.js';
 import { withCallbacks } from '../raftSearch/callbackSchedules.js';
 import { withCatchUps } from '../raftSearch/catchUps.js';
@@ -128,7 +129,7 @@ function actorSearch(): ScheduleSearch {
     schedules: withSignals(withWorkers),
     play: playPeers,
     programs: (seed) =>
-      ([playHandOvers, playLinks, playLinks, playLinks][seed % 11] ?? playDeploys)(seed),
+      ([playHandOvers, playLinks, playLinks, playLinks, playTrees][seed % 11] ?? playDeploys)(seed),
     schedulePeriod: 4,
   };
 }

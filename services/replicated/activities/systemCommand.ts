@@ -63,6 +63,7 @@ export type SystemCommand =
     }
   /** Removes messages from the outbox, because another group has applied them. */
   | { readonly kind: 'delivered'; readonly watermarks: readonly Watermark[] }
+  | LinkWait
   /** Delivers messages from the outbox to this group's own instances. */
   | { readonly kind: 'flush' }
   /** Carries the leader's state digest as of `index`, which each follower compares with its own. */
@@ -85,6 +86,17 @@ export type SystemCommand =
   | Decision
   | RepairCommand
   | OperatorCommand;
+
+/** Tells a leader that a full group awaits one of its instances (`speculation/linkWaits.ts`). */
+export interface LinkWait {
+  readonly kind: 'linkWait';
+  /** The account of memory that is blocked until `from` is gone. */
+  readonly account: string;
+  readonly from: string;
+  readonly to: string;
+  /** What `to` is to `from`. */
+  readonly role: 'child' | 'parent';
+}
 
 /** Carries an event that a plain function action sent to an actor in the same instance. */
 export interface RelayCommand {
@@ -267,6 +279,10 @@ const parsers: {
   deliverExtended: (command) => parsers.deliver(command as never),
   delivered: (command) =>
     Array.isArray(command.watermarks) && command.watermarks.every(isWatermark)
+      ? command
+      : undefined,
+  linkWait: (command) =>
+    [command.account, command.from, command.to].every((text) => typeof text === 'string')
       ? command
       : undefined,
   flush: (command) => command,

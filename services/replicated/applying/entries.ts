@@ -22,6 +22,7 @@ import { limits } from '../sandbox/limits.js';
 import { decodeRelease, newestRules, type ReleaseAndRules } from '../semanticsVersions.js';
 import { addressOf } from '../state/instance.js';
 import type { InstanceCommand, RequestOptions } from '../state/instanceCommand.js';
+import { watermarksOf } from '../state/outbox.js';
 import type { ActivityCommands } from './activityCommands.js';
 import type { Repairs, RepairsParts } from './repairs.js';
 
@@ -141,12 +142,16 @@ export class Entries {
         for (const outcome of command.outcomes) observer?.onOutcome(outcome);
         return activities.settleAll(command.outcomes);
       case 'deliver':
-      case 'deliverExtended':
+      case 'deliverExtended': {
         store.release ||= context.catalog(command.release ?? 1).version;
-        if (messages.accept(command.messages, command).length === command.messages.length)
-          return undefined;
+        const received = messages.accept(command.messages, command);
+        if (received.length === command.messages.length) return undefined;
+        if (command.kind === 'deliverExtended') return { received: watermarksOf(received) };
         // The sending group then resends them all, and those that were applied are skipped.
         throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');
+      }
+      case 'linkWait':
+        return observer?.onLinkWait(command);
       case 'delivered':
         return messages.confirm(command.watermarks);
       case 'flush':

@@ -1,13 +1,13 @@
 /** The state that the parts of the bookkeeping share while they apply a log entry. */
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { PendingActivity } from '../activities/activityClaims.js';
-import type { SettleCommand, SystemCommand } from '../activities/systemCommand.js';
+import type { LinkWait, SettleCommand, SystemCommand } from '../activities/systemCommand.js';
 import type { Heartbeat } from '../activities/workerProtocol.js';
 import type { HistoryRecorder } from '../admin/historyRecorder.js';
 import type { TracedStep } from '../admin/stepSpans.js';
 import { InstanceViews } from '../instanceViews.js';
 import type { Packed } from '../packing/pack.js';
-import type { Instance } from '../state/instance.js';
+import type { Instance, Message } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
 import { directRunner, type StepRunner } from '../stepRunner.js';
 import type { SweepPosition } from '../upgrades/upgrader.js';
@@ -25,6 +25,7 @@ export interface EntryObserver {
   onClaim(pending: PendingActivity): void;
   onOutcome(outcome: SettleCommand): void;
   onHeartbeat(heartbeat: Heartbeat): void;
+  onLinkWait(wait: LinkWait): void;
   onSeal(): void;
   onDigest(check: SystemCommand & { readonly kind: 'check' }, entry: AppliedEntry): void;
 }
@@ -39,6 +40,8 @@ export class EntryContext extends InstanceViews {
   trace: string | undefined;
   /** Whether a client has caused the current step, so that it can be told of a rejection. */
   isFromClient = false;
+  /** The message that is being delivered. */
+  message: Message | undefined;
   /** The work of the commands since the last tick, with which a transaction's entry begins. */
   workSinceTick = 0;
   readonly sweep: SweepPosition = { nextPage: 0, hasSkippedInstances: false };

@@ -33,6 +33,8 @@ import type { CoreParts } from './timers.js';
 const chainPauseMs = 10;
 /** The pause before a message that found the outbox full is tried again, in ms. */
 const backpressurePauseMs = 100;
+/** A `flush` takes no further shard once this many messages of links have run a step in vain. */
+const refusedPerFlushMax = 64;
 
 const rejectionReasons = {
   final: 'ended',
@@ -56,6 +58,7 @@ export class MessageDelivery {
   flushPauseMs = 0;
   protected readonly parts: CoreParts;
   #deliveredCount = 0;
+  #refusedCount = 0;
   #isFlush = false;
 
   constructor(parts: CoreParts) {
@@ -64,7 +67,8 @@ export class MessageDelivery {
 
   beginEntry(): void {
     this.parts.outgoing.beginEntry();
-    this.#deliveredCount = 0;
+    this.parts.context.message = undefined;
+    this.#deliveredCount = this.#refusedCount = 0;
     this.#isFlush = false;
   }
 
@@ -96,7 +100,7 @@ export class MessageDelivery {
     this.#isFlush = true;
     this.flushPauseMs = 0;
     for (const to of outbox.destinations()) {
-      if (!this.#hasBudget) break;
+      if (!this.#hasBudget || this.#refusedCount >= refusedPerFlushMax) break;
       if (!serves(to)) continue;
       const messages = outbox.batchFor(to, serves);
       const received = this.accept(messages);
@@ -162,6 +166,7 @@ export class MessageDelivery {
     }
     const { steps, outgoing } = this.parts;
     steps.setCause(message.trace);
+    this.parts.context.message = message;
     const outerLengthMax = outgoing.setOutboxLimit(
       isNotice(message) ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
     );
@@ -171,9 +176,11 @@ export class MessageDelivery {
       else if (isNotice(message)) isDelivered = this.deliverNotice(message, heldSinceMs);
       else isDelivered = this.#settle(message, this.receive(message, heldSinceMs));
       if (isDelivered) this.#deliveredCount++;
+      else if (message.link !== undefined) this.#refusedCount++;
       return isDelivered;
     } finally {
       outgoing.setOutboxLimit(outerLengthMax);
+      this.parts.context.message = undefined;
     }
   }
 

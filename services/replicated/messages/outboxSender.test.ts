@@ -28,7 +28,7 @@ function lead(receivers: string, pauseMs = 0) {
   };
   const inFlight = () =>
     remote.pending.map(({ messages }) => messages.map(({ number }: NumberedMessage) => number));
-  return { ...leader, sender, remote, add, commit, inFlight };
+  return { ...leader, sender, store, remote, add, commit, inFlight };
 }
 
 it('each shard gets one batch at a time, and confirmations share entries', () => {
@@ -53,6 +53,28 @@ it.each([true, false])(
     expect(inFlight()).toEqual([[1]]);
   },
 );
+
+it('a part of a batch is confirmed, and the rest is resent with a backoff', () => {
+  const { remote, commit, clock, inFlight } = lead('bb');
+  remote.end(true, { received: [[shardOfAddress('m/a'), shardOfAddress('m/b'), 1]] });
+  expect([commit(), inFlight()]).toEqual([[1], [[2]]]);
+  for (const pauseMs of [100, 200, 400]) {
+    remote.end(true, { received: [] });
+    clock.advance(pauseMs - 1);
+    expect(inFlight()).toEqual([]);
+    clock.advance(1);
+    expect(inFlight()).toEqual([[2]]);
+  }
+});
+
+it('a refused batch gives way to the channels that it has left out', () => {
+  const { remote, store, add, commit, clock, inFlight } = lead('b'.repeat(256));
+  store.setServed((shard) => shard !== shardOfAddress('m/b'));
+  add('m/b', { from: 'm/c' });
+  remote.end(false);
+  clock.advance(100);
+  expect([commit(), inFlight()[0].slice(0, 2)]).toEqual([[0], [257, 1]]);
+});
 
 it('messages within the group get one flush at a time, with the requested pause', () => {
   const { add, end, clock, pending, inFlight } = lead('a', 10);

@@ -1,7 +1,7 @@
 /** Sends the messages in the outbox (`state/outbox.ts`) to their receivers. Runs on the leader. */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { scheduleRetry } from '../../../actors/time/retry.js';
+import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
@@ -10,8 +10,13 @@ import { isExtended } from './links.js';
 /** Executes a command at least once, in the group that owns its shard. */
 export type RouteCommand<C = SystemCommand> = (
   command: C,
-  done: (isApplied: boolean) => void,
+  done: (isApplied: boolean, result?: unknown) => void,
 ) => void;
+
+/** The result of `deliverExtended` if some of its messages must wait. */
+interface PartialDelivery {
+  readonly received?: readonly Watermark[];
+}
 
 export class OutboxSender {
   readonly #leaderContext: LeaderContext<SystemCommand>;
@@ -19,6 +24,8 @@ export class OutboxSender {
   readonly #route: RouteCommand | undefined;
   /** The destination shards for which a batch of messages is in flight or not yet confirmed. */
   readonly #busyShards = new Set<number>();
+  /** How often in a row each shard has taken none of its messages. */
+  readonly #refusals = new Map<number, number>();
   readonly #getFlushPauseMs: () => number;
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
@@ -86,15 +93,24 @@ export class OutboxSender {
       release,
       charts: charts?.packed.active.id,
     } as const;
-    this.#route?.(command, (isApplied) => {
-      if (!isApplied) return this.#continueAfter(false, () => this.#busyShards.delete(to));
-      for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
-      this.#confirm();
+    this.#route?.(command, (isApplied, result) => {
+      const sent = watermarksOf(messages);
+      const { received = isApplied ? sent : [] } = Object(result) as PartialDelivery;
+      const refusals = this.#refusals.get(to) ?? 0;
+      this.#refusals.set(to, isApplied && received.length === 0 ? refusals + 1 : 0);
+      // An empty confirmation moves a channel that waits behind those that the batch left out.
+      const rotates =
+        received !== sent && this.#getStore().outbox.channelCountFor(to) > sent.length;
+      const waiting = rotates ? sent.map(([from]): Watermark => [from, to, 0]) : [];
+      if (received.length > 0) return this.#confirm([...waiting, ...received]);
+      const release = () => (rotates ? this.#confirm(waiting) : this.#busyShards.delete(to));
+      this.#continueAfter(isApplied, release, backoffMs('fullReceiver', refusals));
     });
   }
 
   /** Removes delivered messages from the outbox. If the command is lost, they are sent again. */
-  #confirm(): void {
+  #confirm(further: readonly Watermark[] = []): void {
+    for (const watermark of further) this.#unconfirmed.push(watermark);
     if (this.#isConfirming || this.#isStopped || this.#unconfirmed.length === 0) return;
     const watermarks = this.#unconfirmed;
     this.#unconfirmed = [];

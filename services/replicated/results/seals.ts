@@ -31,6 +31,7 @@ const kindsWithoutSteps = new Set<unknown>([
   'check',
   'claim',
   'delivered',
+  'linkWait',
   'stable',
 ]);
 const noCalls: UpcomingCalls<unknown> = { commands: [] };

@@ -49,6 +49,8 @@ export const limits = {
   timerHoldMsMax: 30_000,
   /** The finishers and running attempts of each account of `memoryLoans.ts`. 0 stops all loans. */
   finishersMax: 32,
+  /** A backlog up to this size, or up to a sixteenth of the limit, is not what fills the memory. */
+  smallBacklogBytes: 64 * 1024,
   /** An event that adds no more bytes is a signal, such as an approval, and no new data. */
   signalBytesMax: 512,
   /**

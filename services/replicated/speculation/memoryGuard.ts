@@ -14,22 +14,25 @@
  */
 
 import type { AnyStateNode } from 'xstate';
+import type { Clock } from '../../../actors/time/clock.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
+import type { LinkWait } from '../activities/systemCommand.js';
 import type { MachineCode } from '../machineCode.js';
 import { isMessageEvent } from '../messages/encodeMessage.js';
+import type { MessageEvent } from '../messages/sendToInstance.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { overdraftFraction } from '../state/ids/idExpiry.js';
-import { type Activity, parseAddress } from '../state/instance.js';
+import { type Activity, type Message, parseAddress } from '../state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { reserveFraction } from '../state/memoryBudget.js';
-import { shardOfAddress } from '../state/shardMapping.js';
 import { headOf } from '../state/stateText.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
+import { LinkWaits } from './linkWaits.js';
 import { type LoanRequest, MemoryLoans, sizeOf } from './memoryLoans.js';
 
 export interface GroupMemory {
@@ -43,9 +46,6 @@ export interface GroupMemory {
   readonly own?: ProcessMemory | undefined;
 }
 
-/** A backlog up to this size, or up to a sixteenth of the limit, is not what fills the memory. */
-const smallBacklogBytes = 64 * 1024;
-
 /** An instance may always end with this much growth, which covers the timer that removes it. */
 const endingBytesMax = 512;
 /** The memory of a waiting message besides its event. */
@@ -56,6 +56,7 @@ const lentFractionMin = 1 / 16;
 interface StepSource {
   readonly store: InstanceStore;
   readonly isFromClient: boolean;
+  readonly message?: Message | undefined;
   readonly code: Pick<MachineCode, 'release'>;
 }
 
@@ -70,11 +71,30 @@ export class MemoryGuard {
   readonly #host: GuardHost;
   /** Set while the group is beyond its reserve. */
   #loans: MemoryLoans | undefined;
+  /** Set while this server leads. */
+  #waits: LinkWaits | undefined;
   /** The migrated instances so far, their growth, and the expected growth of the others. */
   #migration = { release: 0, count: 0, bytes: 0, pendingBytes: 0 };
 
   constructor(host: GuardHost) {
     this.#host = host;
+  }
+
+  /** Call it when this server begins to lead. `announce` sends a command to another group. */
+  lead(clock: Clock, announce: (wait: LinkWait) => void): void {
+    const { getStore } = this.#host;
+    const findBlockers = () =>
+      this.isBeyondReserve ? this.#loans?.findBlockers(getStore()) : undefined;
+    this.#waits = new LinkWaits({ clock, getStore, findBlockers, announce });
+  }
+
+  /** Call it after log entries. A step may be interrupted, so it must not set a timer itself. */
+  reconcile(): void {
+    if (this.#loans !== undefined) this.#waits?.watch();
+  }
+
+  onLinkWait(wait: LinkWait): void {
+    this.#waits?.receive(wait);
   }
 
   /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
@@ -83,8 +103,12 @@ export class MemoryGuard {
     const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.release;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
-    if (reserveUsed <= 0 || this.#admits(draft, base, source, reserveUsed)) return;
-    throw shortageOf(draft.address);
+    if (reserveUsed > 0 && !this.#admits(draft, base, source, reserveUsed))
+      throw shortageOf(draft.address);
+    // One entry can start several generations of children, before the outbox shows any of them.
+    if (draft.emitted.length > 0) store.uncommittedBytes += sentBytesOf(startsOf(draft));
+    const parent = this.#loans && parentOf(draft.address, source);
+    if (parent && outputBytesOf(draft) > 0) this.#loans!.onLargeOutput(draft.address, parent);
   }
 
   /**
@@ -128,13 +152,14 @@ export class MemoryGuard {
 
   /** Returns the instances whose attempts in `lane` go first. */
   preferred(lane: object): Iterable<string> {
-    return this.#loans?.preferred(lane) ?? [];
+    return [...(this.#loans?.preferred(lane) ?? []), ...(this.#waits?.awaitedAddresses ?? [])];
   }
 
   /** Whether an attempt may start beyond the reserve. */
   admitAttempt(lane: object, address: string, activity: Activity): boolean {
     const store = this.#host.getStore();
     const request = this.#requestFor(lane, address, store);
+    this.reconcile();
     if (this.#loans!.admitAttempt(request, activity)) return true;
     this.#host.onWait(`the activity ${activity.source} of ${address}`);
     return false;
@@ -142,6 +167,12 @@ export class MemoryGuard {
 
   /** Forgets all loans. Call it when this server stops leading. */
   reset(): void {
+    this.#waits?.stop();
+    this.#waits = undefined;
+    this.#forgetLoans();
+  }
+
+  #forgetLoans(): void {
     this.#loans = this.#host.getStore().onChange = undefined;
   }
 
@@ -150,8 +181,9 @@ export class MemoryGuard {
     if (!isFromClient && reserveUsed <= 1) return true;
     const { address } = draft;
     const stored = store.get(address);
-    const outputBytes = stored?.parent === undefined ? 0 : outputBytesOf(draft);
-    const sentBytes = this.#hasBacklog(store) ? sentBytesOf(draft) + outputBytes : 0;
+    const outputBytes = parentOf(address, source) === undefined ? 0 : outputBytesOf(draft);
+    const [sent, fansOut] = [draft.emitted.filter(isMessageEvent), startsOf(draft).length > 1];
+    const sentBytes = fansOut || this.#hasBacklog(store) ? sentBytesOf(sent) + outputBytes : 0;
     // The base of a step lacks the timer or the activity that causes it.
     if (stored !== undefined && base.activities.length < stored.activities.length) {
       this.#loans?.onSent(address, sentBytes);
@@ -165,8 +197,13 @@ export class MemoryGuard {
     const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
     const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
     const reporter = stored && reporterOf(base, stored);
+    const message = isTimer ? undefined : source.message;
     // The step of a message takes one message out of the backlog.
-    const addsToBacklog = sentBytes > 0 && (isFromClient || isTimer || reporter !== undefined);
+    const addsToBacklog =
+      sentBytes > 0 && (isFromClient || isTimer || reporter !== undefined || fansOut);
+    // A short outcome takes less memory than its child frees.
+    if (message?.link?.kind === 'outcome' && sent.length === 0 && growth <= endingBytesMax)
+      return true;
     if (!isNew && !addsToBacklog && growth <= growthMax) return true;
     const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
     const { machine } = parseAddress(address);
@@ -184,18 +221,15 @@ export class MemoryGuard {
       if (this.#reserveUsed(store) < reserveUsed) return false;
     }
     // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
-    const request = {
-      ...this.#requestFor([machine, from, to].join(), address, store),
-      isMessage: !isFromClient && !isTimer,
-    };
+    const request = this.#requestFor([machine, from, to].join(), address, store, message);
     if (this.#loans!.admitStep(request, next, addsToBacklog ? sentBytes : 0)) return true;
     this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
     return false;
   }
 
   /**
-   * Whether the output of a child instance would join a backlog. Loans cannot bound that, because
-   * the removal of a child repays its loan while its output still waits.
+   * Whether the output of a child instance would join a backlog. Such a child takes no loan, which
+   * would block its account for the children of other parents.
    */
   awaitsParent(address: string, store: InstanceStore): boolean {
     const parent = store.get(address)?.parent?.address;
@@ -214,30 +248,31 @@ export class MemoryGuard {
       const { failure, pause } = store.get(parent) ?? {};
       return failure === undefined && pause === undefined;
     }
-    const [{ outbox, serves }, shard] = [store, shardOfAddress(parent)];
-    if (!outbox.isFullFor(shard, 0)) return true;
-    const isExcessive =
-      bytesPerCharacter * outbox.outcomeLength > reserveFraction * this.#groupLimitBytes;
-    if (isExcessive && this.#loans?.isFirstFinisher(child) !== true) return false;
-    // Other messages may wait for the very memory that the end of a child frees.
-    return outbox
-      .batchFor(shard, serves)
-      .some(({ to, link }) => to !== parent && link?.kind !== 'outcome');
+    const waitingBytes = bytesPerCharacter * store.outbox.outcomeLengthFor(parent);
+    return waitingBytes <= limits.smallBacklogBytes || this.#loans?.isFirstFinisher(child) === true;
   }
 
   #hasBacklog({ backlogBytes }: InstanceStore): boolean {
-    return backlogBytes > Math.max(smallBacklogBytes, this.#groupLimitBytes / 16);
+    return backlogBytes > Math.max(limits.smallBacklogBytes, this.#groupLimitBytes / 16);
   }
 
   /** Also opens the loans. */
-  #requestFor(work: unknown, address: string, store: InstanceStore): LoanRequest {
+  #requestFor(
+    work: unknown,
+    address: string,
+    store: InstanceStore,
+    message?: Message,
+  ): LoanRequest {
     const limitBytes = this.#groupLimitBytes;
     const roomBytes = (2 - this.#reserveUsed(store)) * reserveFraction * limitBytes;
     const loans = (this.#loans ??= new MemoryLoans());
     const committed = this.#host.getStore();
     committed.onChange ??= (changed) => loans.settle(changed, committed);
     const freeBytes = Math.max(roomBytes, lentFractionMin * limitBytes - loans.netBytes);
-    return { work, address, store, freeBytes };
+    const waits = this.#waits;
+    const awaitedBy = waits?.accountsAwaiting(address, message) ?? [];
+    const isUrgent = waits?.isUrgentOutcome(message) === true;
+    return { work, address, store, freeBytes, awaitedBy, isUrgent };
   }
 
   /** Returns the used share of the reserve: 0 up to the limit, and above 1 beyond the reserve. */
@@ -251,7 +286,7 @@ export class MemoryGuard {
         : excessBytes / (reserveFraction * Math.max(1, memory!.usedBytes + freeBytes));
     // The reserve covers all debts, if the store shows the steps that have made them.
     if (share <= 1 && this.#loans !== undefined && store.version > this.#loans.version)
-      this.reset();
+      this.#forgetLoans();
     return share;
   }
 
@@ -266,6 +301,12 @@ function reporterOf(base: DraftBase, stored: DraftBase): Activity | undefined {
   return base.activities.find(
     ({ claim }, n) => (claim?.reports ?? 0) > (stored.activities[n]?.claim?.reports ?? 0),
   );
+}
+
+function parentOf(address: string, { store, message }: StepSource): string | undefined {
+  const stored = store.get(address);
+  if (stored !== undefined) return stored.parent?.address;
+  return message?.link?.kind === 'start' ? message.from : undefined;
 }
 
 function shortageOf(address: string): Backpressure {
@@ -294,9 +335,13 @@ function outputBytesOf({ state, text }: Draft): number {
   return length > endingBytesMax ? messageBytes + bytesPerCharacter * length : 0;
 }
 
-function sentBytesOf({ emitted }: Draft): number {
+function startsOf({ emitted }: Draft): MessageEvent[] {
+  return emitted.filter(isMessageEvent).filter(({ link }) => link?.kind === 'start');
+}
+
+function sentBytesOf(messages: readonly MessageEvent[]): number {
   let bytes = 0;
-  for (const { event } of emitted.filter(isMessageEvent))
+  for (const { event } of messages)
     bytes += messageBytes + bytesPerCharacter * JSON.stringify(pack(event, 'event') ?? null).length;
   return bytes;
 }

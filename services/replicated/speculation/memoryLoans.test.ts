@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
+import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { limits } from '../sandbox/limits.js';
 import { InstanceStore } from '../state/instanceStore.js';
-import { shardOfAddress } from '../state/shardMapping.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { MemoryGuard } from './memoryGuard.js';
 import { MemoryLoans } from './memoryLoans.js';
@@ -217,40 +217,43 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
     },
   );
 
-  const keys = Array.from({ length: 2_000 }, (_, n) => `m/${n + 3}`);
-  const neighbour = keys.find((it) => shardOfAddress(it) === shardOfAddress('m/1'))!;
-
-  it('bounds the outputs that wait behind other messages, except for a first finisher', () => {
+  it('lets a first finisher end although outputs wait for its parent', () => {
     const { guard, store, admits } = startGuard(150_000, 65_537);
     store.change({ ...instanceOf('m/2'), parent: { address: 'm/1', id: 'a' } });
     vi.spyOn(store, 'isServed').mockReturnValue(false);
-    const other = { from: 'm/3', to: neighbour, event: 'x'.repeat(300_000) };
+    const other = { from: 'm/3', to: 'm/1', event: 'x'.repeat(300_000) };
     store.outbox.add(other, 0);
     expect(guard.awaitsParent('m/2', store)).toBe(false);
-    store.outbox.add({ ...other, to: 'm/1', link: { kind: 'outcome', id: 'b' } }, 0);
+    store.outbox.add({ ...other, link: { kind: 'outcome', id: 'b' } }, 0);
     expect(guard.awaitsParent('m/2', store)).toBe(true);
     expect(admits('message', instanceOf('m/2', 'b', 50_000))).toBe(true);
     expect(guard.awaitsParent('m/2', store)).toBe(false);
   });
 
-  it.each([true, false])(
-    'lets messages into the shard of a finisher with children: %s',
-    (hasChild) => {
-      const { store, admits } = startGuard(150_000);
-      const parent = instanceOf('m/1');
-      const actors = hasChild ? [{ number: 1, link: { address: 'm/c', id: 'a' } }] : [];
-      store.change({ ...parent, text: JSON.stringify({ ...JSON.parse(parent.text), actors }) });
-      store.change(instanceOf(neighbour));
-      const grows = (address: string, cause = 'message') =>
-        admits(cause, instanceOf(address, 'b', 50_000));
-      expect([grows('m/1'), grows('m/2'), grows(neighbour, 'client')]).toEqual([
-        true,
-        false,
-        false,
-      ]);
-      expect(grows(neighbour)).toBe(hasChild);
-    },
-  );
+  it('gives the children of a first finisher one spare account, also in another group', () => {
+    const [own, other, clock] = [startGuard(150_000), startGuard(150_000), new ManualClock()];
+    const announce = vi.fn((wait) => other.guard.onLinkWait(wait));
+    for (const { guard } of [own, other]) guard.lead(clock, announce);
+    vi.spyOn(own.store, 'isServed').mockImplementation((address) => address !== 'm/5');
+    const grows = ({ admits }: typeof own, key: number) =>
+      admits('message', instanceOf(`m/${key}`, 'b', 50_000));
+    const parent = instanceOf('m/1');
+    const actors = [3, 4, 5].map((number) => ({ number, link: { address: `m/${number}` } }));
+    own.store.change({ ...parent, text: JSON.stringify({ ...JSON.parse(parent.text), actors }) });
+    for (const key of [3, 4, 5]) (key < 5 ? own : other).store.change(instanceOf(`m/${key}`));
+    expect([grows(own, 1), grows(own, 3)]).toEqual([true, false]);
+    expect([grows(other, 2), grows(other, 5)]).toEqual([true, false]);
+    own.guard.reconcile();
+    clock.advance(1_000);
+    expect([2, 3, 4].map((key) => grows(own, key))).toEqual([false, true, false]);
+    expect([grows(other, 5), announce.mock.calls.length]).toEqual([true, 1]);
+    clock.advance(2_000);
+    expect(announce).toHaveBeenCalledTimes(2);
+    own.guard.reset();
+    Object.assign(other.memory, { usedBytes: 0, leastFreeBytes: 100_000 });
+    clock.advance(10_000);
+    expect(clock.timers).toBe(0);
+  });
 
   it('counts parked messages as a backlog, also in a speculation', () => {
     const store = new InstanceStore();

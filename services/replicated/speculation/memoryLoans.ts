@@ -8,29 +8,30 @@
  *
  * Instances in a loop could share out an account before any of them ends. So only a few of them
  * (finishers) get its second half, and the first of those goes on even if nothing is left.
- * If it awaits child instances, the messages for its shard go on too, since the outputs queue
- * behind them (priority inheritance).
+ * The instances that it awaits have spare accounts (`linkWaits.ts`). The loan of a child instance
+ * lasts until its output has left the outbox.
  *
  * The progress of an attempt takes no loan of its own: it would wait for a finisher, which may need
  * the slot of that attempt. It counts as part of the outcome, and a few attempts report at once.
  */
-import { linkedActorsOf } from '../messages/links.js';
-import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
-import { type Activity, liveActivitiesOf } from '../state/instance.js';
+import { type Activity, digestOf, formatDigest, liveActivitiesOf } from '../state/instance.js';
 import { bytesOf, type SizedInstance } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { shardOfAddress } from '../state/shardMapping.js';
+import type { Blocker } from './linkWaits.js';
 
 /** Further kinds of work share one account. */
 const accountsMax = 64;
+/** It also stops an endless recursion of child instances. */
+const spareAccountsMax = 64;
 /** The growth of further instances is owed until the shortage ends. */
 const loansMax = 50_000;
 /** It exceeds the largest state, and stops a first finisher that only sends messages. */
 const loanBytesMax = 4 * 1024 * 1024;
 
 interface Account {
+  readonly name: string;
   owedBytes: number;
   /** Oldest first. One that has ended stays until it is removed. */
   readonly finishers: Set<Loan>;
@@ -59,6 +60,8 @@ interface Loan {
   /** The account that pays for further growth. */
   account: Account;
   role: 'borrower' | 'finisher' | 'endedFinisher';
+  /** Set once the instance has sent a large output to this parent. */
+  parent?: string;
 }
 
 export interface LoanRequest {
@@ -68,8 +71,10 @@ export interface LoanRequest {
   readonly store: InstanceStore;
   /** The memory that the group may still take. */
   readonly freeBytes: number;
-  /** Whether a message causes the step, so that later messages for its shard wait with it. */
-  readonly isMessage?: boolean;
+  /** The blocked accounts that wait for this work. */
+  readonly awaitedBy?: readonly string[];
+  /** Whether the step is granted in any case, since it only moves data out of an outbox. */
+  readonly isUrgent?: boolean;
 }
 
 export class MemoryLoans {
@@ -78,7 +83,10 @@ export class MemoryLoans {
   /** The highest `version` of a loan. */
   version = 0;
   readonly #accounts = new Map<unknown, Account>();
+  readonly #spareAccounts = new Map<string, Account>();
   readonly #loans = new Map<string, Loan>();
+  /** The loans of removed children whose outputs still wait. */
+  readonly #undelivered = new Set<Loan>();
 
   /** Returns whether a step may be stored. `sentBytes` is what its messages add to a backlog. */
   admitStep(request: LoanRequest, draft: SizedInstance, sentBytes: number): boolean {
@@ -136,7 +144,7 @@ export class MemoryLoans {
   *preferred(work: unknown): Generator<string> {
     // An admitted attempt waits again if its claim is lost.
     yield* [...this.#accountOf(work).attempts.values()].map(({ address }) => address);
-    for (const { finishers } of this.#accounts.values())
+    for (const { finishers } of this.#allAccounts)
       for (const { address, role } of finishers) if (role === 'finisher') yield address;
   }
 
@@ -152,11 +160,36 @@ export class MemoryLoans {
     if (loan !== undefined) this.#charge(loan, bytes);
   }
 
+  onLargeOutput(address: string, parent: string): void {
+    const loan = this.#loans.get(address);
+    if (loan !== undefined) loan.parent = parent;
+  }
+
+  /** Repays the loans of delivered outputs, and returns the first finishers. */
+  findBlockers(store: InstanceStore): Blocker[] {
+    for (const { address } of [...this.#undelivered]) this.settle(address, store);
+    for (const [name, { owedBytes, finishers }] of this.#spareAccounts)
+      if (owedBytes === 0 && finishers.size === 0) this.#spareAccounts.delete(name);
+    return this.#allAccounts.flatMap(({ name: account, finishers: [first] }) => {
+      const parent = first && this.#undelivered.has(first) ? first.parent : undefined;
+      return first === undefined ? [] : { account, address: first.address, parent };
+    });
+  }
+
+  get #allAccounts(): Account[] {
+    return [...this.#accounts.values(), ...this.#spareAccounts.values()];
+  }
+
   /** Brings an instance's loan up to date with the store. */
   settle(address: string, store: InstanceStore): void {
     const loan = this.#loans.get(address);
     if (loan === undefined || store.version <= loan.version) return;
     const instance = store.get(address);
+    if (instance === undefined && loan.parent && store.outbox.hasOutcome(address, loan.parent)) {
+      this.#undelivered.add(loan);
+      return;
+    }
+    this.#undelivered.delete(loan);
     this.#resize(loan, sizeOf(instance));
     const isOver =
       instance === undefined || (loan.owedBytes === 0 && liveActivitiesOf(instance).length === 0);
@@ -171,7 +204,7 @@ export class MemoryLoans {
   }
 
   #grant(loan: Loan, request: LoanRequest, bytes: number): boolean {
-    const { work, store, freeBytes } = request;
+    const { store, freeBytes } = request;
     if (loan.owedBytes >= loanBytesMax || limits.finishersMax < 1) return false;
     const hasRoom = ({ owedBytes }: Account): boolean => owedBytes + bytes < freeBytes;
     if (loan.role !== 'borrower') {
@@ -179,20 +212,34 @@ export class MemoryLoans {
       const isSmall = loan.owedBytes + bytes < freeBytes / limits.finishersMax;
       if (first === loan || isSmall || hasRoom(loan.account)) return true;
     }
-    const account = this.#accountOf(work);
-    const needsPlace = account.owedBytes + bytes >= freeBytes / 2;
-    if (needsPlace) {
-      const [first] = account.finishers;
-      // The step that gave the first one its place may never have been committed.
-      if (first !== undefined) this.settle(first.address, store);
-      const hasPlace = hasRoom(account) && account.activeFinisherCount < limits.finishersMax;
-      if (!hasPlace && account.finishers.size > 0 && !mayBlock(request, first!)) return false;
+    for (const account of this.#accountsFor(request)) {
+      const needsPlace = account.owedBytes + bytes >= freeBytes / 2;
+      if (needsPlace) {
+        const [first] = account.finishers;
+        // The step that gave the first one its place may never have been committed.
+        if (first !== undefined) this.settle(first.address, store);
+        const hasPlace = hasRoom(account) && account.activeFinisherCount < limits.finishersMax;
+        if (!hasPlace && account.finishers.size > 0 && request.isUrgent !== true) continue;
+      }
+      if (loan.account !== account || !needsPlace) setRole(loan, 'borrower');
+      loan.account = account;
+      if (needsPlace) setRole(loan, 'finisher');
+      this.#loans.set(loan.address, loan);
+      return true;
     }
-    setRole(loan, 'borrower');
-    loan.account = account;
-    if (needsPlace) setRole(loan, 'finisher');
-    this.#loans.set(loan.address, loan);
-    return true;
+    return false;
+  }
+
+  /** Iterates over the work's own account, and then its spare ones. */
+  *#accountsFor({ work, awaitedBy = [] }: LoanRequest): Generator<Account> {
+    const [own, spares] = [this.#accountOf(work), this.#spareAccounts];
+    yield own;
+    for (const blocked of awaitedBy) {
+      const name = nameOf(blocked, own.name);
+      if (!spares.has(name) && spares.size < spareAccountsMax)
+        spares.set(name, createAccount(name));
+      if (spares.has(name)) yield spares.get(name)!;
+    }
   }
 
   #resize(loan: Loan, bytes: number): void {
@@ -232,23 +279,19 @@ export class MemoryLoans {
     const accounts = this.#accounts;
     const key = accounts.has(work) || accounts.size < accountsMax ? work : undefined;
     if (!accounts.has(key))
-      accounts.set(key, {
-        owedBytes: 0,
-        finishers: new Set(),
-        activeFinisherCount: 0,
-        attempts: new Map(),
-        streams: new Map(),
-      });
+      accounts.set(key, createAccount(nameOf('', typeof key === 'string' ? key : accounts.size)));
     return accounts.get(key)!;
   }
 }
 
-/** Whether the outputs that a finisher awaits may queue behind the cause of a step. */
-function mayBlock({ isMessage, address, store }: LoanRequest, finisher: Loan): boolean {
-  if (!isMessage || shardOfAddress(address) !== shardOfAddress(finisher.address)) return false;
-  const parent = store.get(finisher.address);
-  if (parent === undefined || parent.pause !== undefined || !isRunning(parent)) return false;
-  return linkedActorsOf(parseState(parent.text)).length > 0;
+function createAccount(name: string): Account {
+  const [finishers, attempts, streams] = [new Set<Loan>(), new Map(), new Map()];
+  return { name, owedBytes: 0, finishers, activeFinisherCount: 0, attempts, streams };
+}
+
+/** A digest keeps the names short along a chain of spare accounts. */
+function nameOf(blocked: string, work: string | number): string {
+  return formatDigest(digestOf(blocked, ` ${work}`));
 }
 
 function setRole(loan: Loan, role: Loan['role']): void {

@@ -66,7 +66,7 @@ export function sentAtMs({ number }: NumberedMessage): number {
 }
 
 /** Returns a number that identifies the channel of a message. */
-export function channelOf({ from, to }: Message): number {
+export function channelOf({ from, to }: Pick<Message, 'from' | 'to'>): number {
   return shardOfAddress(to) * shardCount + shardOfAddress(from);
 }
 
@@ -81,13 +81,13 @@ export class Outbox {
   readonly #lengths: Map<number, number>;
   /** The parked bounces by address. They do not count towards the length of the outbox. */
   readonly #parked = new Map<string, NumberedMessage[]>();
+  /** The length of the undelivered outcomes by their parent. A view has only the differences. */
+  readonly #outcomeLengths = new Map<string, number>();
   readonly #base: Outbox | undefined;
   #length: number;
   #hash: number;
   /** The total length of the parked messages. */
   parkedLength: number;
-  /** The part of `length` that the outcomes of child instances take. */
-  outcomeLength: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -98,7 +98,6 @@ export class Outbox {
     this.#lengths = new Map(base && base.#lengths);
     this.#length = base?.length ?? 0;
     this.parkedLength = base?.parkedLength ?? 0;
-    this.outcomeLength = base?.outcomeLength ?? 0;
     this.#hash = base?.hash ?? 0;
   }
 
@@ -123,10 +122,8 @@ export class Outbox {
     const length = sign * lengthOf(message);
     this.#hash = (this.#hash + sign * digestOf(message.to, message.event).low) | 0;
     this.#length += length;
-    if (message.link?.kind === 'outcome') this.outcomeLength += length;
-    const total = (this.#lengths.get(to) ?? 0) + length;
-    if (total === 0) this.#lengths.delete(to);
-    else this.#lengths.set(to, total);
+    if (message.link?.kind === 'outcome') addTo(this.#outcomeLengths, message.to, length);
+    addTo(this.#lengths, to, length);
   }
 
   /** Copies a channel, and the map that holds it, if they still belong to the base. */
@@ -145,6 +142,20 @@ export class Outbox {
 
   hasWaiting(from: number, to: number): boolean {
     return this.#channels.get(to)?.has(from) === true;
+  }
+
+  channelCountFor(to: number): number {
+    return this.#channels.get(to)?.size ?? 0;
+  }
+
+  outcomeLengthFor(parent: string): number {
+    return (this.#outcomeLengths.get(parent) ?? 0) + (this.#base?.outcomeLengthFor(parent) ?? 0);
+  }
+
+  /** Whether the outcome of a child waits in its channel. */
+  hasOutcome(child: string, parent: string): boolean {
+    const channel = this.#channels.get(shardOfAddress(parent))?.get(shardOfAddress(child)) ?? [];
+    return channel.some(({ from, link }) => from === child && link?.kind === 'outcome');
   }
 
   /** Stores a message. Its number is based on log time, so numbers rise even after data loss. */
@@ -299,6 +310,12 @@ export class Outbox {
       this.#watermarks.delete(to * shardCount + from);
     }
   }
+}
+
+function addTo<Key>(totals: Map<Key, number>, key: Key, amount: number): void {
+  const total = (totals.get(key) ?? 0) + amount;
+  if (total === 0) totals.delete(key);
+  else totals.set(key, total);
 }
 
 /** Returns the last message number in `messages` for each pair of sending and receiving shard. */

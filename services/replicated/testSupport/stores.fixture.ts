@@ -73,15 +73,21 @@ export function allShardsBut(address: string): (shard: number) => boolean {
 /** Returns a leader whose proposals wait until the test ends them. */
 export function scriptedLeader(term = 1) {
   const clock = new ManualClock();
-  const [pending, callbacks]: [any[], (((isApplied: boolean) => void) | undefined)[]] = [[], []];
-  const propose = (command: unknown, done?: (isApplied: boolean) => void): void => {
+  const [pending, callbacks]: [
+    any[],
+    (((isApplied: boolean, result?: unknown) => void) | undefined)[],
+  ] = [[], []];
+  const propose = (
+    command: unknown,
+    done?: (isApplied: boolean, result?: unknown) => void,
+  ): void => {
     pending.push(command);
     callbacks.push(done);
   };
   /** Ends the oldest proposal, and returns it. */
-  const end = (isApplied = true): any => {
+  const end = (isApplied = true, result?: unknown): any => {
     const command = pending.shift();
-    callbacks.shift()?.(isApplied);
+    callbacks.shift()?.(isApplied, result);
     clock.settle();
     return command;
   };

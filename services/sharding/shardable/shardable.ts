@@ -116,9 +116,12 @@ export interface Shardable<C, R, Q = never, A = never>
   /**
    * Gives the machine a `route` function, which executes a command at least once in the group that
    * owns the command's shards. `done` gets false if the outcome is unknown or this group is the
-   * owner. Called before each `lead`. A machine with this method must not define `refusal`.
+   * owner, and otherwise true and the result. Called before each `lead`. A machine with this method
+   * must not define `refusal`.
    */
-  whenRouting?(route: (command: C, done: (isApplied: boolean) => void) => void): void;
+  whenRouting?(
+    route: (command: C, done: (isApplied: boolean, result?: unknown) => void) => void,
+  ): void;
   /**
    * Converts a redirect into the result of the rejected command or query. If absent, a {@link
    * ShardElsewhere} is thrown.

@@ -22,7 +22,7 @@ const timeoutMs = 1_000;
 /** Returns a function that executes a command in the other group that owns its shards. */
 export function leaderRouter<C>(
   options: LeaderRouterOptions<C>,
-): (command: C, done: (isApplied: boolean) => void) => void {
+): (command: C, done: (isApplied: boolean, result?: unknown) => void) => void {
   const { group, machine, neighbours, clock, status, redirectTargetOf } = options;
   const hosted = [{ name: group, serverId: '', shardStatus: status, leaderId: () => '' }];
   const routingTable = new RoutingTable({ hosted, defaultGroup: () => group });
@@ -53,7 +53,7 @@ export function leaderRouter<C>(
       kind: 'execute',
       message,
       shards: shards === 'all' || shards.length === 0 ? [0] : shards,
-      done: (outcome) => done(!('error' in outcome)),
+      done: (outcome) => ('error' in outcome ? done(false) : done(true, outcome.value)),
     });
   };
 }
