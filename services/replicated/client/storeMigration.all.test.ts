@@ -1,8 +1,13 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
+import { createCluster } from '../../../actors/cluster.js';
+import { fromFirstVersion } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { sharded } from '../../sharding/shards/sharded.js';
+import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
+import { patient } from '../server/testSupport/localServer.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { RollingCluster, serverIds } from '../testSupport/rollingCluster.fixture.js';
 import { Upgrader } from '../upgrades/upgrader.js';
@@ -61,6 +66,35 @@ it('slow migrations are spread over entries, so that reads are served in between
   expect(new Set(instances.map(({ snapshot }) => snapshot.context['atMs'])).size).toBeGreaterThan(
     1,
   );
+});
+
+it('neither `upgrade` nor a batch of events runs many slow migrations', async () => {
+  const m = createMachine({});
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  const migrate = (old: any) => {
+    if (old.key.startsWith('idle')) Atomics.wait(cell, 0, 0, 55);
+    return { ...old, context: { atMs: Date.now() } };
+  };
+  const before = replicate({ m });
+  const machines = replicate({ m }, { version: 2, before, migrate });
+  const stateMachine = sharded(fromFirstVersion(machines) as typeof machines, {
+    group: 'west',
+    isFirst: true,
+    neighbours: { execute: () => Promise.reject(new Error('there is one group')) },
+  });
+  const west = await createCluster({ servers: 1, stateMachine });
+  onTestFinished(() => west.stop());
+  const client = new ShardedClient({ groups: { west }, machine: machines, batching: true });
+  const poke = (key: string) => before.actor(client, 'm', key).execute({ type: 'poke' }, patient);
+  for (let n = 0; n < 16; n++) await poke(`idle${n}`);
+  const upgrade = { isOver: false };
+  const upgrading = machines.upgrade(client, patient).finally(() => (upgrade.isOver = true));
+  while (!upgrade.isOver) await Promise.all(['a', 'b'].map(poke));
+  await upgrading;
+  const { instances } = await machines.list(client);
+  const times = instances.map(({ snapshot }) => snapshot.context['atMs']);
+  // Entries that are appended together have the same time.
+  for (const time of times) expect(times.filter((it) => it === time).length).toBeLessThan(8);
 });
 
 it('a page, a read and an actor get exactly what is stored', async () => {

@@ -62,7 +62,7 @@ export interface EntryRecord extends SpeculatedEntry {
 
 /** A seal takes no further entry once it has this many bytes. */
 const sealBytesMax = 512 * 1024;
-/** Events and reads wait behind a tick, so it adapts no further instance after this time. */
+/** Events and reads wait behind a sweep, so it adapts no further instance after this time. */
 const sweepMsMax = 50;
 /** A batch ends once its steps have taken this long, so that other entries get their turn. */
 const batchMsMax = 100;
@@ -163,7 +163,7 @@ export class Evaluator implements StepRunner {
     if (recorded === undefined) {
       if (record.bytes >= limits.resultBytesPerEntryMax) throw missingResult();
       let outcome: StepOutcome;
-      if (step.event === upgradeEvent && this.#isSweepOver(record))
+      if (step.event === upgradeEvent && this.#isSweepOver(step, record))
         outcome = { hasThrown: true, value: missingResult() };
       else if (this.#refusesAsLate(step, record)) outcome = { hasThrown: true, value: lateError };
       else if (this.#host.hasCodeFor(speculation.store)) {
@@ -200,8 +200,11 @@ export class Evaluator implements StepRunner {
     return isLate;
   }
 
-  #isSweepOver(record: EntryRecord): boolean {
-    if (record.calls.commands.some((command) => command !== undefined)) return false;
+  /** An upgrade sweeps after its checks. So does a tick, with which a router's batch begins too. */
+  #isSweepOver({ base }: Step, record: EntryRecord): boolean {
+    const { command } = this.#speculation!;
+    const sweeps = command === undefined || storedKindOf(command) === 'upgrade';
+    if (!sweeps || base === undefined) return false;
     const nowMs = this.#host.interrupter?.nowMs() ?? 0;
     return nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax;
   }

@@ -42,6 +42,8 @@ export class Speculation {
   running: { readonly step: Step; readonly limitMs: number } | undefined;
   /** Why this server cannot apply the last entry, for example because it lacks its version. */
   error: CannotApply | undefined;
+  /** The command that is being evaluated. Undefined for a tick. */
+  command: unknown;
   readonly #host: SpeculationHost;
   readonly #interrupter: Interrupter | undefined;
   readonly #limitFactor: number;
@@ -89,6 +91,7 @@ export class Speculation {
         const { entry, calls } = record;
         const applied = { index: entry.index, term: entry.term, at: entry.stampMs, random };
         for (const command of calls.commands) {
+          this.command = command;
           try {
             if (command === undefined) view.chooseSemantics().tick(entry.stampMs);
             else view.chooseSemantics().apply(command, applied);
