@@ -1,5 +1,5 @@
 /** Tests of the system clock. They wait only for its callbacks. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createDefer, systemClock } from './clock.js';
 
 const clock = systemClock();
@@ -10,6 +10,13 @@ describe('the system clock', () => {
     const before = clock.monotonicMs();
     await sleep(5);
     expect(clock.monotonicMs() - before).toBeGreaterThanOrEqual(4);
+  });
+
+  it('passes no negative delay on, since Node would print a warning', async () => {
+    const setTimer = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => setTimer.mockRestore());
+    await sleep(-0.01);
+    expect(setTimer).toHaveBeenCalledWith(expect.any(Function), 0);
   });
 
   it('reports the wall-clock time', () => {

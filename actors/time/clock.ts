@@ -49,7 +49,8 @@ export function systemClock(): Clock {
     monotonicMs: () => platform.performance.now(),
     wallMs: () => Date.now(),
     schedule(ms, run) {
-      const timer = platform.setTimeout(run, ms);
+      // Node prints a warning for a negative delay, which a deadline that has just passed gives.
+      const timer = platform.setTimeout(run, Math.max(0, ms));
       return () => platform.clearTimeout(timer);
     },
     defer,
