@@ -46,7 +46,7 @@ describe('free ports', () => {
 
   it('exclude a port that is in use', async () => {
     const { port: usedPort } = (await listenOn(0)).address() as { port: number };
-    vi.spyOn(Math, 'random').mockReturnValueOnce((usedPort + 0.5 - 10_000) / 22_000);
+    vi.spyOn(Math, 'random').mockReturnValueOnce((usedPort + 0.5 - 10_100) / 21_900);
     expect(await freeBasePort([0])).not.toBe(usedPort);
     expect(await isReserved(usedPort)).toBe(false);
   });

@@ -6,8 +6,8 @@ import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
-/** The ports to choose from. They lie below the ephemeral ports, which start at 32,768. */
-const portRange = { first: 10_000, count: 22_000 } as const;
+/** The ports to choose from: above 10,080, which `fetch` refuses, and below the ephemeral ones. */
+const portRange = { first: 10_100, count: 21_900 } as const;
 const attemptsMax = 1_000;
 
 /** Tests whether `port` is free by listening on it briefly. Returns the error, if any. */

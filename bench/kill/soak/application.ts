@@ -1,5 +1,6 @@
 /** What the soak needs of the store and of the billing application, and what it gives them. */
 import type { ServerIndex } from '../../harness/processCluster.js';
+import type { FaultLock } from './faultLock.js';
 import type { JournalClient, JournalWriter } from './journal.js';
 import type { Batch, Ledger } from './ledger.js';
 import type { Usage } from './resources.js';
@@ -11,6 +12,8 @@ export interface Site {
   readonly cluster: SoakCluster;
   readonly timeline: Timeline;
   readonly ledger: Ledger;
+  /** Both clusters share it. */
+  readonly faultLock: FaultLock;
   /** Returns the next seeded integer below `count`. Only faults draw, so their order repeats. */
   readonly random: (count: number) => number;
   readonly newKey: (prefix: string) => string;
@@ -22,6 +25,8 @@ export interface Fault {
   readonly name: string;
   /** Whether the fault ends processes that must survive while resources are measured. */
   readonly endsSurvivors?: true;
+  /** Whether the other cluster must have no fault meanwhile. */
+  readonly isExclusive?: true;
   /** Resolves with whether the fault was seen to take effect. */
   run(): Promise<boolean>;
 }
@@ -37,6 +42,8 @@ export interface Application {
   readonly faults: readonly Fault[];
   /** What its workloads must have counted by the end. */
   readonly requiredCounts: readonly string[];
+  /** Returns the waits of the clients that would stay with a client port if it fell silent. */
+  waitsBoundTo?(port: number): readonly WaitKind[];
   /** Starts or replaces the clients and workers, with the cluster's release. */
   startClients(): Promise<void>;
   /** Runs `use` with a client of its own, which accepts any number of concurrent calls. */

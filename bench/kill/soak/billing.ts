@@ -71,7 +71,9 @@ export class Billing implements Application {
 
   async usage(): Promise<Record<string, Usage>> {
     const worker = await this.#site.cluster.supervisor.usageOf(this.#worker!);
-    return { worker, clients: ownUsage() };
+    // The floods of this process make its resident memory swing by over 100 MB.
+    const { residentMB: _, ...clients } = ownUsage();
+    return { worker, clients };
   }
 
   async stop(): Promise<void> {
@@ -131,14 +133,14 @@ export class Billing implements Application {
       await cluster.supervisor.stop(this.#worker!, 'SIGKILL');
       await this.#startWorker();
     };
-    await timeline.excusing('charge', restart, leaseMs);
+    await timeline.excusing(['charge'], restart, leaseMs);
     return true;
   }
 
   async #freezeWorker(): Promise<boolean> {
     const { timeline, random } = this.#site;
     await unlessHung('a charge', once(this.#bankServer, 'charged'));
-    await timeline.excusing('charge', async () => {
+    await timeline.excusing(['charge'], async () => {
       this.#worker!.signal('SIGSTOP');
       await sleep(leaseMs / 2 + random(leaseMs));
       this.#worker!.signal('SIGCONT');

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { AppendOutcome } from '../appending/appender.js';
 import { Bank } from './bank.js';
 import { type Payment, verifyStatement } from './customer.js';
+import { FaultLock } from './faultLock.js';
 import { copyOf, Journal, type JournalClient } from './journal.js';
 import { Ledger } from './ledger.js';
 import { Resources } from './resources.js';
@@ -103,8 +104,8 @@ describe('the timeline', () => {
   it.each([
     ['all', 5_000, false],
     ['all', 5_001, true],
-    ['call', 5_000, false],
-    ['charge', 0, true],
+    [['call'], 5_000, false],
+    [['charge', 'call of patient client 1'], 0, true],
   ] as const)(
     'judges a call that outlasts an excuse for %s by %i ms',
     async (kind, ms, isStall) => {
@@ -137,6 +138,18 @@ describe('the timeline', () => {
     await supervisor.watch('s1', child);
     expect(found().startsWith('unexpected exit of s1')).toBe(isReported);
   });
+});
+
+it('faults overlap unless one is exclusive', async () => {
+  const lock = new FaultLock();
+  let trace = '';
+  const run = async (name: string): Promise<void> => {
+    trace += `<${name}`;
+    await new Promise(setImmediate);
+    trace += `${name}>`;
+  };
+  await Promise.all(['a', 'b', 'X', 'c'].map((name) => lock.hold(() => run(name), name === 'X')));
+  expect(trace).toBe('<a<ba>b><XX><cc>');
 });
 
 describe('resources', () => {

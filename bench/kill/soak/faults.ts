@@ -42,11 +42,11 @@ export function commonFaults(site: Site, application: Application): readonly Fau
   return [
     { name: 'kill leader', run: () => killLeader(site) },
     { name: 'kill majority', run: () => killMajority(site) },
-    { name: 'freeze', run: () => freeze(site) },
+    { name: 'freeze', run: () => freeze(site, application) },
     { name: 'transfer', run: () => transfer(site) },
     { name: 'replace member', run: () => replaceMember(site) },
     { name: 'move', run: () => move(site) },
-    { name: 'overload', run: () => overload(site, application) },
+    { name: 'overload', isExclusive: true, run: () => overload(site, application) },
     { name: 'full memory', run: () => fillMemory(site, application) },
   ];
 }
@@ -95,16 +95,19 @@ async function killMajority(site: Site): Promise<boolean> {
   return true;
 }
 
-/** Freezes a leader, and sometimes any server. It counts if the others elect meanwhile. */
-async function freeze(site: Site): Promise<boolean> {
+/** Freezes a leader at least until the others have elected one, and later sometimes any server. */
+async function freeze(site: Site, application: Application): Promise<boolean> {
   const { cluster, timeline } = site;
   const group = pick(site, groups);
   const leader = await cluster.leaderOf(group);
-  const server = site.random(3) === 0 ? pick(site, cluster.members) : leader.server;
-  await timeline.excusing('patient call', async () => {
+  const isAnyServer = timeline.countOf('freeze') > 0 && site.random(3) === 0;
+  const server = isAnyServer ? pick(site, cluster.members) : leader.server;
+  const boundWaits = application.waitsBoundTo?.(cluster.clientPorts[server]!) ?? [];
+  await timeline.excusing(boundWaits, async () => {
     timeline.note(`${serverIdOf(server)} is frozen`);
     cluster.suspend(server);
     await sleep(500 + absenceMs(site));
+    await cluster.leaderOf(group, cluster.otherMembers(server));
     cluster.resume(server);
     timeline.note(`${serverIdOf(server)} continues`);
   });
@@ -181,16 +184,17 @@ async function fillMemory(site: Site, application: Application): Promise<boolean
   const ballast = 'x'.repeat(200_000);
   const journals: Journal[] = [];
   let refusals = 0;
-  const fill = async (client: JournalWriter): Promise<void> => {
-    while (refusals < 8 && journals.length * ballast.length < 3 * maxMemoryBytes) {
+  const fill = async (client: JournalWriter, refusalsMax: number): Promise<void> => {
+    while (refusals < refusalsMax && journals.length * ballast.length < 3 * maxMemoryBytes) {
       const journal = new Journal(newKey('ballast'), 'plain', application.auditor, timeline);
       journals.push(journal);
       const outcome = await journal.append(client, ballast);
       if (outcome.type === 'notDone' && /memory/u.test(outcome.reason)) refusals++;
     }
   };
+  await application.withBulkClient((client) => fill(client, 1));
   await timeline.excusing('all', async () => {
-    await application.withBulkClient(fill);
+    await application.withBulkClient((client) => fill(client, 8));
     timeline.note(`${refusals} of ${journals.length} large values were refused`);
     await Promise.all([sleep(500 + random(2_000)), perhapsCrash(site)]);
     await ledger.retire(journals);

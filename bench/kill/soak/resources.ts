@@ -23,7 +23,7 @@ type Resource = keyof typeof limits;
 export type Usage = Readonly<Partial<Record<Resource, number>>>;
 
 /** Each third must hold a round of faults, since the first full memory enlarges pools for good. */
-const samplesMin = 27;
+export const samplesMin = 27;
 
 export class Resources {
   readonly #timeline: Timeline;

@@ -163,9 +163,12 @@ export class SoakCluster extends ProcessCluster {
     return fetchReport({ host, port: this.clientPorts[server]! }, undefined, undefined, group);
   }
 
-  leaderOf(group: string): Promise<{ readonly server: ServerIndex; readonly term: number }> {
+  leaderOf(
+    group: string,
+    servers = this.members,
+  ): Promise<{ readonly server: ServerIndex; readonly term: number }> {
     return this.until(`a leader of ${group}`, async () => {
-      const reports = await Promise.all(this.members.map((server) => this.report(server, group)));
+      const reports = await Promise.all(servers.map((server) => this.report(server, group)));
       const leader = reports.sort((a, b) => b.term - a.term).find(({ role }) => role === 'leader');
       return leader && { server: serverIndexOf(leader.id), term: leader.term };
     });
@@ -173,7 +176,9 @@ export class SoakCluster extends ProcessCluster {
 
   /** Returns the sum of a metric over all members and groups. */
   async metric(name: string): Promise<number> {
-    const pages = await Promise.all(this.members.map((server) => this.#get(server, 'metrics')));
+    const pages = await this.until('the metrics', () =>
+      Promise.all(this.members.map((server) => this.#get(server, 'metrics'))),
+    );
     const lines = pages.join('\n').matchAll(new RegExp(`^raftchart_${name}\\b.* (\\S+)$`, 'gmu'));
     return [...lines].reduce((sum, [, value]) => sum + Number(value), 0);
   }

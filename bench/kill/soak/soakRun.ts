@@ -19,11 +19,12 @@ import type { KillOptions } from '../killOptions.js';
 import { randomStreams } from '../randomStreams.js';
 import { type Application, type Fault, pick, type Site, shuffled } from './application.js';
 import { Billing } from './billing.js';
+import { FaultLock } from './faultLock.js';
 import { commonFaults, upgrade } from './faults.js';
 import { type Installations, installReleases } from './installation.js';
 import { Journal } from './journal.js';
 import { type Batch, Ledger } from './ledger.js';
-import { folderUsage, Resources } from './resources.js';
+import { folderUsage, Resources, samplesMin } from './resources.js';
 import { groups, portCount, SoakCluster } from './soakCluster.js';
 import { storeApplication } from './store.js';
 import { Timeline } from './timeline.js';
@@ -32,6 +33,8 @@ const appendsPerWriter = 10;
 const appendPauseMs = 200;
 /** In the first round, a fault that has no effect is tried this many times. */
 const attemptsMax = 6;
+/** A run of at least this duration goes on until the trend of its resources can be judged. */
+const trendDurationMsMin = 10 * 60_000;
 
 /** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runSoak(
@@ -44,6 +47,7 @@ export async function runSoak(
   const port = options.port ?? (await freeBasePort([...Array(2 * portCount + 1).keys()]));
   const timelinePath = join(folder, 'timeline.log');
   print(`From ${previous.version} to ${candidate.version}; seed ${options.seed}; ${timelinePath}`);
+  const faultLock = new FaultLock();
   const createSite = (name: string, basePort: number): Site => {
     const timeline = new Timeline((text) => {
       const line = `${new Date().toISOString()} ${name.padEnd(7)} ${text}`;
@@ -56,6 +60,7 @@ export async function runSoak(
       timeline,
       cluster: new SoakCluster(join(folder, name), basePort, previous, timeline),
       ledger: new Ledger(timeline),
+      faultLock,
       random: (count) =>
         draw(options.seed, randomStreams.soak, textHash(name), drawCount++) % count,
       newKey: (prefix) => `${prefix}${keyCount++}`,
@@ -163,8 +168,10 @@ class Soak {
     const { cluster, timeline } = site;
     const endMs = timeline.nowMs() + durationMs;
     await cluster.until('data', async () => timeline.countOf('appends done') >= 50);
-    await upgrade(site, installations);
-    await application.startClients();
+    await site.faultLock.hold(async () => {
+      await upgrade(site, installations);
+      await application.startClients();
+    });
 
     const faults = [...commonFaults(site, application), ...application.faults];
     for (const fault of shuffled(site, faults))
@@ -175,33 +182,37 @@ class Soak {
     site.survivor = pick(site, cluster.members);
     timeline.note(`faults spare ${serverIdOf(site.survivor)} from here on`);
     const sparingFaults = faults.filter(({ endsSurvivors }) => !endsSurvivors);
-    await this.#measure();
-    for (const fault of this.#rounds(sparingFaults, endMs)) {
+    const measure = () => site.faultLock.hold(() => this.#measure());
+    await measure();
+    const countMin = durationMs >= trendDurationMsMin ? samplesMin : 0;
+    for (const fault of this.#rounds(sparingFaults, endMs, countMin)) {
       await this.#inject(fault);
-      await this.#measure();
+      await measure();
     }
     this.#isLoaded = false;
     timeline.requireSometimes([...faults.map(({ name }) => name), ...application.requiredCounts]);
   }
 
-  *#rounds(faults: readonly Fault[], endMs: number): Generator<Fault> {
-    for (;;) {
+  *#rounds(faults: readonly Fault[], endMs: number, countMin = 0): Generator<Fault> {
+    for (let count = 0; ; ) {
       for (const fault of shuffled(this.#site, faults)) {
-        if (this.#site.timeline.nowMs() >= endMs) return;
+        if (count++ >= countMin && this.#site.timeline.nowMs() >= endMs) return;
         yield fault;
       }
     }
   }
 
   async #inject(fault: Fault): Promise<void> {
-    const { cluster, timeline, random } = this.#site;
-    timeline.note(`fault: ${fault.name}`);
-    if (await fault.run()) timeline.count(fault.name);
-    else timeline.note('the fault had no effect');
-    await cluster.untilReady();
-    timeline.note('all servers are ready');
-    // The next fault could end or excuse a stall that this one has caused.
-    await timeline.pendingWaits();
+    const { cluster, timeline, faultLock, random } = this.#site;
+    await faultLock.hold(async () => {
+      timeline.note(`fault: ${fault.name}`);
+      if (await fault.run()) timeline.count(fault.name);
+      else timeline.note('the fault had no effect');
+      await cluster.untilReady();
+      timeline.note('all servers are ready');
+      // The next fault could end or excuse a stall that this one has caused.
+      await timeline.pendingWaits();
+    }, fault.isExclusive);
     for (const server of cluster.members)
       this.#resources.checkLimits(serverIdOf(server), folderUsage(cluster.folderOf(server)));
     await sleep(random(1_000));

@@ -16,9 +16,9 @@ export function storeApplication(site: Site): Application {
   const open = (timeoutMs: number) =>
     new RedisJournals(() => cluster.memberPorts, clientCount++, timeoutMs);
   const auditor = open(responseTimeoutMs);
-  const writers = [0, 1, 2, 3].flatMap(() => [
+  const writers = [0, 1, 2, 3].flatMap((n) => [
     { client: open(responseTimeoutMs), kind: 'call' as const },
-    { client: open(hangMs), kind: 'patient call' as const },
+    { client: open(hangMs), kind: `call of patient client ${n}` as const },
   ]);
   const restartAll = () => cluster.rollingRestart(shuffled(site, cluster.members)).then(() => true);
   return {
@@ -27,6 +27,8 @@ export function storeApplication(site: Site): Application {
     workloads: [],
     faults: [{ name: 'rolling restart', endsSurvivors: true, run: restartAll }],
     requiredCounts: [],
+    waitsBoundTo: (port) =>
+      writers.flatMap(({ client, kind }) => (kind !== 'call' && client.port === port ? kind : [])),
     startClients: () => Promise.resolve(),
     async withBulkClient(use) {
       // A single connection would get backpressure instead of refusals.
@@ -44,6 +46,8 @@ export function storeApplication(site: Site): Application {
 
 /** A client that never resends, and turns to the next member when its connection fails. */
 class RedisJournals implements JournalClient {
+  /** The port of the latest connection. */
+  port: number | undefined;
   readonly #ports: () => readonly number[];
   readonly #timeoutMs: number;
   #turn: number;
@@ -81,8 +85,11 @@ class RedisJournals implements JournalClient {
   }
 
   async #send<T>(command: (redis: Redis) => Promise<T>): Promise<T> {
-    const ports = this.#ports();
-    this.#connection ??= connectRedis(ports[this.#turn++ % ports.length]!, this.#timeoutMs);
+    if (this.#connection === undefined) {
+      const ports = this.#ports();
+      this.port = ports[this.#turn++ % ports.length]!;
+      this.#connection = connectRedis(this.port, this.#timeoutMs);
+    }
     const connection = this.#connection;
     const redis = await connection;
     try {

@@ -6,14 +6,17 @@ import { type Gap, gapMs } from '../availabilityGaps.js';
 const stallMsMax = 5_000;
 const lineLengthMax = 1_000;
 const retryDelayMs = 200;
-/** Work that takes this long counts as hung, whatever the faults, and ends the run. */
-export const hangMs = 90_000;
+/**
+ * Work that takes this long counts as hung, whatever the faults, and ends the run. It allows for
+ * the replay of the longest log while the other cluster is overloaded.
+ */
+export const hangMs = 240_000;
 
-/** What a client waits for. A `patient call` stays with a silent server. */
-export type WaitKind = 'call' | 'patient call' | 'message' | 'charge';
+/** What a client waits for. A patient client stays with a silent server. */
+export type WaitKind = 'call' | `call of patient client ${number}` | 'message' | 'charge';
 
 interface Excuse {
-  readonly kind: WaitKind | 'all';
+  readonly kinds: readonly WaitKind[] | 'all';
   readonly fromMs: number;
   toMs: number;
 }
@@ -52,9 +55,13 @@ export class Timeline {
     for (const name of names) if (this.countOf(name) === 0) this.violate(`never happened: ${name}`);
   }
 
-  /** Runs a fault that explains waits of one kind while it lasts, and for `afterMs` beyond. */
-  async excusing(kind: Excuse['kind'], fault: () => Promise<unknown>, afterMs = 0): Promise<void> {
-    const excuse = { kind, fromMs: this.nowMs(), toMs: Infinity };
+  /** Runs a fault that explains waits of some kinds while it lasts, and for `afterMs` beyond. */
+  async excusing(
+    kinds: Excuse['kinds'],
+    fault: () => Promise<unknown>,
+    afterMs = 0,
+  ): Promise<void> {
+    const excuse = { kinds, fromMs: this.nowMs(), toMs: Infinity };
     this.#excuses.push(excuse);
     await fault();
     excuse.toMs = this.nowMs() + afterMs;
@@ -101,7 +108,7 @@ export class Timeline {
   #explainedMs(kind: WaitKind, gap: Gap): number {
     let [sumMs, coveredToMs] = [0, gap.fromMs];
     for (const excuse of this.#excuses) {
-      if (excuse.kind !== 'all' && excuse.kind !== kind) continue;
+      if (excuse.kinds !== 'all' && !excuse.kinds.includes(kind)) continue;
       const toMs = Math.min(excuse.toMs, gap.toMs);
       sumMs += Math.max(0, toMs - Math.max(excuse.fromMs, coveredToMs));
       coveredToMs = Math.max(coveredToMs, toMs);
