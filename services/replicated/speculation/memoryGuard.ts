@@ -201,9 +201,11 @@ export class MemoryGuard {
     // The step of a message takes one message out of the backlog.
     const addsToBacklog =
       sentBytes > 0 && (isFromClient || isTimer || reporter !== undefined || fansOut);
-    // A short outcome takes less memory than its child frees.
-    if (message?.link?.kind === 'outcome' && sent.length === 0 && growth <= endingBytesMax)
-      return true;
+    if (message?.link?.kind === 'outcome') {
+      this.#loans?.onOutcome(address);
+      // A short outcome takes less memory than its child frees.
+      if (sent.length === 0 && growth <= endingBytesMax) return true;
+    }
     if (!isNew && !addsToBacklog && growth <= growthMax) return true;
     const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
     const { machine } = parseAddress(address);

@@ -138,6 +138,7 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
         guard.assertFits(draft as never, base, {
           store,
           isFromClient: cause === 'client',
+          message: cause === 'child' ? ({ link: { kind: 'outcome' } } as never) : undefined,
           code: { release: () => ending } as never,
         }),
       );
@@ -253,6 +254,15 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
     Object.assign(other.memory, { usedBytes: 0, leastFreeBytes: 100_000 });
     clock.advance(10_000);
     expect(clock.timers).toBe(0);
+  });
+
+  it('lets a first finisher start further rounds of children only while children end', () => {
+    const { admits } = startGuard(150_000);
+    const start = { ...message[0], event: 'x'.repeat(250_000), link: { kind: 'start' } };
+    const round = { ...instanceOf('m/1'), emitted: [start, start] };
+    const countRounds = (cause: string) =>
+      Array.from({ length: 10 }).filter(() => admits(cause, round)).length;
+    expect([countRounds('message'), countRounds('child')]).toEqual([5, 10]);
   });
 
   it('counts parked messages as a backlog, also in a speculation', () => {

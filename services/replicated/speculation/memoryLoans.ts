@@ -53,6 +53,8 @@ interface Loan {
   readonly address: string;
   readonly debts: Map<Account, number>;
   owedBytes: number;
+  /** The debt when the outcome of a child last arrived. `loanBytesMax` counts from there. */
+  owedAtOutcomeBytes: number;
   /** The latest known size of the instance. */
   instanceBytes: number;
   /** The store's version before the latest step that was admitted. The step may be uncommitted. */
@@ -160,6 +162,12 @@ export class MemoryLoans {
     if (loan !== undefined) this.#charge(loan, bytes);
   }
 
+  /** The outcome of a child shows that the starts that its parent has sent are being consumed. */
+  onOutcome(parent: string): void {
+    const loan = this.#loans.get(parent);
+    if (loan !== undefined) loan.owedAtOutcomeBytes = loan.owedBytes;
+  }
+
   onLargeOutput(address: string, parent: string): void {
     const loan = this.#loans.get(address);
     if (loan !== undefined) loan.parent = parent;
@@ -205,7 +213,8 @@ export class MemoryLoans {
 
   #grant(loan: Loan, request: LoanRequest, bytes: number): boolean {
     const { store, freeBytes } = request;
-    if (loan.owedBytes >= loanBytesMax || limits.finishersMax < 1) return false;
+    const isExhausted = loan.owedBytes - loan.owedAtOutcomeBytes >= loanBytesMax;
+    if (isExhausted || limits.finishersMax < 1) return false;
     const hasRoom = ({ owedBytes }: Account): boolean => owedBytes + bytes < freeBytes;
     if (loan.role !== 'borrower') {
       const [first] = loan.account.finishers;
@@ -267,6 +276,7 @@ export class MemoryLoans {
         address,
         debts: new Map(),
         owedBytes: 0,
+        owedAtOutcomeBytes: 0,
         instanceBytes: sizeOf(store.get(address)),
         version: 0,
         account: this.#accountOf(work),
