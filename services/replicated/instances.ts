@@ -56,6 +56,7 @@ import type { InstanceViews, ViewsOptions } from './instanceViews.js';
 import { Interruptions } from './interruptions.js';
 import { type ActionErrorListener, LeaderTasks } from './leaderTasks.js';
 import { DigestChecks } from './legacy/divergenceDetection.js';
+import { isSealedAsUnknown } from './legacy/legacyEntries.js';
 import { describeMachines } from './listing/describeMachines.js';
 import { publicNameOf } from './machineVersions.js';
 import { type RouteCommand } from './messages/outboxSender.js';
@@ -536,7 +537,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   shardsOf(request: unknown): readonly number[] {
-    return shardsOfRequest(request);
+    return isSealedAsUnknown(this.#context.store, request) ? [] : shardsOfRequest(request);
   }
 
   whenServing(serves: (shard: number) => boolean): void {

@@ -14,7 +14,10 @@ import { createParts } from '../applying/semantics.js';
 import { withBuffers } from '../packing/bufferPaths.js';
 import { currentEncoding, setEncoding } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
+import { newestRules } from '../semanticsVersions.js';
+import { storedKindOf } from '../state/commandCodec.js';
 import { earlierReleaseReason, invalidStartReason } from '../state/instanceCommand.js';
+import type { InstanceStore } from '../state/instanceStore.js';
 import type { DigestChecks } from './divergenceDetection.js';
 import { legacyEncodingOf } from './legacyEncodings.js';
 import { legacySemantics } from './legacySemantics.js';
@@ -33,7 +36,18 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
   erase: 'erasure',
   purge: 'erasure',
   deliverExtended: 'instanceLinks',
+  linkWait: 'instanceLinks',
 };
+
+/**
+ * Whether a server of an earlier release may await a seal for a command that it does not know. The
+ * leader must then seal and reject that command, even if it belongs to another group.
+ */
+export function isSealedAsUnknown({ rules, isBounded }: InstanceStore, command: unknown): boolean {
+  if (rules === newestRules || !isBounded) return false;
+  const capability = capabilityByKind[storedKindOf(command) as SystemCommand['kind']];
+  return capability !== undefined && !supports(rules, capability);
+}
 
 export class LegacyEntries extends Entries {
   readonly #digests: DigestChecks | undefined;

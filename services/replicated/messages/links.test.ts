@@ -3,6 +3,8 @@ import { assign, createActor, createMachine, sendTo, spawnChild, toPromise } fro
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { replicate } from '../replicate.js';
+import { mayStep } from '../results/seals.js';
+import { attachSearch } from '../searchHooks.js';
 import { messageLimits } from '../state/outbox.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
@@ -351,15 +353,27 @@ it('a message with `create: false` returns unless its receiver exists', async ()
   expect([await seen(), (await show('c')).value]).toEqual([['missing'], 'closed']);
 });
 
-it('a group at an earlier level neither sends nor takes such messages', async () => {
+it('a group at an earlier level sends no such messages', async () => {
   const { run } = await start({}, 6);
   for (const step of ['p go', 'p ping'])
     await expect(run(step)).rejects.toMatchObject({
       outcome: 'notDone',
       message: expect.stringMatching('level 7'),
     });
-  const log = new InstancesLog(createMachine({})).adoptNewestRules();
-  expect(() => log.apply({ duty: 'deliverExtended', messages: [] })).toThrow('earlier release');
+});
+
+it.each([
+  { duty: 'deliverExtended', messages: [{ from: 'm/a', to: 'm/b', event: '{}', number: 1 }] },
+  { duty: 'linkWait', account: '', from: 'm/a', to: 'm/b' },
+  { duty: 'erase', machine: 'm', key: 'b' },
+])('a group at an earlier level seals and rejects $duty, as earlier releases do', (command) => {
+  const log = new InstancesLog(createMachine({}));
+  // A client's router asks a state machine that has no log.
+  expect(log.instances.shardsOf(command)).toHaveLength(1);
+  const { store } = log.adoptNewestRules().instances[attachSearch]();
+  expect(log.instances.shardsOf(command)).toEqual([]);
+  expect(mayStep(store, { stampMs: 0 } as never, { commands: [command] })).toBe(true);
+  expect(() => log.apply(command)).toThrow('earlier release');
 });
 
 it('a call behind a timer that waits for the level is told so', async () => {

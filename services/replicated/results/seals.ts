@@ -1,6 +1,7 @@
 /** Finds the seal that holds the results of an entry. */
 import type { LogAhead, UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
 import {
   isDecision,
   type ResultsCommand,
@@ -31,7 +32,6 @@ const kindsWithoutSteps = new Set<unknown>([
   'check',
   'claim',
   'delivered',
-  'linkWait',
   'stable',
 ]);
 const noCalls: UpcomingCalls<unknown> = { commands: [] };
@@ -52,6 +52,8 @@ export function mayStep(
     const kind = storedKindOf(command);
     if (isDecision({ kind })) return false;
     if (store.hasDueTimer(stampMs) || store.upgradedFrom > 0) return true;
+    // Another group may send it while a server of release 0.5.0 still awaits its seal.
+    if (kind === 'linkWait') return !supports(store.rules, 'instanceLinks');
     return command !== undefined && !kindsWithoutSteps.has(kind);
   });
 }
