@@ -19,18 +19,20 @@ export const deployMutants: readonly Mutant[] = [
     [linkLaws.cancellations],
     ['applying/instanceWriter.ts', 'this.#outgoing.cancelChildren(instance);', ''],
   ),
-  mutant(
-    'awaited-child-has-no-spare',
-    'A child instance waits for the memory that its parent holds.',
-    ['A Full Cluster Recovers'],
-    ['speculation/memoryLoans.ts', 'of awaitedBy)', 'of [])'],
-  ),
-  mutant(
-    'waiting-output-repays-loan',
-    'Children end without bound while their outputs wait for memory.',
-    ['Data Stays in Its Budget'],
-    ['speculation/memoryLoans.ts', 'store.outbox.hasOutcome(address, loan.parent)', 'false'],
-  ),
+  ...[
+    mutant(
+      'awaited-child-has-no-spare',
+      'A child instance waits for the memory that its parent holds.',
+      ['A Full Cluster Recovers'],
+      ['speculation/memoryLoans.ts', 'of awaitedBy)', 'of [])'],
+    ),
+    mutant(
+      'waiting-output-repays-loan',
+      'Children end without bound while their outputs wait for memory.',
+      ['Data Stays in Its Budget'],
+      ['speculation/memoryLoans.ts', 'store.outbox.hasOutcome(address, loan.parent)', 'false'],
+    ),
+  ].map((it) => ({ ...it, unitTest: 'services/replicated/speculation/memoryLoans.test.ts' })),
   mutant(
     'message-always-creates',
     'A message with `create: false` creates its receiver.',

@@ -35,7 +35,7 @@ function createLender(count: number) {
       { work, address, store, freeBytes: free() },
       store.get(address)!.activities[0]!,
     );
-  return { store, addresses, free, grow, attempt };
+  return { store, loans, addresses, free, grow, attempt };
 }
 
 it('workflows with loops all end in bounded memory, beside instances that never end', () => {
@@ -64,6 +64,21 @@ it('an instance whose account is used up can still do other work', () => {
   for (let round = 0; round < 20; round++) for (const it of addresses) grow(it, 'tick', 100);
   expect(addresses.filter((it) => grow(it, 'tick', 100))).toHaveLength(1);
   expect(addresses.filter((it) => grow(it, 'close', 10))).toEqual(addresses);
+});
+
+it('the loan of a removed child lasts until its output is delivered', () => {
+  const { store, loans, grow } = createLender(2);
+  grow('m/0', 'end', poolBytes);
+  loans.onLargeOutput('m/0', 'm/parent');
+  store.outbox.add(
+    { from: 'm/0', to: 'm/parent', event: '', link: { kind: 'outcome', id: '' } },
+    0,
+  );
+  store.remove(store.get('m/0')!);
+  expect(loans.findBlockers(store)).toMatchObject([{ address: 'm/0', parent: 'm/parent' }]);
+  expect(grow('m/1', 'end', poolBytes)).toBe(false);
+  store.outbox.drop(() => true);
+  expect([loans.findBlockers(store), grow('m/1', 'end', poolBytes)]).toEqual([[], true]);
 });
 
 it('attempts that do not end hold back only their own activity', () => {
