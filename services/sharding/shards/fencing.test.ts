@@ -32,6 +32,33 @@ describe('after a group is given up', () => {
     expect(cluster.plan({ type: 'join', groups: { c: [] } })).toMatchObject(rejection('given up'));
   });
 
+  it.each(['b', 'c'])('it learns that at its next election, although %s is down', (down) => {
+    const cluster = new RollbackGroups(['b', 'c', 'lost']);
+    const lost = cluster.group('lost');
+    lost.stop();
+    cluster.plan({ type: 'lose', groups: ['lost'] });
+    cluster.run(3_000);
+    cluster.group(down).stop();
+    lost.hasMonitor = false;
+    lost.restart();
+    cluster.run(250, true);
+    expect(lost.status.plan.lost).toEqual({ lost: [] });
+  });
+
+  it('it drives none of its open transactions once it knows that', () => {
+    const cluster = new RollbackGroups(['a', 'b']);
+    const [a, b] = [cluster.group('a'), cluster.group('b')];
+    const parts = ['a', 'b'].map((group, n) => ({ group, commands: [{ shard: 7 * n, by: 1 }] }));
+    expect(a.transact({ order: 'begin', parts })).toMatchObject({ verdict: 'begun' });
+    a.stop();
+    b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
+    cluster.run(3_000);
+    a.control({ order: 'follow', configuration: b.status.plan });
+    a.restart();
+    cluster.run(1_000, true);
+    expect(b.apply({ shard: 7, by: 0 })).toBe(0);
+  });
+
   it('a late prepare of its transaction locks alike on every replica, and only briefly', () => {
     const cluster = new RollbackGroups(['a', 'b', 'c']);
     const b = cluster.group('b');

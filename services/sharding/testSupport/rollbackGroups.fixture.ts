@@ -83,6 +83,8 @@ export class RollbackGroups {
 
 export class RollbackGroup {
   readonly name: string;
+  /** Whether the next leader compares itself with its peers, which `sharded` alone does not do. */
+  hasMonitor = true;
   readonly #isFirst: boolean;
   readonly #cluster: RollbackGroups;
   #log: (readonly [command: unknown, at: number])[] = [];
@@ -177,6 +179,8 @@ export class RollbackGroup {
         onSettled?.(isLeading);
       });
     const stopLeading = this.#machine.lead!({ term, clock, propose });
+    this.#stopLeading = stopLeading;
+    if (!this.hasMonitor) return;
     const monitor = new PeerMonitor({
       group: this.name,
       clock,

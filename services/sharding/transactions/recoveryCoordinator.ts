@@ -131,6 +131,8 @@ export class RecoveryCoordinator<C, R> {
     onResponse: (result: ParticipantResponse<R>) => void,
   ): void {
     const { codec, neighbours, leaderContext, isLost, confirmDrained } = this.#options;
+    // A group that was given up leaves its transactions open: the others have abandoned them.
+    if (isLost(this.#options.group)) return;
     const onAbsent = () => onResponse(absentGroupResponses[protocolCommand.order as 'hold']);
     if (isLost(group)) return leaderContext.clock.defer(onAbsent);
     const command = codec.order(protocolCommand);

@@ -18,6 +18,8 @@ import { Dice } from '../../runs/dice.js';
 export const rollbackLawName = 'Intact Groups Lose Nothing';
 
 const outageMs = 12_000;
+/** The time for a request that fails, one that succeeds, and a commit, in ms. */
+const returnMs = 600;
 const settleMsMax = 25_000;
 
 /** Plays the run of a seed. Returns a description of its failure, if it has one. */
@@ -74,6 +76,21 @@ class Rollbacks {
     }
     const problem = this.#unfinishedWork();
     if (problem !== undefined) throw new Error(problem);
+    this.#writeAll();
+    if (lost !== undefined) this.#bringBack(lost);
+  }
+
+  /** A lost group that returns stops serving as soon as it has reached any other group. */
+  #bringBack(lost: RollbackGroup): void {
+    const cluster = this.#cluster;
+    this.#dice.pick(cluster.groups).stop();
+    lost.hasMonitor = this.#dice.oneIn(2);
+    lost.restart();
+    cluster.run(returnMs, true);
+    if (allShards.some((shard) => typeof lost.apply({ shard, by: 0 }) === 'number'))
+      throw new Error(`the lost group ${lost.name} still serves ${returnMs} ms after its return`);
+    cluster.run(returnMs, true);
+    lost.stop();
     this.#writeAll();
   }
 
