@@ -124,6 +124,22 @@ describe('a torn batch', () => {
     expect(mismatches.messages).toEqual([]);
   });
 
+  it.each([-1, 0, 1])('explains a bad header only across sectors: %i bytes beyond', (excess) => {
+    const logWith = (padding: number) =>
+      recordHistory(
+        [padding, 9].map((length, n) => ({ entries: [entry(2 + n, 1, nonZeroBytes(length))] })),
+        4096,
+      );
+    const start = 3 * sectorBytes - batchHeaderBytes + excess;
+    const log = logWith(sectorBytes + start - logWith(sectorBytes).batches[2]!.start);
+    expect(log.batches[2]).toMatchObject({ segment: 1, start });
+    const images = log.segments.map(({ number, bytes }) => ({
+      number,
+      bytes: number > 1 ? bytes : bytes.with(start, ~bytes[start]!).fill(0, sectorEnd(start)),
+    }));
+    expect(recoveryOutcome(images) === 'refused').toBe(excess <= 0);
+  });
+
   it('is rejected if anything was written after it', () => {
     for (const batch of batches.slice(0, -1)) {
       for (const [from, to] of sectorsOf(batch)) {

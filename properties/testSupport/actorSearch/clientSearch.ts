@@ -10,6 +10,7 @@
  * - `nodeValuePrograms.ts`: odd and large values, and the time of a step.
  * - `accountPrograms.ts`: random calls, messages, repairs and queries beside a model.
  * - `limitPrograms.ts`: each limit at its boundary, and full memory.
+ * - `timeoutPrograms.ts`: steps that time out, also at earlier feature levels.
  * - `idPrograms.ts`: the retention of ids, on servers with different options and memory.
  * - `memoryPrograms.ts`: workflows that must end although they have filled the memory.
  * - `activityPrograms.ts`: the options of activities, on leaders and on workers.
@@ -55,12 +56,13 @@ import { inputScenario } from './inputPrograms.js';
 import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
 import { drawBudgets, overrideLimits } from './limitOverrides.js';
-import { limitScenario } from './limitPrograms.js';
+import { batchScenario, limitScenario } from './limitPrograms.js';
 import { memoryScenario } from './memoryPrograms.js';
 import { valueScenario } from './nodeValuePrograms.js';
 import { operatorScenario } from './operatorPrograms.js';
 import { recipeScenario } from './recipePrograms.js';
 import { ReplicaAudit } from './replicaAudit.js';
+import { timeoutScenario } from './timeoutPrograms.js';
 import { webScenario } from './webPrograms.js';
 import { workerScenario } from './workerPrograms.js';
 
@@ -95,6 +97,8 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   deployScenario,
   memoryScenario,
   replyScenario,
+  batchScenario,
+  timeoutScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {

@@ -15,6 +15,7 @@ import type { Instances } from '../../../services/replicated/instances.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import { toStored } from '../../../services/replicated/state/commandCodec.js';
+import type { SendResult } from '../../../services/replicated/state/instanceCommand.js';
 import { createMessage } from '../../../services/replicated/state/outbox.js';
 import { shardOfAddress } from '../../../services/replicated/state/shardMapping.js';
 import type { Dice } from '../runs/dice.js';
@@ -29,7 +30,6 @@ import {
   type World,
 } from './clientWorld.js';
 import type { LimitOverrides } from './limitOverrides.js';
-import { timeoutScenario } from './timeoutPrograms.js';
 
 const hourMs = 3_600_000;
 const ampleBytes = 2 ** 30;
@@ -223,19 +223,12 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
   const fill = (n: number) => ({ type: 'fill', n });
   const lengths = async () =>
     (await Promise.all(['b', 'c'].map(contextOf))).map(({ text }) => text.length).join();
-  for (const key of ['a', 'b', 'c', 'd', 'e']) await expect('applied', key, fill(5));
+  for (const key of ['a', 'b', 'c', 'd']) await expect('applied', key, fill(5));
   await expect('applied', 'c', { type: 'later', n: 900 });
   // The servers use 1,000 bytes, so a limit of 800 is exceeded by exactly a quarter.
   memory.leastFreeBytes = world.dice.pick([-1, -200, -201, -201]);
   await expect(postponed, 'a', fill(6), 'x');
   await expect(postponed, 'new', fill(0));
-  // A page sends several events under one id. A repetition applies those that had to wait.
-  const events = [{ type: 'use' }, fill(9)];
-  const sendBoth = () =>
-    world.connection.execute(
-      toStored({ kind: 'send', machine: 'jar', key: 'e', id: 'x', events }) as never,
-    );
-  await Promise.all([sendBoth(), sendBoth()]);
   for (const event of [fill(5), fill(4), { type: 'close' }]) await expect('applied', 'd', event);
   await logicOf('d').forget();
   for (const n of [8, 7]) await expect('applied', 'a', { type: 'tell', n });
@@ -253,11 +246,41 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
   await until(world, async () => (await lengths()) === '7,900', 'the waiting steps run');
   await expect('applied', 'a', fill(6), 'x');
   checkEqual('the text', (await contextOf('a')).text, 'xxxxxx');
-  await Promise.all([sendBoth(), sendBoth()]);
-  checkEqual('the state after a partial batch', await contextOf('e'), {
-    text: 'xxxxxxxxx',
-    count: 1,
-  });
+}
+
+/**
+ * A page sends several events under one id. A repetition applies those that had to wait, unless a
+ * later one has overtaken them. Every call reports the outcome of every event.
+ */
+async function repeatBatches(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+  const { connection, dice } = world;
+  const [{ expect, contextOf }, admin] = [jarsOf(world), actorAdmin(connection)];
+  for (const key of ['p', 'q', 'r']) {
+    const name = { machine: 'jar', key };
+    // Only `fill` needs memory.
+    const types = ['use', ...dice.list(1, 3, () => dice.pick(['use', 'fill', 'fill']))];
+    const events = types.map((type, n) => ({ type, n }));
+    const isApplied = types.map((type) => type === 'use');
+    const send = async (): Promise<void> => {
+      const command = toStored({ kind: 'send', ...name, id: 'x', events });
+      const { outcomes } = (await connection.execute(command as never)) as SendResult;
+      const actual = outcomes.map((it) => 'handled' in it);
+      checkEqual(`which of ${types.join()} are applied`, actual, isApplied);
+    };
+    await expect('applied', key, { type: 'fill', n: 0 });
+    memory.leastFreeBytes = -1;
+    await Promise.all([send(), send()]);
+    memory.leastFreeBytes = ampleBytes;
+    await admin.pause(name);
+    await send();
+    await admin.resume(name);
+    isApplied.fill(true, types.lastIndexOf('use'));
+    await Promise.all([send(), send()]);
+    checkEqual(`the state after ${types.join()}`, await contextOf(key), {
+      text: 'x'.repeat(types.at(-1) === 'fill' ? types.length - 1 : 0),
+      count: types.filter((type) => type === 'use').length,
+    });
+  }
 }
 
 /** The outbox fills while a receiver must wait. Only steps that send to that receiver wait too. */
@@ -318,8 +341,17 @@ async function gatherCrowd(world: World): Promise<void> {
   );
 }
 
+export function batchScenario(): ClientScenario {
+  const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
+  return {
+    stateMachine: (id, surroundings) => Object.assign(machines(id, surroundings), { memory }),
+    servers: 1,
+    limits: { finishersMax: 0, signalBytesMax: 0 },
+    programs: { 'Repeated Batches Resume': (world) => repeatBatches(world, memory) },
+  };
+}
+
 export function limitScenario(dice: Dice): ClientScenario {
-  if (dice.oneIn(6)) return timeoutScenario();
   const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
   const stepLimits: LimitOverrides = Object.fromEntries(
     Object.entries(uses).map(([name, [n]]) => [name, n]),

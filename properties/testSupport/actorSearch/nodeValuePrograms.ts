@@ -18,6 +18,7 @@ import { sendToInstance } from '../../../services/replicated/messages/sendToInst
 import { type MachinesByName, replicate } from '../../../services/replicated/replicate.js';
 import { now, random } from '../../../services/replicated/sandbox/stepContext.js';
 import { atLevel } from '../../../services/replicated/testSupport/atLevel.fixture.js';
+import { feedReducers, reducerParent } from '../patternSearch/reducerPrograms.js';
 import { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
@@ -248,7 +249,7 @@ const table = createMachine({
   },
 } as never);
 
-const charts: MachinesByName = { box, table };
+const charts: MachinesByName = { box, table, reducerParent };
 const machines = replicate(charts, { effects: 'leader' });
 
 /** At feature level 5, every server runs the steps. The other options matter only there. */
@@ -350,6 +351,7 @@ export function valueScenario(dice: Dice): ClientScenario {
       'Values Keep Their Meaning': passValues,
       'Edits Apply Wholly or Not at All': editTable,
       'Steps See Log Time': readTimes,
+      'Children Keep Their Own State': (world) => feedReducers(world, machines),
     },
   };
 }

@@ -14,7 +14,13 @@ import type { InstanceStore } from '../../../services/replicated/state/instanceS
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { Dice } from '../runs/dice.js';
-import { beginSnapshotCheck, checkBookkeeping, checkMove, checkScan } from './storeChecks.js';
+import {
+  beginSnapshotCheck,
+  checkBookkeeping,
+  checkMove,
+  checkScan,
+  checkSpeculation,
+} from './storeChecks.js';
 
 const replicaLaw = 'Replicas Hold the Same Instances';
 const sentences = {
@@ -88,7 +94,10 @@ export class ReplicaAudit {
       this.#report('Snapshots Hold All Instances', finishSnapshotCheck?.());
       finishSnapshotCheck = undefined;
       if (!dice.oneIn(this.#interval)) return;
-      this.#report('Bookkeeping Matches the Instances', checkBookkeeping(store));
+      this.#report(
+        'Bookkeeping Matches the Instances',
+        checkBookkeeping(store) ?? checkSpeculation(store),
+      );
       this.#report('Lists Match a Full Scan', checkScan(views, dice));
       if (dice.oneIn(2)) finishSnapshotCheck = beginSnapshotCheck(store, machine.snapshot());
       else if (dice.oneIn(3)) this.#report('Moves Carry All Data', checkMove(store, dice));

@@ -12,6 +12,7 @@ import {
   importShards,
   measureShards,
 } from '../../../services/replicated/sharding/shardTransfer.js';
+import { SpeculativeStore } from '../../../services/replicated/speculation/speculativeStore.js';
 import { FieldIndex } from '../../../services/replicated/state/fieldIndex.js';
 import {
   addDigests,
@@ -72,6 +73,17 @@ export function checkBookkeeping(store: InstanceStore): string | undefined {
     failed: instances.flatMap(({ address, failure }) => (failure ? address : [])),
     indexBytes: fieldIndex?.bytes,
   });
+}
+
+/** A new speculation must start with the sizes and hashes of its store. */
+export function checkSpeculation(store: InstanceStore): string | undefined {
+  const [actual, expected] = [new SpeculativeStore(store), store].map((it) => {
+    const { counters, digest, instanceCount, timerCount, receipts, outbox } = it;
+    const ids = [receipts.count, receipts.bytes, receipts.shortage, receipts.texts.oldestMs];
+    const messages = [outbox.length, outbox.parkedLength, outbox.lastNumber, outbox.hash];
+    return { counters, digest, instanceCount, timerCount, ids, messages };
+  });
+  return differenceOf('a speculation', actual, expected);
 }
 
 /** Lists and counts the instances that share some properties with a random one. */

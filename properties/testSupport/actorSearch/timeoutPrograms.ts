@@ -6,6 +6,8 @@ import {
   type Replicated,
   replicate,
 } from '../../../services/replicated/replicate.js';
+import { atLevel } from '../../../services/replicated/testSupport/atLevel.fixture.js';
+import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,
   checkEqual,
@@ -16,7 +18,8 @@ import {
 } from './clientWorld.js';
 import { burn, SimulatedInterrupter } from './simulatedInterrupter.js';
 
-export function timeoutScenario(): ClientScenario {
+export function timeoutScenario(dice: Dice): ClientScenario {
+  const level = dice.pick([undefined, 5, 6]);
   let costMs = 0;
   const account = createMachine({
     context: { deposits: 0 },
@@ -56,11 +59,16 @@ export function timeoutScenario(): ClientScenario {
         outcomes.map(() => (type === 'deposit' ? refused : 'applied')),
       );
       // Only a timer has no sender to whom its event could be returned.
-      if (type === 'schedule') deposits++;
+      // Earlier feature levels repeat any event.
+      if (type === 'schedule' || level !== undefined) deposits++;
       checkEqual(`the context after ${type}`, (await logic!.read()).context, { deposits });
     }
   };
   // With peers, an interrupted leader would hand over, which no fault explains.
   const programs = { 'Rejected Events Stay Rejected': retryTimeouts };
-  return { stateMachine: machines, servers: 1, programs };
+  return {
+    stateMachine: level === undefined ? machines : atLevel(level, machines),
+    servers: 1,
+    programs,
+  };
 }

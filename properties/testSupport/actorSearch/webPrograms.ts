@@ -167,6 +167,56 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
   checkEqual('the errors of the handler', web.errors, []);
 }
 
+/** A handler's host dies without closing its connections, so the open poll gets no response. */
+async function loseHandler(world: World, plan: Plan): Promise<void> {
+  const { dice, sleep, cluster, connection } = world;
+  if (world.hasFaults) return;
+  const { web, clientOf } = createWeb(world, plan, openRules);
+  const [client, stored] = [clientOf('ann'), machines.actor(connection, 'journal', 'z')];
+  const { actor, errors } = observe(client.logicOf('z'));
+  const sees = (line: string) => () => actor.getSnapshot().context.lines?.at(-1) === line;
+  await stored.execute(write('first'));
+  await until(world, sees('first'), 'a page loads');
+  await sleep(100);
+  const deadHost = web.requests.at(-1)!.host;
+  web.fateOf = (op, host) => {
+    if (host !== deadHost) return 'delivered';
+    return op === 'poll' ? 'silent' : 'refused';
+  };
+  await stored.execute(write('second'));
+  await until(world, sees('second'), 'the last poll of a host returns');
+  await sleep(100);
+  await stored.execute(write('third'));
+  // Any failed call reveals the loss long before the poll's timeout does.
+  const other = client.logicOf('other');
+  await (dice.oneIn(2) ? other.read() : other.execute(write('')));
+  const startMs = cluster.clock.monotonicMs();
+  await until(world, sees('third'), 'a page follows its calls to another handler');
+  const isPrompt = cluster.clock.monotonicMs() - startMs < 500;
+  checkEqual('the page', [isPrompt, client.getStatus(), errors], [true, 'connected', []]);
+  client.close();
+}
+
+/** A page retries an event that must wait. If its time runs out, it learns the reason. */
+async function waitForResume(world: World, plan: Plan): Promise<void> {
+  const [admin, name] = [actorAdmin(world.connection), { machine: 'journal', key: 'paused' }];
+  const { web, clientOf } = createWeb(world, plan, openRules);
+  const logic = clientOf('ann').logicOf(name.key);
+  await logic.execute(write('before'));
+  await admin.pause(name);
+  const call = logic.execute(write('after'));
+  call.catch(() => {});
+  if (!world.hasFaults) {
+    const hasty = clientOf('bob')
+      .logicOf(name.key)
+      .execute({ type: 'unknown' }, { timeoutMs: 600 });
+    const { code, reason } = await hasty.catch((error) => error);
+    checkEqual('a hasty call', [code, reason, web.errors], ['RAFT_TIMEOUT', 'paused', []]);
+  } else await world.sleep(200);
+  await admin.resume(name);
+  checkEqual('the lines', (await call).snapshot.context.lines, ['before', 'after']);
+}
+
 /** Users read only the journals that they own. Anybody may write, but not `spawn`. */
 async function obeyRules(world: World, plan: Plan): Promise<void> {
   const { connection, dice } = world;
@@ -331,6 +381,8 @@ export function webScenario(dice: Dice): ClientScenario {
     programs: {
       'Pages Send and See in Order': (world) => writeAndWatch(world, plan),
       'Pages Get Only What Rules Allow': (world) => obeyRules(world, plan),
+      'Pages Outlast Their Handler': (world) => loseHandler(world, plan),
+      'Pages Retry What Must Wait': (world) => waitForResume(world, plan),
     },
   };
 }

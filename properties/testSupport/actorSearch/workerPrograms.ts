@@ -1,4 +1,4 @@
-/** Programs whose workers are dead, killed, poisoned or full. Each has a machine of its own. */
+/** Programs whose workers are dead, killed, poisoned, full or edited. Each has its own machine. */
 import { createMachine } from 'xstate';
 import { type ActivityCall, activity } from '../../../services/replicated/activities/activity.js';
 import type { ActorConnection } from '../../../services/replicated/changes/followChanges.js';
@@ -12,7 +12,14 @@ import {
   startWorker,
 } from '../../../services/replicated/server/client/nodeWorker.js';
 import type { Dice } from '../runs/dice.js';
-import { type ClientScenario, check, checkEqual, until, type World } from './clientWorld.js';
+import {
+  type ClientScenario,
+  check,
+  checkEqual,
+  spawnWorker,
+  until,
+  type World,
+} from './clientWorld.js';
 import { SimulatedInterrupter } from './simulatedInterrupter.js';
 
 const interruptionsMax = { offered: 1, killed: 5, poisoned: 3, hanging: 1, other: 1 } as const;
@@ -20,7 +27,7 @@ type Name = keyof typeof interruptionsMax;
 
 const never = (): Promise<never> => new Promise(() => {});
 
-function machinesOf(names: readonly Name[], work: (call: ActivityCall) => Promise<void> = never) {
+function chartsOf(names: readonly Name[], work: (call: ActivityCall) => Promise<void> = never) {
   const machineOf = (name: Name) => {
     const src = activity(work, { interruptionsMax: interruptionsMax[name], workerOnly: true });
     const invoke = {
@@ -32,7 +39,11 @@ function machinesOf(names: readonly Name[], work: (call: ActivityCall) => Promis
     const states = { busy: { invoke }, done: {}, failed: {} };
     return createMachine({ context: ({ input }: any) => input, initial: 'busy', states } as never);
   };
-  return replicate<MachinesByName>(Object.fromEntries(names.map((it) => [it, machineOf(it)])), {
+  return Object.fromEntries(names.map((it) => [it, machineOf(it)]));
+}
+
+function machinesOf(charts: MachinesByName) {
+  return replicate(charts, {
     [interrupterOption]: () => new SimulatedInterrupter(),
     stepTimeoutMs: Infinity,
   } as object);
@@ -47,17 +58,18 @@ async function spawn(
   const worker = { isDead: false, calls: [] as ActivityCall[] };
   const execute: ActorConnection['execute'] = (command) =>
     worker.isDead ? never() : connection.execute(command);
-  const machines = machinesOf(names, (call) => {
+  const charts = chartsOf(names, (call) => {
     if (worker.isDead) return never();
     worker.calls.push(call);
     return work(call);
   });
-  await startWorker(machines, { ...connection, execute }, { ...options, log: () => {} }).ready;
+  await startWorker(machinesOf(charts), { ...connection, execute }, { ...options, log: () => {} })
+    .ready;
   return worker;
 }
 
 async function startJobs({ connection }: World, name: Name, count: number) {
-  const machines = machinesOf([name]);
+  const machines = machinesOf(chartsOf([name]));
   const jobs = Array.from({ length: count }, (_, key) =>
     machines.actor(connection, name, `${key}`),
   );
@@ -116,8 +128,40 @@ async function fillSlots(world: World): Promise<void> {
   await until(world, () => calls.length > length, 'the other activity runs');
 }
 
+const inlineIds = ['a', 'b', 'c'];
+
+/** The chart and its child invoke inline activities. Each input names its function. */
+function inlineChart(ids: readonly string[], calls: [name: string, input: unknown][] = []) {
+  const invocationsOf = (owner: string) =>
+    ids.map((id) => {
+      const name = `${owner} ${id}`;
+      const work = async ({ input }: ActivityCall) => void calls.push([name, input]);
+      return { id, input: name, src: activity(work, { workerOnly: true }) };
+    });
+  const child = { id: 'child', src: createMachine({ invoke: invocationsOf('child') } as never) };
+  return { inline: createMachine({ invoke: [...invocationsOf('root'), child] } as never) };
+}
+
+/** The workers have the inline activities in another order, and the first lacks some. */
+async function editWorkers(world: World): Promise<void> {
+  const calls: [string, unknown][] = [];
+  await machinesOf(inlineChart(inlineIds)).actor(world.connection, 'inline', 'k').start();
+  for (const ids of [world.dice.subset(1, 2, inlineIds), world.dice.subset(3, 3, inlineIds)]) {
+    await spawnWorker(world, machinesOf(inlineChart(ids, calls)), {});
+    await until(world, () => calls.length >= 2 * ids.length, `a worker runs ${ids.join()}`);
+    check(
+      calls.every(([name, input]) => name === input),
+      'functions and inputs:',
+      calls,
+    );
+  }
+}
+
 export function workerScenario(dice: Dice): ClientScenario {
-  const machines = machinesOf(Object.keys(interruptionsMax) as Name[]);
+  const machines = machinesOf({
+    ...chartsOf(Object.keys(interruptionsMax) as Name[]),
+    ...inlineChart(inlineIds),
+  });
   return {
     // Only a server that does not count as simulated obeys `workerOnly`.
     stateMachine: (id) => machines(id),
@@ -127,6 +171,7 @@ export function workerScenario(dice: Dice): ClientScenario {
       'Healthy Workers Run Side by Side': killTwice,
       'Only a Poisonous Activity Fails': poison,
       'Activities Share Slots': fillSlots,
+      'Inputs Reach Their Own Function': editWorkers,
     },
   };
 }

@@ -171,6 +171,11 @@ export class MachineCluster {
     return this.#launched;
   }
 
+  get diskImages(): readonly ReadonlyMap<string, Uint8Array>[] {
+    const servers = groupNames.flatMap((name) => this.#groups.group(name).servers);
+    return servers.map(({ disk }) => disk.image());
+  }
+
   /** Says why a process would fail its readiness probe. */
   whyUnready(process: number): string | undefined {
     const reasons = this.groupsOf(process).map((group) => {

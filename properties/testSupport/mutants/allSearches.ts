@@ -32,6 +32,7 @@ import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
 import { playLinks } from '../patternSearch/linkPrograms.js';
+import { playShardedErasure } from '../patternSearch/shardedErasure.js';
 import { playTrees } from '../patternSearch/treePrograms.js';
 import { playWithCallbacks } from '../raftSearch/callbackCalls.js';
 import { withCallbacks } from '../raftSearch/callbackSchedules.js';
@@ -120,6 +121,9 @@ function kvSearch(groups: number): ScheduleSearch {
   };
 }
 
+const playOperations: SeedSearch = async (seed) =>
+  (await playHandOvers(seed)) ?? playShardedErasure(seed);
+
 function actorSearch(): ScheduleSearch {
   const dense = withBusyMoves(peerSchedules({ isDense: true }));
   const withWorkers = fc
@@ -129,7 +133,9 @@ function actorSearch(): ScheduleSearch {
     schedules: withSignals(withWorkers),
     play: playPeers,
     programs: (seed) =>
-      ([playHandOvers, playLinks, playLinks, playLinks, playTrees][seed % 11] ?? playDeploys)(seed),
+      ([playOperations, playLinks, playLinks, playLinks, playTrees][seed % 11] ?? playDeploys)(
+        seed,
+      ),
     schedulePeriod: 4,
   };
 }

@@ -543,6 +543,74 @@ const interfaceMutants: readonly Mutant[] = [
   ),
 ];
 
+/** The mutants that need one scenario of `clients`. Their time is not spent on the others. */
+const idsByScenario: Readonly<Record<string, readonly string[]>> = {
+  accountScenario: [
+    'page-skips-instances',
+    'duplicate-gets-new-index',
+    'unhandled-message-dropped',
+    'inbox-reversed',
+    'dry-run-repairs',
+    'history-keeps-payloads',
+  ],
+  activityScenario: [
+    'retry-without-delay',
+    'retry-beyond-attempts',
+    'takeover-reads-as-cancel',
+    'handover-counts-as-loss',
+  ],
+  chartScenario: ['observable-values-dropped', 'zero-delay-is-late'],
+  deployScenario: ['read-invents-values', 'unhandled-timer-fits', 'invocation-keeps-old-id'],
+  erasureScenario: ['erasure-ends-early'],
+  idScenario: ['ids-expire-early', 'ids-shortened-silently', 'former-leader-expires-ids'],
+  inputScenario: ['damaged-snapshot-accepted'],
+  leaseScenario: [
+    'lease-without-margin',
+    'requeued-item-goes-last',
+    'failed-tick-not-repeated',
+    'map-ignores-version',
+  ],
+  ledgerScenario: [
+    'unknown-event-not-done',
+    'sent-events-reversed',
+    'listener-event-dropped',
+    'failure-drops-activities',
+    'final-instance-removed-early',
+  ],
+  limitScenario: [
+    'timer-limit-exceeded',
+    'unsafe-chart-accepted',
+    'clients-use-reserve',
+    'full-fills-inbox',
+  ],
+  memoryScenario: [
+    'full-refuses-outcome',
+    'no-finishers',
+    'full-starts-activities',
+    'histories-keep-memory',
+  ],
+  patchScenario: ['patches-not-chained'],
+  replyScenario: [
+    'id-forgets-reply',
+    'reply-not-logged',
+    'call-ignores-create',
+    'machine-ignores-create',
+  ],
+  timeoutScenario: ['retry-applies-rejected-event'],
+  valueScenario: ['buffer-loses-class', 'changed-item-shared', 'step-time-is-rounded'],
+  webScenario: ['web-requests-overtake', 'web-view-defaults-to-all'],
+  workerScenario: [
+    'offer-counts-as-loss',
+    'offer-waits-for-lease',
+    'probation-never-ends',
+    'last-attempts-share-worker',
+    'no-slot-reserved',
+  ],
+};
+
+const scenarioOf = ({ id }: Mutant): string | undefined =>
+  Object.keys(idsByScenario).find((name) => idsByScenario[name]!.includes(id));
+
 const streamMutants: readonly Mutant[] = [
   mutant(
     'event-drops-checkpoint',
@@ -594,7 +662,7 @@ export const replicatedMutants: readonly Mutant[] = [
     ),
     searchSpace: 'recipes',
   },
-  ...interfaceMutants.map((it) => ({ ...it, searchSpace: 'clients' })),
+  ...interfaceMutants.map((it) => ({ ...it, searchSpace: scenarioOf(it) ?? 'clients' })),
   {
     ...mutant(
       'erasure-hits-neighbours',

@@ -35,7 +35,7 @@ export const user = createMachine({
   },
 });
 
-export function filesWithSecret(cluster: World['cluster']): string[] {
+export function filesWithSecret(cluster: object): string[] {
   return (Reflect.get(cluster, 'diskImages') as DiskImage[]).flatMap((image) =>
     [...image].filter(([, bytes]) => holdsSecret(bytes, secret)).map(([name]) => name),
   );

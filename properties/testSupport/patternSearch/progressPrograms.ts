@@ -24,7 +24,7 @@ import {
   Violated,
   type World,
 } from '../actorSearch/clientWorld.js';
-import { SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
+import { burn, SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
 import type { Dice } from '../runs/dice.js';
 
 export const progressLaws = {
@@ -170,7 +170,11 @@ export function tenantScenario(dice: Dice): ClientScenario {
     const key = (input: unknown): string => {
       if (leader !== undefined && leader.place === place && impureCallsLeft-- > 0)
         leader.context.propose(toStored({ kind: 'flush' }), () => {});
-      return unwrap(version, input);
+      const tenant = unwrap(version, input);
+      // After a deploy, the leader computes the keys of stored activities outside their steps.
+      burn(tenant === 'endless' && version === 2 ? Infinity : 0.01);
+      check(tenant !== 'throwing', 'this tenant has no key');
+      return tenant;
     };
     const work = async ({ input, signal }: ProgressCall): Promise<void> => {
       const attempt = { tenant: unwrap(version, input), place, signal };
@@ -206,7 +210,7 @@ export function tenantScenario(dice: Dice): ClientScenario {
     const startMs = world.cluster.clock.monotonicMs();
     const keys = Array.from({ length: backlog }, (_, n) => `big${n}`);
     await Promise.all(keys.map((key) => start(key, 'big')));
-    await Promise.all([start('small', 'small'), start('odd', 7)]);
+    await Promise.all([start('small', 'small'), start('odd', dice.pick([7, null, 'throwing']))]);
     await until(world, () => started.includes('small'), 'the single job starts');
     const slots = Math.min(limit, total ?? Infinity, (!isWorkerLate && workerSlots) || Infinity);
     // The backlog has one more turn in the lane, and one at the workers.
@@ -214,6 +218,8 @@ export function tenantScenario(dice: Dice): ClientScenario {
       check(started.indexOf('small') <= slots + 3, 'the order is', started);
     if (isWorkerLate) await addWorker();
     if (isDeployed) {
+      await start('endless', 'endless');
+      keys.push('endless');
       deployed = 2;
       await restart(world, serverIds);
       await addWorker();
@@ -222,7 +228,10 @@ export function tenantScenario(dice: Dice): ClientScenario {
       const describe = async () => (await admin.describe({ machine: 'job', key }))!;
       await until(world, async () => (await describe()).value !== 'working', `${key} ends`);
       const { code } = Object((await describe()).context);
-      checkEqual(`the error of ${key}`, code, key === 'odd' ? 'ACTIVITY_KEY' : undefined);
+      // An attempt that began before the deploy may have finished.
+      if (key === 'endless' && started.includes(key)) continue;
+      const hasKey = key !== 'odd' && key !== 'endless';
+      checkEqual(`the error of ${key}`, code, hasKey ? undefined : 'ACTIVITY_KEY');
     }
   };
   return {

@@ -1,11 +1,13 @@
 /**
  * The invariant Nothing Lingers: after the last call, the queues, counters and flags of work in
  * progress are back at rest. A forgotten release or reset changes no outcome of a short run, but it
- * leaks memory, or blocks the work after it.
+ * leaks memory, or blocks the work after it. A release of what was never counted shows as a
+ * negative size, in any class.
  */
+import { SessionTable } from '../../../actors/applying/sessions.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
-import { Violated } from '../actorSearch/clientWorld.js';
+import { checkEqual, Violated } from '../actorSearch/clientWorld.js';
 import { reachableFields } from './nodePrivateFields.js';
 
 type FieldsByClass = Readonly<Record<string, string>>;
@@ -59,7 +61,7 @@ const ofRequests: FieldsByClass = {
   OwnerLoader: '#pendingGroups #waiters #cancelWait',
   Participant: '#openTransactions',
   ReadValidationBatcher: '#pendingByGroup',
-  Rebalancer: '#proposedRanges',
+  Rebalancer: '#proposedRanges #streams',
   RecoveryCoordinator: '#watched',
   ShardedWatches: '#heldResponses',
   ShardMover: '#transfers',
@@ -127,8 +129,19 @@ function isAtRest(value: unknown): boolean {
   return !value || (value as { readonly size?: number }).size === 0;
 }
 
+function assertBalanced(label: string, value: unknown): void {
+  const law = 'Sizes Add Up';
+  if (typeof value === 'number' && !(value >= 0) && /(?:bytes|count|size)$/iu.test(label))
+    throw new Violated(law, `${label} is ${value}`);
+  if (!(value instanceof SessionTable)) return;
+  const { answerBytes } = new SessionTable(value.freeze());
+  checkEqual('the size of the cached results', value.answerBytes, answerBytes, law);
+}
+
 function findLeftovers(roots: readonly object[]): string[] {
-  const fields = reachableFields(roots, opaque).filter(([label]) => checkedFields.includes(label));
+  const all = reachableFields(roots, opaque);
+  for (const [label, value] of all) assertBalanced(label, value);
+  const fields = all.filter(([label]) => checkedFields.includes(label));
   const busy = new Set(fields.flatMap(([label, value]) => (isAtRest(value) ? [] : label)));
   const ended = Object.entries(ofLastingWork).flatMap(([work, it]) => (busy.has(work) ? [] : [it]));
   return [ofRequests, ...ended].flatMap(labelsOf).filter((label) => busy.has(label));

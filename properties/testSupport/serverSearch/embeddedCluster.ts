@@ -1,6 +1,7 @@
 /** Servers of the public API in virtual time, on memory stores. */
 
 import { delay } from 'rxjs';
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Link } from '../../../actors/observing/linkOperators.js';
 import type { RaftError } from '../../../actors/raftError.js';
@@ -151,7 +152,10 @@ export class EmbeddedCluster extends VirtualNode {
     const listener = (): void => {
       for (const [run, target] of this.#waitingCalls) if (target === server && dice.oneIn(3)) run();
     };
-    const onLead = () => {
+    const invitedTerms = new Set<number>();
+    const onLead = ({ term, isTransferred }: LeaderContext<LedgerCommand>) => {
+      const expected = { term: server.status().term, isTransferred: invitedTerms.has(term) };
+      this.checkEqual('True Events', `the lead of ${id}`, { term, isTransferred }, expected);
       this.openHookCount++;
       listener();
       return () => void this.openHookCount--;
@@ -177,6 +181,10 @@ export class EmbeddedCluster extends VirtualNode {
     if (options.hasBackpressure)
       internalsOf(server).actor.stateMachine.shouldDelay = () => clock.monotonicMs() % 8 < 5;
     server.rpcs$.subscribe(listener);
+    internalsOf(server).actor.steps$.subscribe(({ event, before }) => {
+      if (event?.type === 'TimeoutNowRequest' && event.term >= before!.context.currentTerm)
+        invitedTerms.add(event.term + 1);
+    });
     server.applied$.subscribe(listener);
     server.events$.subscribe(listener);
     void this.#followEvents(server);

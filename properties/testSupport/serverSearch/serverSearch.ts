@@ -8,6 +8,7 @@ import { assertNothingLingers } from '../runs/nodeLeftovers.js';
 import { EmbeddedCluster } from './embeddedCluster.js';
 import { drawActions, Operator } from './operatorProgram.js';
 import { Requests } from './requestPrograms.js';
+import { playSnapshotOutage } from './snapshotOutage.js';
 
 /** Plays one run. Returns a description of what went wrong, if anything did. */
 export async function playServers(seed: number): Promise<string | undefined> {
@@ -45,6 +46,7 @@ async function runPrograms(cluster: EmbeddedCluster, seed: number): Promise<void
   const ledgers = await Promise.all(cluster.running.map((server) => server.query(0, local)));
   cluster.check(new Set(ledgers.map(String)).size === 1, 'Equal State', 'they have', ledgers);
   requests.checkAgainst(ledgers[0]!);
+  if (cluster.options.codec === 'json') await playSnapshotOutage(cluster);
   await Promise.all([...cluster.servers.values()].map((server) => server.stop()));
   await cluster.sleep(1);
   for (const [id, { size }] of cluster.snapshotFaults.openFiles)

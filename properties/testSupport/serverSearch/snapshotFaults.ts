@@ -8,6 +8,7 @@ export const ioError: Error = new Error('an injected I/O error');
 export class SnapshotFaults {
   readonly #dice: Dice;
   #faultsLeft: number;
+  #hasOutage = false;
   /** The open readers and writers of each server's latest process. */
   readonly openFiles = new Map<string, Set<object>>();
 
@@ -23,7 +24,7 @@ export class SnapshotFaults {
     return {
       ...boundMembers(store),
       createSnapshot: (base, done) => {
-        if (this.#strikes(30)) return done(ioError, undefined as never);
+        if (this.#hasOutage || this.#strikes(30)) return done(ioError, undefined as never);
         store.createSnapshot(base, (error, it) => done(error, it && this.#writerOf(it, files)));
       },
       openSnapshot: (base, done) => {
@@ -34,6 +35,12 @@ export class SnapshotFaults {
         );
       },
     };
+  }
+
+  /** Ends the random faults. During an outage, no server can create a snapshot. */
+  setOutage(hasOutage: boolean): void {
+    this.#faultsLeft = 0;
+    this.#hasOutage = hasOutage;
   }
 
   #strikes(oneIn: number): boolean {

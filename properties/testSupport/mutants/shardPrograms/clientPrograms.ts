@@ -53,6 +53,8 @@ import {
 type Client = ShardedClient<ListRequest, List, ListRequest, List>;
 
 const runMsMax = 30_000;
+/** The time in which a healthy group leaves, not counting its rate limit, in ms. */
+const leaveMsMax = 400;
 const allShards = Array.from({ length: watchedShardCount }, (_, shard) => shard);
 
 /** Plays the run of a seed. Resolves with a description of its failure, if it has one. */
@@ -262,6 +264,7 @@ class ClientPrograms {
   async #retire(group: string): Promise<void> {
     const { bytesPerSecond } = this.#run.plan!;
     if (bytesPerSecond > 0) await this.#carryOut({ type: 'limit', bytesPerSecond });
+    const { groups } = this.#run.schedule;
     const startMs = this.#groups.nowMs;
     await this.#carryOut({ type: 'leave', groups: [group] });
     // The group has at least two shards, and the second one waits for the bytes of the first.
@@ -269,6 +272,12 @@ class ClientPrograms {
     if (bytesPerSecond > 0 && this.#isCalm)
       this.#expect(allowedBytes >= shardBytes, 'shards moved faster than the limit');
     if (!this.#isCalm) return;
+    // The bytes of the group's last move before the limit may count too.
+    const [ms, bytes] = [this.#groups.nowMs - startMs, watchedShardCount * shardBytes];
+    const limitedMs = bytesPerSecond && (1_000 * bytes * (groups.length - 1)) / bytesPerSecond;
+    // Only the locks of an abandoned transaction give a move a cause to back off.
+    if (this.#run.timeoutMs === undefined)
+      this.#expect(ms < limitedMs + leaveMsMax, `${group} took ${ms} ms to leave`);
     this.#stoppedGroup = group;
     await Promise.allSettled(allShards.map((shard) => this.#clients[1]!.query({ shard })));
     await sleep(this.#clock, 200);

@@ -99,7 +99,7 @@ export function programRun(seed: number): ProgramRun {
     }),
     ...(dice.oneIn(3) && {
       plan: {
-        bytesPerSecond: dice.pick([0, 400]),
+        bytesPerSecond: dice.pick([0, 400, 8_000, 8_000]),
         fullUntilMs: dice.pick([0, 0, 700]),
         leaving: dice.pick(groups),
       },
