@@ -24,7 +24,7 @@ const ofRequests: FieldsByClass = {
   Backlog: '#count #weight',
   DiskMonitor: '#isStalled #cancelSpacePoll',
   DurabilityGate: '#heldMessages #pendingWrites',
-  ForwardedCommands: '#commands #subscription #cancelLeaderCheck',
+  ForwardedCommands: '#commands #cancelLeaderCheck',
   GroupCommit: '#waiting #cancelTimeout',
   LoadShedder: '#waitingCount',
   LocalSnapshots: '#writer #isInProgress',
