@@ -24,6 +24,15 @@ async function startCluster(ids: readonly string[]) {
   const started: Counter[] = [];
   /** The servers that report a minute of unapplied entries. */
   const replaying = new Set<string>();
+  /** The `isTransferred` of each call of a `lead` hook. */
+  const leads: unknown[] = [];
+  const stateMachine: typeof counter = (...args) => ({
+    ...counter(...args),
+    lead({ isTransferred }) {
+      leads.push(isTransferred);
+      return () => {};
+    },
+  });
   /** Advances the clock until the promise settles, for at most 10 s. */
   const wait = async <T>(promise: Promise<T>): Promise<T> => {
     const settled: true[] = [];
@@ -46,7 +55,7 @@ async function startCluster(ids: readonly string[]) {
       const lags = replaying.has(id) && message.type === 'AppendEntriesResponse' && message.success;
       send(to, group, lags ? { ...message, conflictTerm: 60_000 } : message);
     };
-    const server = createServer({ ...bootstrapOptions, stateMachine: counter, transport, clock });
+    const server = createServer({ ...bootstrapOptions, stateMachine, transport, clock });
     await wait(server.start());
     // A failed server sets the process's exit code unless it is stopped.
     onTestFinished(() => void server.stop());
@@ -63,12 +72,19 @@ async function startCluster(ids: readonly string[]) {
   const first = await leader();
   await wait(first.execute(1));
   const others = started.filter((server) => server !== first);
-  return { clock, network, stores, wait, first, others, replaying };
+  return { clock, network, stores, wait, first, others, replaying, leads };
 }
 
 const threeIds = ['a', 'b', 'c'];
 
 describe('transferLeadership', () => {
+  it('is reported to the `lead` hook of its target, unlike an election', async () => {
+    const { wait, first, others, leads } = await startCluster(threeIds);
+    await wait(first.transferLeadership(others[0]!.id));
+    await wait(others[0]!.execute(1));
+    expect(leads).toEqual([false, true]);
+  });
+
   it.each([
     [[0], 1],
     [[1], 0],

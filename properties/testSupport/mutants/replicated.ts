@@ -549,7 +549,6 @@ const idsByScenario: Readonly<Record<string, readonly string[]>> = {
     'page-skips-instances',
     'duplicate-gets-new-index',
     'unhandled-message-dropped',
-    'inbox-reversed',
     'dry-run-repairs',
     'history-keeps-payloads',
   ],
@@ -589,6 +588,7 @@ const idsByScenario: Readonly<Record<string, readonly string[]>> = {
     'full-starts-activities',
     'histories-keep-memory',
   ],
+  operatorScenario: ['inbox-reversed'],
   patchScenario: ['patches-not-chained'],
   replyScenario: [
     'id-forgets-reply',

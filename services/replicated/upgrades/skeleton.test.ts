@@ -42,6 +42,11 @@ it('a stored chart stands in for its code, with its states, delays, events and c
   ]);
 });
 
+it('a stored chart omits an actor whose implementation is undefined', () => {
+  const machine = createMachine({}, { actors: { optional: undefined } } as never);
+  expect(chartSetOf(releaseOf(machine)).charts[0]!.skeleton.actors).toEqual({});
+});
+
 it('a stored chart keeps an initial transition, and a machine that invokes itself', () => {
   const actors: Record<string, unknown> = {};
   const states = { leaf: {}, branch: { invoke: { src: 'self' } } };

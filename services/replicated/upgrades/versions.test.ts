@@ -4,6 +4,7 @@ import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Instances } from '../instances.js';
+import { scanInstances } from '../listing/scanInstances.js';
 import type { OldInstance } from '../machineVersions.js';
 import { Releases } from '../machineVersions.js';
 import { Replica } from '../replica.js';
@@ -279,6 +280,16 @@ describe('the view of an instance of an earlier version', () => {
       error: `${old.error}, migrated`,
     }));
     expect(views.viewOf(instance)).toMatchObject({ release, snapshot: { error } });
+  });
+
+  it.each([
+    [5, 0, true],
+    [7, 1, true],
+    [7, 0, undefined],
+  ])('under rules %i and a sweep from %i, a scan is migrating: %s', (rules, upgradedFrom, flag) => {
+    const { views } = viewsWith(rules, (old) => old);
+    Object.assign(views.store, { upgradedFrom });
+    expect(scanInstances(views, { scan: 'count' }).isMigrating).toBe(flag);
   });
 
   it('shows a timeout of its migration to a watcher, and throws it in a scan', () => {
