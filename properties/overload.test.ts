@@ -8,6 +8,7 @@ const calm = {
   keyCount: 40,
   timeoutMs: undefined,
   hasFaults: false,
+  hasDrift: false,
   startsCheap: false,
 };
 

@@ -78,6 +78,8 @@ export function drawOverload(seed: number) {
     hasFaults: dice.oneIn(2),
     /** Whether the calls before the load cost nothing, so that the leader's estimate is wrong. */
     startsCheap: dice.oneIn(3),
+    /** Whether the faults include clocks that run at different speeds. */
+    hasDrift: dice.oneIn(2),
   };
 }
 
@@ -119,7 +121,7 @@ class OverloadRun {
   /** The outcome of each call, by its id. */
   readonly #outcomes: string[] = [];
   readonly #faults = new FaultTimes(() => this.#clock.monotonicMs());
-  /** A lost response explains an unknown outcome, but no election. */
+  /** A lost response or a drift explains an unknown outcome, but no election. */
   readonly #losses = new FaultTimes(() => this.#clock.monotonicMs());
   readonly #unexplained = { elections: 0, unknownCalls: 0 };
 
@@ -185,10 +187,13 @@ class OverloadRun {
     check(holds || this.#options.hasFaults, 'Overload Is Shed', problem);
   }
 
-  /** Returns a clock with another origin. With faults, it also runs at another speed. */
+  /** Returns a clock with another origin. With faults, it may run at another speed. */
   #drawClock(): Clock {
     const [clock, offsetMs] = [this.#clock, this.#dice.between(0, 1e6)];
-    const speed = this.#options.hasFaults ? this.#dice.pick([0.75, 1, 1.5]) : 1;
+    const drawnSpeed = this.#options.hasFaults ? this.#dice.pick([0.75, 1, 1.5]) : 1;
+    const speed = this.#options.hasDrift ? drawnSpeed : 1;
+    // A caller with a faster clock gives up before the leader's deadline for a refusal.
+    if (speed !== 1) this.#losses.add(endMs);
     return {
       monotonicMs: () => offsetMs + speed * clock.monotonicMs(),
       wallMs: () => (offsetMs % 500) + clock.wallMs(),
