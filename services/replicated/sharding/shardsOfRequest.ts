@@ -20,7 +20,7 @@ export function shardsOfRequest(request: unknown): readonly number[] {
   if (isDelivery && Array.isArray(command.messages)) {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }
-  if (command?.kind === 'linkWait') return [shardOfAddress(String(command.to))];
+  if (command?.kind === 'linkWait') return [shardOfAddress(String(Object(command).to))];
   if (command?.kind === 'batch' && Array.isArray(command.commands)) {
     const shards = command.commands.map((item) =>
       shardOf(String(item?.machine), String(item?.key)),

@@ -175,7 +175,7 @@ export class MemoryLoans {
 
   /** Repays the loans of delivered outputs, and returns the first finishers. */
   findBlockers(store: InstanceStore): Blocker[] {
-    for (const { address } of [...this.#undelivered]) this.settle(address, store);
+    for (const { address } of this.#undelivered) this.settle(address, store);
     for (const [name, { owedBytes, finishers }] of this.#spareAccounts)
       if (owedBytes === 0 && finishers.size === 0) this.#spareAccounts.delete(name);
     return this.#allAccounts.flatMap(({ name: account, finishers: [first] }) => {
