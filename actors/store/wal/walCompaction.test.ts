@@ -63,6 +63,15 @@ describe('compaction', () => {
     expect(harness.recoveredIndexes).toEqual([4, 5, 6, 7, 8]);
   });
 
+  it('deletes older snapshots although the whole log is kept', () => {
+    const harness = harnessWithEntries(4);
+    const segments = filesOf(harness);
+    for (const index of [2, 4]) harness.snapshot(index);
+    harness.store.compact(0);
+    harness.run();
+    expect(filesOf(harness)).toEqual([snapshotFileName(baseAt(4)), ...segments]);
+  });
+
   it('deletes only what a committed snapshot covers', () => {
     const harness = harnessWithEntries(8);
     harness.store.compact(8);

@@ -14,6 +14,8 @@ export class WalCompaction {
   readonly #fail: (error: Error) => void;
   /** Entries up to this index may be deleted, provided that the newest snapshot covers them. */
   #compactIndex = 0;
+  /** Even `compact(0)`, which keeps the whole log, allows the deletion of older snapshots. */
+  #isRequested = false;
   #isRemoving = false;
   #isStopped = false;
   #onIdle: (() => void) | undefined;
@@ -37,14 +39,16 @@ export class WalCompaction {
   /** See `LogStore.compact`. */
   compact(index: number): void {
     if (index > this.#compactIndex) this.#compactIndex = index;
+    this.#isRequested = true;
     this.removeNext();
   }
 
   /** Starts deleting the next obsolete segment or snapshot, unless a deletion is in flight. */
   removeNext(): void {
-    if (this.#isRemoving || this.#isStopped || this.#compactIndex === 0) return;
+    if (this.#isRemoving || this.#isStopped || !this.#isRequested) return;
     const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);
-    const segment = this.#segments.oldestCoveredBy(coveredIndex);
+    const segment =
+      this.#compactIndex > 0 ? this.#segments.oldestCoveredBy(coveredIndex) : undefined;
     const oldSnapshot = this.#snapshots.obsoleteSnapshot;
     if (segment === undefined && oldSnapshot === undefined) return;
     this.#isRemoving = true;
