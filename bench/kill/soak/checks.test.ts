@@ -119,6 +119,24 @@ describe('the timeline', () => {
     },
   );
 
+  it("reports the servers' states during a stall", async () => {
+    const notes: string[] = [];
+    let nowMs = 0;
+    const timeline = new Timeline(
+      (line) => void notes.push(line),
+      () => nowMs,
+    );
+    for (const ms of [2_000, 6_000])
+      await timeline.retry('call', 'a write', async () => {
+        await timeline.sampleStates(async () => 'too early');
+        nowMs += ms;
+        await timeline.sampleStates(async () => `state at ${nowMs}`);
+        nowMs++;
+      });
+    const reported = notes.filter((line) => line.startsWith('stalled'));
+    expect(reported).toEqual(['stalled for 6000 ms: state at 8001']);
+  });
+
   it('reports a fault that never took effect', () => {
     const { timeline, found } = setUp();
     timeline.count('move');

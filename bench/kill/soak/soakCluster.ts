@@ -28,6 +28,7 @@ const portOffsets = { raft: 0, client: 20, http: 30 } as const;
 /** New members take these sets of ports in turn, so clients lose the addresses that they knew. */
 const seatCount = 10;
 const noteIntervalMs = 4_000;
+const describeTimeoutMs = 800;
 const host = '127.0.0.1';
 
 export class SoakCluster extends ProcessCluster {
@@ -159,8 +160,22 @@ export class SoakCluster extends ProcessCluster {
       await this.until(`/ready of ${serverIdOf(server)}`, () => this.#get(server, 'ready'));
   }
 
-  report(server: ServerIndex, group?: string): Promise<KvReport> {
-    return fetchReport({ host, port: this.clientPorts[server]! }, undefined, undefined, group);
+  report(server: ServerIndex, group?: string, timeoutMs?: number): Promise<KvReport> {
+    return fetchReport({ host, port: this.clientPorts[server]! }, undefined, timeoutMs, group);
+  }
+
+  /** Returns one line with the role and the progress of each member in each group. */
+  async describe(): Promise<string> {
+    const describeOne = async (server: ServerIndex, group: string): Promise<string> => {
+      const state = await this.report(server, group, describeTimeoutMs).then(
+        ({ role, term, lastIndex, commitIndex, lastApplied }) =>
+          `${role} term ${term} log ${lastIndex} commit ${commitIndex} applied ${lastApplied}`,
+        () => (this.running.includes(server) ? 'silent' : 'down'),
+      );
+      return `${group} ${serverIdOf(server)} ${state}`;
+    };
+    const states = groups.flatMap((group) => this.members.map((it) => describeOne(it, group)));
+    return (await Promise.all(states)).join('; ');
   }
 
   leaderOf(

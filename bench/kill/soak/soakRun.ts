@@ -52,7 +52,7 @@ export async function runSoak(
     const timeline = new Timeline((text) => {
       const line = `${new Date().toISOString()} ${name.padEnd(7)} ${text}`;
       appendFileSync(timelinePath, `${line}\n`);
-      if (/^(?:fault|VIOLATED)/u.test(text)) print(line);
+      if (/^(?:fault|VIOLATED|stalled)/u.test(text)) print(line);
     });
     mkdirSync(join(folder, name));
     let [drawCount, keyCount] = [0, 0];
@@ -98,6 +98,7 @@ class Soak {
     const { cluster, ledger, timeline } = this.#site;
     const application = this.#application;
     setInterval(() => cluster.supervisor.noteProcessorTimes(), 2_000).unref();
+    setInterval(() => void timeline.sampleStates(() => cluster.describe()), 1_000).unref();
     try {
       await this.#bootstrap();
       const workloads = [...this.#journalWorkloads(), ...application.workloads];

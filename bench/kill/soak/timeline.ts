@@ -4,6 +4,8 @@ import type { Print } from '../../table.js';
 import { type Gap, gapMs } from '../availabilityGaps.js';
 
 const stallMsMax = 5_000;
+/** A wait of this length may become a stall, so the servers' states are recorded. */
+const slowWaitMs = 1_000;
 const lineLengthMax = 1_000;
 const retryDelayMs = 200;
 /**
@@ -30,7 +32,10 @@ export class Timeline {
   readonly nowMs: () => number;
   /** Ordered by their start. */
   readonly #excuses: Excuse[] = [];
-  readonly #waits = new Set<Promise<unknown>>();
+  /** The start of each pending wait, oldest first. */
+  readonly #waits = new Map<Promise<unknown>, number>();
+  /** The servers' states that no stall has reported yet. */
+  #states: { readonly atMs: number; readonly text: string }[] = [];
 
   constructor(note: Print, nowMs = (): number => performance.now()) {
     this.note = note;
@@ -76,18 +81,31 @@ export class Timeline {
     if (unexplainedMs <= stallMsMax) return;
     const times = `${Math.round(gapMs(gap))} ms, ${Math.round(unexplainedMs)} of them unexplained`;
     this.violate(`stall: a ${kind} waited for ${times}: ${subject}`);
+    for (const { atMs, text } of this.#states.splice(0))
+      if (atMs >= fromMs) this.note(`stalled for ${Math.round(atMs - fromMs)} ms: ${text}`);
+  }
+
+  /** Records the servers' states if a wait is slow. A stall reports those of its time. */
+  async sampleStates(describe: () => Promise<string>): Promise<void> {
+    const atMs = this.nowMs();
+    const [oldestMs = atMs] = this.#waits.values();
+    this.#states = this.#states.filter((state) => state.atMs >= oldestMs);
+    if (atMs - oldestMs < slowWaitMs) return;
+    const text = await describe();
+    this.#states.push({ atMs, text });
+    this.note(`servers: ${text}`);
   }
 
   /** Repeats `attempt` until it resolves, and judges the wait. Rejects after {@link hangMs}. */
   retry<T>(kind: WaitKind, subject: string, attempt: () => Promise<T>): Promise<T> {
     const wait = this.#retry(kind, subject, attempt);
-    this.#waits.add(wait);
+    this.#waits.set(wait, this.nowMs());
     return wait.finally(() => this.#waits.delete(wait));
   }
 
   /** Resolves when the calls of {@link retry} that have begun so far have ended. */
   async pendingWaits(): Promise<void> {
-    await Promise.all(this.#waits);
+    await Promise.all(this.#waits.keys());
   }
 
   async #retry<T>(kind: WaitKind, subject: string, attempt: () => Promise<T>): Promise<T> {
