@@ -51,6 +51,16 @@ describe('a client’s watch', () => {
     expect([outcomes, clock.timers]).toEqual([[done], 0]);
   });
 
+  it('starts its backoff afresh once a server has held it', () => {
+    const { clock, calls, ask: addWatch } = scriptedWatches();
+    addWatch();
+    for (const ms of [20, 40, 80 + 1_000, 20]) {
+      calls.at(-1)!.answer(rejected);
+      clock.advance(ms);
+    }
+    expect(calls).toHaveLength(5);
+  });
+
   it('is not retried after a state machine error', () => {
     const { clock, outcomes, calls, ask: addWatch } = scriptedWatches();
     addWatch();

@@ -2,7 +2,7 @@
 
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { scheduleRetry } from '../time/retry.js';
+import { backoffMs, scheduleRetry } from '../time/retry.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { withCancellation } from '../transport/watchCancellation.js';
 import { watchLimits } from '../transport/watches.js';
@@ -14,6 +14,8 @@ interface PendingWatch {
   /** The interval of the connection's heartbeats in ms, or 0 if the watch times out by itself. */
   readonly heartbeatMs: number;
   retryCount: number;
+  /** When the latest retry was sent. */
+  retriedMs?: number;
   /** Cancels the request in flight, or the wait before its retry. */
   cancel: Cancel | undefined;
 }
@@ -63,7 +65,14 @@ export class WatchRequests {
     if (!this.#watches.has(watch)) return;
     watch.cancel = undefined;
     if (response.type === 'done' || response.type === 'threw') return this.#finish(watch, response);
-    watch.cancel = scheduleRetry(this.#clock, 'watch', () => this.#send(watch), watch.retryCount++);
+    // A retry that has outlasted the longest backoff ends the series of failures.
+    const heldMs = this.#clock.monotonicMs() - (watch.retriedMs ?? Infinity);
+    if (heldMs >= backoffMs('watch', Infinity)) watch.retryCount = 0;
+    const retry = (): void => {
+      watch.retriedMs = this.#clock.monotonicMs();
+      this.#send(watch);
+    };
+    watch.cancel = scheduleRetry(this.#clock, 'watch', retry, watch.retryCount++);
   }
 
   #finish(watch: PendingWatch, outcome?: CallOutcome): void {
