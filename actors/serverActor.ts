@@ -148,6 +148,7 @@ export class ServerActor {
   readonly #subscriptions: Unsubscribable[] = [];
   /** The index of the latest `tick` entry that this leader has proposed for a due timer. */
   #lastTickIndex = 0;
+  #leaderCommit = 0;
   #isStopped = false;
 
   constructor(options: ServerActorOptions) {
@@ -553,6 +554,17 @@ export class ServerActor {
     return this.#context?.commitIndex ?? 0;
   }
 
+  /** The highest index that is known to be committed. This server's log may end before it. */
+  get knownCommitIndex(): number {
+    return Math.max(this.commitIndex, this.#leaderCommit);
+  }
+
+  /** Whether the server lacks committed entries, or has not had the time to apply them. */
+  get isCatchingUp(): boolean {
+    const lacksEntries = this.commitIndex < this.#leaderCommit;
+    return lacksEntries || this.#applyLoop.isBehind || this.#snapshots.isRestoring;
+  }
+
   /** The term of the last committed entry. */
   get committedTerm(): number {
     return this.#context?.log.termAt(this.commitIndex) ?? 0;
@@ -707,6 +719,8 @@ export class ServerActor {
   }
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
+    if (event.type === 'AppendEntriesRequest')
+      this.#leaderCommit = Math.max(this.#leaderCommit, event.leaderCommit);
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
     if (this.#isStopped) return;
     this.#admission.onStep(before.context, after.context, event.atMs);

@@ -31,6 +31,7 @@ import { type KeepOpen, Watches, type WatchLimits } from '../transport/watches.j
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
+import { StalenessMonitor } from './stalenessMonitor.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
 function omitLargeResult(
@@ -59,6 +60,7 @@ export interface RequestHandlerOptions {
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
+  readonly #staleness: StalenessMonitor;
   readonly #backups: BackupRequests;
   readonly #admission: AdmissionQueue;
 
@@ -68,12 +70,14 @@ export class RequestHandler {
     const { stateMachine } = actor;
     const lastApplied = () => actor.lastApplied;
     this.#watches = new Watches({ stateMachine, clock, lastApplied, encodeValue, limits });
+    this.#staleness = new StalenessMonitor(actor, clock, this.#watches);
     this.#backups = new BackupRequests(actor, clock);
     this.#admission = new AdmissionQueue(actor, clock, this.#run.bind(this));
   }
 
   stop(): void {
     this.#watches.stop();
+    this.#staleness.stop();
     this.#backups.stop();
     this.#admission.rejectAll('the server stopped');
   }
@@ -150,11 +154,9 @@ export class RequestHandler {
   #serveLongPoll(request: Forwarded): void {
     const respond = (response: ForwardAnswer) => request.answer(response);
     if (request.kind === 'backup') return this.#backups.handle(request, respond);
-    const cancel =
-      request.kind === 'watch'
-        ? this.#watches.add(request.bytes, respond, keepOpenOf(request))
-        : this.#reportMembers(request, respond);
-    request.whenGone(cancel);
+    if (request.kind !== 'watch') return request.whenGone(this.#reportMembers(request, respond));
+    request.whenGone(this.#watches.add(request.bytes, respond, keepOpenOf(request), true));
+    this.#staleness.onWatch();
   }
 
   /** Responds with a membership report once the configuration's index differs from `knownIndex`. */

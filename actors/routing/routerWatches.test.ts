@@ -1,6 +1,7 @@
 /** Tests that the router serves watches locally. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { defaultSettings } from '../../machines/settings.js';
 import {
   done,
   requested,
@@ -38,7 +39,7 @@ describe('a watch', () => {
   it('ends as notDone when the server stops, and leaves no timer', () => {
     const { clients$, router, watched: watchers, clock } = startWatching();
     const first = watch(clients$);
-    expect(clock.timers).toBe(1);
+    expect(clock.timers).toBeGreaterThan(0);
     router.stop();
     const stopped = { type: 'notDone', reason: 'the server stopped' };
     const afterStop = watch(clients$);
@@ -56,6 +57,40 @@ describe('a watch', () => {
     expect([first.responses, ended]).toEqual([[], { 1: ['done'] }]);
   });
 
+  const lagging = { knownCommitIndex: 9, isCatchingUp: true };
+  const leaderless = { leaderContactMs: -Infinity };
+
+  it.each([
+    ['a follower that lags', 10, lagging, {}],
+    ['a leader that lags', 0, { ...lagging, isLeader: true }, leaderless],
+    ['a follower that waits for a decision', 0, { knownCommitIndex: 9 }, {}],
+    ['a server without a leader', 3, {}, leaderless],
+    ['a server that lags and has no leader', 3, lagging, leaderless],
+  ])('at %s is rejected %i times in 15 s, unless it is local', (_, count, state, context) => {
+    const { clients$, actor, now, clock, ask, ended } = startWatching();
+    Object.assign(actor, state);
+    Object.assign(now, context);
+    ask(1, 'watch');
+    const polls = [watch(clients$)];
+    for (let ms = 0; ms < 15_000; ms += 100) {
+      clock.advance(100);
+      if (polls.at(-1)!.responses[0]?.type === 'notDone') polls.push(watch(clients$));
+    }
+    expect([polls.length - 1, ended]).toEqual([count, { 1: [] }]);
+  });
+
+  it('stays at a follower that is always a little behind, and leaves no timer', () => {
+    const { clients$, actor, clock } = startWatching();
+    const { responses, end } = watch(clients$);
+    for (let index = 0; index < 150; index++) {
+      Object.assign(actor, lagging, { lastApplied: index, knownCommitIndex: index + 10 });
+      clock.advance(100);
+    }
+    end();
+    clock.advance(1_000);
+    expect([responses, clock.timers]).toEqual([[], 0]);
+  });
+
   /** Returns a router over a state machine whose changes the test triggers. */
   function startWatching() {
     const watchers = new Set<(value: unknown) => void>();
@@ -65,6 +100,8 @@ describe('a watch', () => {
         return () => void watchers.delete(answer);
       },
     });
+    const pace = { pauseMs: 0, crowdMs: 0, silenceMs: 0 };
+    Object.assign(stage.now, { settings: defaultSettings, pace, leaderContactMs: Infinity });
     return { ...stage, watched: watchers };
   }
 

@@ -55,6 +55,7 @@ interface PendingWatch {
   readonly query: Uint8Array;
   readonly respond: (response: ForwardAnswer) => void;
   readonly link: object | undefined;
+  readonly isRemote: boolean;
   cancel: Cancel;
 }
 
@@ -83,14 +84,25 @@ export class Watches {
    * Registers a watch and returns an idempotent cancel function. Calls `respond` at most once:
    * synchronously or later, possibly while an entry is being applied.
    */
-  add(query: Uint8Array, respond: (response: ForwardAnswer) => void, keepOpen?: KeepOpen): Cancel {
+  add(
+    query: Uint8Array,
+    respond: (response: ForwardAnswer) => void,
+    keepOpen?: KeepOpen,
+    isRemote = false,
+  ): Cancel {
     const reason = this.#rejectionReason(query);
     if (reason !== undefined) {
       respond({ type: 'notDone', reason });
       return () => {};
     }
     const id = ++this.#lastId;
-    const watch: PendingWatch = { query, respond, link: keepOpen?.link, cancel: () => {} };
+    const watch: PendingWatch = {
+      query,
+      respond,
+      link: keepOpen?.link,
+      isRemote,
+      cancel: () => {},
+    };
     this.#pendingWatches.set(id, watch);
     this.#queryByteCount += query.length;
     if (keepOpen === undefined) this.#setDeadline(id);
@@ -115,6 +127,13 @@ export class Watches {
     const watches: LinkWatches = { ids: new Set(), cancelHeartbeat: scheduleHeartbeat() };
     this.#links.set(link, watches);
     return watches;
+  }
+
+  /** Ends the watches of other processes as `notDone`. Returns whether there were any. */
+  rejectRemote(reason: string): boolean {
+    const remote = [...this.#pendingWatches.all].filter(([, { isRemote }]) => isRemote);
+    for (const [id] of remote) this.#finish(id, { type: 'notDone', reason });
+    return remote.length > 0;
   }
 
   stop(): void {

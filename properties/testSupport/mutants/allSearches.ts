@@ -49,6 +49,7 @@ import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
 import { playDevServer } from '../serverSearch/nodeDevSearch.js';
 import { playFolder } from '../serverSearch/nodeFolderSearch.js';
 import { playHosts } from '../serverSearch/nodeHostSearch.js';
+import { playStaleServer } from '../serverSearch/nodeStaleSearch.js';
 import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { playOverload } from '../serverSearch/overloadSearch.js';
 import { playServers } from '../serverSearch/serverSearch.js';
@@ -201,7 +202,8 @@ const hostWorkloads = [playHosts, playDevServer, playTls, playMemoryCluster];
 const hostInterval = 9;
 
 async function playSessionWorkload(seed: number): Promise<string | undefined> {
-  if (seed % overloadInterval === 1) return (await playOverload(seed)) ?? playApplyLag(seed);
+  if (seed % overloadInterval === 1)
+    return (await playOverload(seed)) ?? (await playApplyLag(seed)) ?? playStaleServer(seed);
   const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
   return workloads.at(seed % workloads.length)!(seed);
 }

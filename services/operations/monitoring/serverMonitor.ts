@@ -29,7 +29,6 @@ export class ServerMonitor {
   readonly #counts = { ...noEvents };
   /** The term in which the most recently counted leader change happened. */
   #leaderTerm: number;
-  #knownCommitIndex: number;
   #stopReason = 'has stopped';
   #diskSpace: DiskSpace | undefined;
   /** The callbacks that wait for the current measurement of free disk space, if one is running. */
@@ -40,7 +39,6 @@ export class ServerMonitor {
     this.#server = server;
     this.#actor = actor;
     this.#leaderTerm = actor.leaderId === undefined ? 0 : actor.term;
-    this.#knownCommitIndex = actor.commitIndex;
     this.#catchUp = new CatchUpTracker({
       lastApplied: () => actor.lastApplied,
       longEntriesMs: () =>
@@ -67,7 +65,7 @@ export class ServerMonitor {
       notLive: actor.isStopped ? this.#stopReason : undefined,
       notReady: this.#whyNotReady(status),
       clusterTimeMs: actor.wallMs(),
-      knownCommitIndex: this.#knownCommitIndex,
+      knownCommitIndex: actor.knownCommitIndex,
       isInstallingSnapshot: actor.isInstallingSnapshot,
       overload: { ...this.#actor.overload },
       counts: { ...this.#counts },
@@ -125,8 +123,8 @@ export class ServerMonitor {
     if (versions?.notReady !== undefined) return versions.notReady;
     const hasCaughtUp = this.#catchUp.hasCaughtUp(atMs);
     if (hasCaughtUp && role !== 'leader') return undefined;
-    if (lastApplied < this.#knownCommitIndex && !hasCaughtUp)
-      return `is catching up, ${this.#knownCommitIndex - lastApplied} entries behind`;
+    if (lastApplied < actor.knownCommitIndex && !hasCaughtUp)
+      return `is catching up, ${actor.knownCommitIndex - lastApplied} entries behind`;
     if (actor.committedTerm !== context.currentTerm)
       return 'waits for the first commit of this term';
     return hasCaughtUp ? undefined : 'is catching up';
@@ -141,18 +139,16 @@ export class ServerMonitor {
   }
 
   #onStep({ event, before, after: { context } }: ServerStep): void {
-    const { currentTerm, leaderId, commitIndex } = context;
+    const { currentTerm, leaderId } = context;
     if (before !== undefined && before.context.currentTerm !== currentTerm)
       this.#counts.termChanges++;
     if (leaderId !== undefined && currentTerm !== this.#leaderTerm) {
       this.#leaderTerm = currentTerm;
       this.#counts.leaderChanges++;
     }
-    const leaderCommit = event?.type === 'AppendEntriesRequest' ? event.leaderCommit : 0;
-    this.#knownCommitIndex = Math.max(this.#knownCommitIndex, commitIndex, leaderCommit);
     const isFromLeader = event?.type === 'AppendEntriesRequest' && event.term === currentTerm;
     if (isFromLeader || context.leadership !== undefined)
-      this.#onLeaderCommit(this.#knownCommitIndex);
+      this.#onLeaderCommit(this.#actor.knownCommitIndex);
   }
 
   #onLeaderCommit(index: number): void {
