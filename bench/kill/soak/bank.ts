@@ -39,6 +39,9 @@ export class Bank {
       return { status: 402 };
     }
     if (order.key === undefined) {
+      for (const [otherName, other] of this.#orders)
+        if (other.key === key)
+          this.#timeline.violate(`${name} and ${otherName} share the key ${key}`);
       order.key = key;
       return { status: 429 };
     }

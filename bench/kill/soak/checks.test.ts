@@ -57,15 +57,21 @@ describe('the ledger', () => {
 
   it.each([
     ['a write that is lost after its first check', 'first', '', 'acknowledged tags are present'],
-    ['a repeated write', 'recent', 't.1;t.1;', 'applied once'],
-    ['a repeated message', 'recent-copy', 't.1;t.1;', 'applied once'],
+    ['a repeated write', 'recent', 'recent.1;recent.1;', 'applied once'],
+    ['a repeated message', 'recent-copy', 'recent.1;recent.1;', 'applied once'],
     ['a lost message', 'recent-copy', undefined, 'a message hangs'],
-    ['a removed key that returns', 'retired', 't.1;', 'removed keys exist: retired'],
+    ['a removed key that returns', 'retired', 'retired.1;', 'removed keys exist: retired'],
   ])('finds %s', async (_, key, value, line) => {
     const { values, close } = await filled();
     if (value === undefined) values.delete(key);
     else values.set(key, value);
     expect(await close()).toContain(line);
+  });
+
+  it('finds a key that has the value of another', async () => {
+    const { values, close } = await filled();
+    values.set('recent', values.get('first')!);
+    expect(await close()).toContain('never sent there');
   });
 
   it('finds an applied write that was refused, and accepts an unknown one', async () => {
@@ -84,6 +90,16 @@ describe('payments', () => {
     bank.charge('b', 'ann', 10);
     bank.charge('c', 'bob', 10);
     expect(found()).toMatch(/as b twice.*\n.*as c without an order/u);
+  });
+
+  it('may not share a key, since a real bank would drop the second', () => {
+    const { timeline, found } = setUp();
+    const bank = new Bank(timeline);
+    for (const customer of ['ann', 'bob']) {
+      bank.order(customer, 10);
+      bank.charge('a', customer, 10);
+    }
+    expect(found()).toBe('10 cents of bob and 10 cents of ann share the key a');
   });
 
   it('must agree with the bank, the invoice and the account', () => {
@@ -171,10 +187,10 @@ it('faults overlap unless one is exclusive', async () => {
 });
 
 describe('resources', () => {
-  function judge(resource: string, valueAt: (sample: number) => number): string {
+  function judge(resource: string, valueAt: (sample: number) => number, count = 240): string {
     const { timeline, found } = setUp();
     const resources = new Resources(timeline);
-    for (let n = 0; n < 240; n++) resources.record('s1', { [resource]: valueAt(n) });
+    for (let n = 0; n < count; n++) resources.record('s1', { [resource]: valueAt(n) });
     resources.judge();
     return found();
   }
@@ -190,6 +206,15 @@ describe('resources', () => {
   ])('%s may warm up, but not leak %d for each fault', (resource, leak) => {
     expect(judge(resource, (n) => Math.min(n, 100) * leak + (n % 7))).toBe('');
     expect(judge(resource, (n) => n * leak + (n % 7))).toContain('does not level off');
+  });
+
+  it.each([
+    ['sockets', 2],
+    ['openFiles', 1],
+  ])('%s may not leak %d for each round of faults', (resource, leak) => {
+    const leakAt = (sample: number): number => leak * Math.floor(sample / 9);
+    expect(judge(resource, (n) => leakAt(Math.min(n, 27)), 81)).toBe('');
+    expect(judge(resource, leakAt, 81)).toContain('does not level off');
   });
 
   it('have a limit, even if they are level', () => {

@@ -8,6 +8,7 @@ import { alreadyMovedPattern } from '../shards/shardsRun.js';
 import { type Application, type Fault, pick, type Site, shuffled } from './application.js';
 import { type Installation, type Installations, previousRelease } from './installation.js';
 import { Journal, type JournalWriter } from './journal.js';
+import { requireProgress } from './progress.js';
 import { groups, maxMemoryBytes } from './soakCluster.js';
 
 /** Upgrades with the level held, returns to the previous release, and upgrades for good. */
@@ -89,8 +90,14 @@ async function killMajority(site: Site): Promise<boolean> {
   for (const group of groups) {
     const { server } = await cluster.leaderOf(group);
     const { lastIndex } = await cluster.report(server, group);
-    const hasReplayed = async () => (await cluster.report(server, group)).lastApplied >= lastIndex;
-    await timeline.excusing('all', () => cluster.until(`the replay of ${group}`, hasReplayed));
+    const subject = `the replay of ${group}`;
+    let applied = 0;
+    const replay = () =>
+      cluster.until(subject, async () => {
+        applied = (await cluster.report(server, group)).lastApplied;
+        return applied >= lastIndex;
+      });
+    await timeline.excusing('all', () => requireProgress(timeline, subject, () => applied, replay));
   }
   return true;
 }
@@ -173,7 +180,10 @@ async function overload(site: Site, application: Application): Promise<boolean> 
     timeline.note(`${seen.refusals} of ${appends.length} appends were refused`);
     timeline.count('refusals for overload', seen.refusals);
   };
-  await timeline.excusing('all', () => application.withBulkClient(flood));
+  const successes = () => timeline.countOf('appends done');
+  await timeline.excusing('all', () =>
+    requireProgress(timeline, 'the flood', successes, () => application.withBulkClient(flood)),
+  );
   await ledger.retire(journals);
   return (await countRefusals()) > refusalsBefore;
 }
@@ -193,11 +203,15 @@ async function fillMemory(site: Site, application: Application): Promise<boolean
     }
   };
   await application.withBulkClient((client) => fill(client, 1));
-  await timeline.excusing('all', async () => {
+  const holdAndFree = async (): Promise<void> => {
     await application.withBulkClient((client) => fill(client, 8));
     timeline.note(`${refusals} of ${journals.length} large values were refused`);
     await Promise.all([sleep(500 + random(2_000)), perhapsCrash(site)]);
     await ledger.retire(journals);
-  });
+  };
+  const progress = () => journals.length + timeline.countOf('batches removed');
+  await timeline.excusing('all', () =>
+    requireProgress(timeline, 'full memory', progress, holdAndFree),
+  );
   return refusals > 0;
 }

@@ -46,9 +46,12 @@ export class Journal implements Batch {
     return this.#history.countOutcomes().unknown > 0 ? this.#keys : [];
   }
 
-  /** Appends a new tag that begins with `prefix`, and records the outcome. */
-  async append(client: JournalWriter, prefix = 't'): Promise<AppendOutcome> {
-    const sent = this.#history.recordSend(prefix, this.key);
+  /**
+   * Appends a new tag that begins with `prefix`, and records the outcome. The tag names the key, or
+   * another journal's value would pass for this one's.
+   */
+  async append(client: JournalWriter, prefix = ''): Promise<AppendOutcome> {
+    const sent = this.#history.recordSend(prefix + this.key, this.key);
     const appending = client.append(this.key, sent.tag, this.#style);
     const outcome = await unlessHung(`an append to ${this.key}`, appending);
     this.#history.recordOutcome(sent, outcome);

@@ -41,6 +41,7 @@ export class Ledger {
       for (const batch of queue) {
         await this.#check(batch);
         await batch.remove();
+        this.#timeline.count('batches removed');
         for (const key of batch.doubtfulKeys) this.#doubtfulKeys.add(key);
       }
     };

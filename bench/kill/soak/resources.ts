@@ -57,11 +57,20 @@ export class Resources {
       const third = values.length / 3;
       const levels = [0, 1, 2].map((n) => levelOf(values.slice(n * third, (n + 1) * third)));
       const texts = levels.map((value) => value.toFixed(1));
-      if (levels[2]! - levels[1]! > limits[resource].growth && levels[2]! > levels[0]!)
+      if (isGrowing(resource, levels))
         this.#timeline.violate(`${name} does not level off: ${texts.join(', ')}`);
       return [[name, ...texts]];
     });
   }
+}
+
+function isGrowing(resource: Resource, levels: readonly number[]): boolean {
+  const { growth } = limits[resource];
+  const [early, late] = [levels[1]! - levels[0]!, levels[2]! - levels[1]!];
+  // Descriptors need no long warm-up, so two smaller rises in a row are a leak too.
+  const isDescriptor = resource === 'sockets' || resource === 'openFiles';
+  if (isDescriptor && Math.min(early, late) > growth / 2) return true;
+  return late > growth && early + late > 0;
 }
 
 /** Returns the lower quartile, because samples also catch the passing cost of a fault. */
