@@ -14,7 +14,10 @@ export interface Envelope {
 const envelopeKey = Symbol.for('raftchart.envelope');
 
 export function withEnvelope<O extends object>(options: O | undefined, envelope: Envelope): O {
-  return { ...options, [envelopeKey]: envelope } as O;
+  // In V8, adding a property to a spread copy is several times slower.
+  const copy: { [envelopeKey]?: Envelope } = Object.assign({}, options);
+  copy[envelopeKey] = envelope;
+  return copy as O;
 }
 
 export function withoutEnvelope<O extends object>(options: O): O {

@@ -11,7 +11,7 @@ export { rejectionTextOf } from './legacy/rejectionTexts.js';
 
 /** A custom connection sees a rejection as an error, although it travels as a result. */
 const rejections: Envelope = {
-  wrap: (request) => ({ ...(request as object), why: true }),
+  wrap: (request) => Object.assign({}, request, { why: true }),
   unwrap(response) {
     if (isRejected(response)) throw decodeRejection(response);
     return response;

@@ -19,7 +19,7 @@ export class PatchReader {
   envelope(): Envelope {
     const base = this.#latest;
     return {
-      wrap: (query) => ({ ...(query as object), base: base.hash }),
+      wrap: (query) => Object.assign({}, query, { base: base.hash }),
       unwrap: (sent) => {
         const response = sent as InstanceChanges;
         this.#latest = base;

@@ -6,16 +6,19 @@ export interface Patch {
   readonly holder: Holder;
   readonly name: string;
   readonly substitute: unknown;
+  /** Whether a prototype defines the property. A mock may still override it on `holder`. */
+  readonly isInherited?: boolean;
 }
 
 /** Returns a patch for each substitute whose property exists on `object` and is writable. */
 export function patchesFor(object: unknown, substitutes: Readonly<Holder>): Patch[] {
   if (Object(object) !== object) return [];
   const holder = object as Holder;
+  const prototype: object = Object.getPrototypeOf(holder) ?? {};
   const isWritable = (name: string): boolean =>
     Object.getOwnPropertyDescriptor(ownerOf(holder, name) ?? {}, name)?.writable === true;
   return Object.entries(substitutes).flatMap(([name, substitute]) =>
-    isWritable(name) ? { holder, name, substitute } : [],
+    isWritable(name) ? { holder, name, substitute, isInherited: name in prototype } : [],
   );
 }
 
@@ -41,8 +44,8 @@ export class UndoLog {
   }
 
   apply(patches: readonly Patch[]): void {
-    for (const { holder: object, name, substitute } of patches) {
-      const holder = ownerOf(object, name);
+    for (const { holder: object, name, substitute, isInherited } of patches) {
+      const holder = isInherited === true ? ownerOf(object, name) : object;
       this.#originals.push({ holder, name, substitute: holder[name] });
       trySet(holder, name, substitute);
     }
