@@ -31,7 +31,7 @@ const loads = {
   'events, 8 kB': ['largeEvent', 64, 1, []],
   'events with ids': ['eventWithId', 64, 3, []],
   workflows: ['workflow', 64, 8, rivals],
-  'one workflow': ['workflow', 1, 1, rivals],
+  'one workflow': ['workflow', 1, 3, rivals],
 } as const satisfies Record<string, Load>;
 type LoadName = keyof typeof loads;
 
@@ -44,7 +44,7 @@ const columns: Readonly<Record<keyof Round, string>> = {
   otherCores: 'other cores',
 };
 
-export async function run(print: Print, roundMs = 4_000): Promise<boolean> {
+export async function run(print: Print, roundMs = 10_000): Promise<boolean> {
   const clients = new Map<SystemName, ClientProcess>();
   try {
     for (const [name, options] of await availableSystems(print))

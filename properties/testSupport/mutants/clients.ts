@@ -206,6 +206,13 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'stale-server-keeps-watchers',
+    bug: 'A server that is far behind or cut off keeps its remote watchers.',
+    breaks: ['Watchers Leave Stale Servers'],
+    text: replaceIn('actors/routing/requestHandler.ts', 'this.#staleness.onWatch();', ''),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'urgent-command-waits',
     bug: 'Operators and accepted work wait behind new commands.',
     breaks: ['Accepted Work Goes First'],
