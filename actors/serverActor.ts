@@ -73,6 +73,7 @@ import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { AdmittedCommands } from './overload/admittedCommands.js';
 import { ApplyLagThrottle, addApplyLag } from './overload/applyLag.js';
+import { ReplayHandOver } from './overload/replayHandOver.js';
 import { GroupCommit } from './pending/groupCommit.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
@@ -133,6 +134,7 @@ export class ServerActor {
   readonly #applier: Applier;
   readonly #applyLoop: ApplyLoop;
   readonly #lookAhead: LookAhead;
+  readonly #replayHandOver: ReplayHandOver = new ReplayHandOver(this);
   readonly #applyWaiters = new IndexWaiters();
   readonly #members: MembershipManager;
   readonly #disk: DiskWrites;
@@ -273,7 +275,8 @@ export class ServerActor {
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: (effect) => {
-        if (this.#applyLoop.isBehind) addApplyLag(effect.message, this.#context!, this.lastApplied);
+        if (this.#applyLoop.isBehind || this.#snapshots.isRestoring)
+          addApplyLag(effect.message, this.#context!, this.lastApplied);
         this.#rpcs.send(effect);
       },
       post: (event) => this.#mailbox.post(event),
@@ -565,6 +568,11 @@ export class ServerActor {
     return lacksEntries || this.#applyLoop.isBehind || this.#snapshots.isRestoring;
   }
 
+  /** Whether the server leads, but is still applying the entries of earlier terms. */
+  get isReplayingLeader(): boolean {
+    return this.lastApplied < (this.#context?.leadership?.noOpIndex ?? 0) && this.isCatchingUp;
+  }
+
   /** The term of the last committed entry. */
   get committedTerm(): number {
     return this.#context?.log.termAt(this.commitIndex) ?? 0;
@@ -726,6 +734,8 @@ export class ServerActor {
     this.#admission.onStep(before.context, after.context, event.atMs);
     this.lagThrottle.onStep(event, after.context);
     this.#roleTracker.onStep(event, before, after);
+    if (event.type === 'AppendEntriesResponse')
+      this.#replayHandOver.onResponse(event, after.context);
     const lostEntriesEvent = detectLostEntries(event, before, after);
     if (lostEntriesEvent !== undefined) this.#emit(lostEntriesEvent);
     if (event.type === 'TimeoutNowRequest' && event.term >= before.context.currentTerm)
@@ -757,6 +767,7 @@ export class ServerActor {
     this.#reads.scheduleTick();
     this.#snapshots.onLeadershipGained();
     this.#leaderHooks.onElected();
+    this.#replayHandOver.onElected();
   }
 
   #onLeadershipLost(): void {

@@ -29,7 +29,7 @@ const debtMsMax = 200;
 /** A follower that lacks this many committed entries may not get them within a transfer. */
 const missingEntriesMax = 1_000;
 
-/** Completes a response that a follower is about to send while its applier has entries left. */
+/** Completes a response that a follower is about to send while it applies or restores. */
 export function addApplyLag(
   message: Message,
   { log, commitIndex }: ServerContext,
@@ -37,7 +37,9 @@ export function addApplyLag(
 ): void {
   if (message.type !== 'AppendEntriesResponse' || !message.success) return;
   const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
-  const lagMs = first && last ? Math.floor(last.stampMs - first.stampMs) : 0;
+  const spanMs = first && last ? Math.floor(last.stampMs - first.stampMs) : 0;
+  // While a snapshot is restored, the log lacks the next entry to apply.
+  const lagMs = lastApplied < log.base.index ? lagMsMax : spanMs;
   // Observers match a sent message to its effect by identity, so it is not copied.
   if (lagMs > 0) Object.assign(message, { conflictTerm: lagMs });
 }

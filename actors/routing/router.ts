@@ -274,6 +274,12 @@ export class Router {
     const { actor, transport } = this.#options;
     const { leaderId, term } = actor;
     if (leaderId === undefined || this.#cancelRetry !== undefined) return undefined;
+    // A request in flight here would hold up all later ones, even after a hand-over.
+    if (actor.isReplayingLeader) {
+      for (const request of this.#queue) request.lastRejection = 'the leader is replaying its log';
+      this.#retryLater();
+      return undefined;
+    }
     const stream = leaderId === actor.id ? undefined : transport.forward(leaderId, term);
     return {
       leaderId,
@@ -349,6 +355,10 @@ export class Router {
     route.rejectedRequests.push(request);
     if (route.isDraining) return;
     route.isDraining = true;
+    this.#retryLater();
+  }
+
+  #retryLater(): void {
     this.#cancelRetry = scheduleRetry(this.#options.clock, 'request', () => {
       this.#cancelRetry = undefined;
       this.#drainQueue();

@@ -213,6 +213,13 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'replaying-leader-stays',
+    bug: 'A new leader replays its log while a follower could serve at once.',
+    breaks: ['Replaying Leaders Hand Over'],
+    text: replaceIn('actors/overload/replayHandOver.ts', 'if (!isAhead)', 'if (true)'),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'urgent-command-waits',
     bug: 'Operators and accepted work wait behind new commands.',
     breaks: ['Accepted Work Goes First'],

@@ -6,7 +6,7 @@ import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { bootstrapServer, createServer, internalsOf, type Server } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ForwardRequest } from '../../../actors/transport/transport.js';
+import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal } from '../../../machines/entry.js';
 import { serverRandom } from '../../../sim/random.js';
 import { nextEventLoopTick } from '../../../testing/nodeTick.js';
@@ -15,6 +15,7 @@ import { Dice } from '../runs/dice.js';
 import { clusterName, inMemory } from './networks.js';
 
 const [leaderMs, tickMs] = [20, 10];
+const outageMsMax = 2_000;
 const servers = { a: 'a', b: 'b', c: 'c' };
 /** A command is sent for each `intervalMs`, in groups of `size`. */
 const loads = {
@@ -41,8 +42,9 @@ export async function playApplyLag(
   seed: number,
   options = drawApplyLag(seed),
 ): Promise<string | undefined> {
-  const { doneCount, lagMs } = await runLoad(seed, options);
+  const { doneCount, lagMs, outageMs } = await runLoad(seed, options);
   const { intervalMs, durationMs } = loads[options.load];
+  if (outageMs >= outageMsMax) return `Replaying Leaders Hand Over: none served for ${outageMs} ms`;
   const isHeavy = options.load === 'heavy';
   if (isHeavy && lagMs >= 1_500) return `A Majority Keeps Up: it lags by ${lagMs} ms`;
   const countMin = isHeavy ? (0.9 * durationMs) / options.followersMs[0] : durationMs / intervalMs;
@@ -110,5 +112,21 @@ async function runLoad(seed: number, { load, followersMs }: Options) {
     time.turn();
   }
   const logTimesMs = followers.map((follower) => follower.status().logTimeMs);
-  return { doneCount, lagMs: leader.status().logTimeMs - Math.max(...logTimesMs) };
+  const lagMs = leader.status().logTimeMs - Math.max(...logTimesMs);
+  const figures = { doneCount, lagMs, outageMs: 0 };
+  // The slowest follower takes over, although it may be far behind, and gets a request.
+  const successor = followers[followersMs[1] === 'down' ? 0 : 1]!;
+  leader.transferLeadership(successor.status().id).catch(() => {});
+  const probe = { isSent: false, isDone: false };
+  while (!probe.isDone && figures.outageMs < outageMsMax) {
+    if (!probe.isSent && successor.status().role === 'leader') {
+      probe.isSent = true;
+      const onResponse = ({ type }: ForwardAnswer) => void (probe.isDone = type === 'done');
+      internalsOf(successor).port.request({ ...request, kind: 'openSession' }, onResponse);
+    }
+    figures.outageMs += tickMs;
+    time.advance(tickMs);
+    time.turn();
+  }
+  return figures;
 }
