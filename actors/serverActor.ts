@@ -91,6 +91,9 @@ import { RequestClock } from './time/requestClock.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import type { VersionStatus } from './versionStatus.js';
 
+/** A new leader with more unapplied entries than this expects a long replay. */
+const replayEntriesMin = 1_000;
+
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface ServerStep {
   readonly event: ServerEvent | undefined;
@@ -570,7 +573,11 @@ export class ServerActor {
 
   /** Whether the server leads, but is still applying the entries of earlier terms. */
   get isReplayingLeader(): boolean {
-    return this.lastApplied < (this.#context?.leadership?.noOpIndex ?? 0) && this.isCatchingUp;
+    const noOpIndex = this.#context?.leadership?.noOpIndex ?? 0;
+    if (this.lastApplied >= noOpIndex) return false;
+    // A server that has heard from no leader since its start replays only once its no-op commits.
+    const isDue = this.commitIndex < noOpIndex && noOpIndex - this.lastApplied > replayEntriesMin;
+    return isDue || this.isCatchingUp;
   }
 
   /** The term of the last committed entry. */
