@@ -37,6 +37,7 @@ export class TcpLink {
   /** When this link began to send without receiving anything from the server, in ms. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
+  #dialedMs = 0;
 
   constructor(context: TcpContext, peerId: ServerId, addresses: CandidateAddresses) {
     this.#context = context;
@@ -101,6 +102,18 @@ export class TcpLink {
     this.#dial();
   }
 
+  /**
+   * Redials, because the peer has abandoned a connection whose end never arrived. This one is then
+   * probably dead too, but the peer's new messages would hide that from `#closeIfSilent`. A recent
+   * connection stays, so that two servers do not make each other redial forever.
+   */
+  redialIfOld(): void {
+    const ageMs = performance.now() - this.#dialedMs;
+    if (!this.#isEstablished || ageMs < this.#context.limits.silenceMs) return;
+    this.close();
+    this.#dial();
+  }
+
   close(): void {
     clearTimeout(this.#retryTimer);
     this.#retryTimer = undefined;
@@ -114,6 +127,7 @@ export class TcpLink {
   #dial(): void {
     this.#retryTimer = undefined;
     this.#silentSinceMs = undefined;
+    this.#dialedMs = performance.now();
     const { handshake, limits } = this.#context;
     const outgoing = this.#context.dial(this.address, this.#peerId);
     const { connection } = outgoing;

@@ -153,6 +153,23 @@ it.each([
   },
 );
 
+it('replaces both connections after a cut that only one server has noticed', async () => {
+  const { open, deliver, sockets } = startNetwork();
+  const options = { silenceMs: 100, reconnectMinMs: 1 };
+  const [b, a] = [await open('b', options), await open('a', options)];
+  for (const socket of sockets.sockets) socket.isCut = true;
+  const onEnd = vi.fn();
+  b.transport.endings$!.subscribe(onEnd);
+  b.transport.messages$.subscribe(({ term }) => b.transport.send('a', 0, requestVote({ term })));
+  for (let term = 1; term <= 40; term++) {
+    vi.advanceTimersByTime(10);
+    a.transport.send('b', 0, requestVote({ term }));
+    await deliver();
+  }
+  expect(a.terms.at(-1)).toBe(40);
+  expect(onEnd).not.toHaveBeenCalled();
+});
+
 it('drops what exceeds its limits, and lets only independent messages overtake', async () => {
   const { open, deliver } = startNetwork();
   const [b, a] = [

@@ -251,7 +251,9 @@ class TcpTransport implements Transport {
     // A peer that redials has abandoned its previous connection, even if that still looks open.
     const previous = this.#incomingConnections.get(from);
     this.#incomingConnections.set(from, connection);
-    if (previous !== undefined) this.#replaceConnection(from, previous, connection);
+    if (previous === undefined) return;
+    link?.redialIfOld();
+    this.#replaceConnection(from, previous, connection);
   }
 
   #replaceConnection(from: ServerId, previous: TcpConnection, { remoteHost }: TcpConnection): void {

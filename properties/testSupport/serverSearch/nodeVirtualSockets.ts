@@ -113,6 +113,8 @@ class VirtualSocket extends Duplex {
   readonly remoteAddress = '127.0.0.1';
   peer!: VirtualSocket;
   bytesRead = 0;
+  /** Whether nothing arrives any more, not even the peer's end. */
+  isCut = false;
   readonly #network: VirtualSockets;
   readonly #windowBytes: number;
   /** What the peer has sent. Null marks its end. */
@@ -184,7 +186,7 @@ class VirtualSocket extends Duplex {
 
   #receive(): void {
     this.#cancelReceipt = undefined;
-    if (this.#network.blockedPorts.has(this.port)) return;
+    if (this.isCut || this.#network.blockedPorts.has(this.port)) return;
     while (this.#wantsData && !this.destroyed && this.#incoming.length > 0) {
       const bytes = this.#incoming.shift();
       this.#incomingBytes -= bytes?.length ?? 0;
