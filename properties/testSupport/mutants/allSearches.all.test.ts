@@ -4,6 +4,7 @@ import { playSessions } from '../raftSearch/sessionSearch.js';
 import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
 import { playDevServer } from '../serverSearch/nodeDevSearch.js';
 import { playHosts } from '../serverSearch/nodeHostSearch.js';
+import { playRunbook } from '../serverSearch/nodeRunbookSearch.js';
 import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { allSearches, type ScheduleSearch } from './allSearches.js';
 
@@ -25,6 +26,10 @@ it.each([
 it('clients with a session report true outcomes, however their port fails', async () => {
   for (let seed = 0; seed < 500; seed++)
     expect(await playSessions(seed), `${seed}`).toBeUndefined();
+});
+
+it('the remedies of the runbook work', async () => {
+  for (let seed = 0; seed < 30; seed++) expect(await playRunbook(seed), `${seed}`).toBeUndefined();
 });
 
 it('the programs of the search shards keep their invariants', async () => {

@@ -48,7 +48,9 @@ import { playLogCrashes } from '../serverSearch/logCrashes.js';
 import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
 import { playDevServer } from '../serverSearch/nodeDevSearch.js';
 import { playFolder } from '../serverSearch/nodeFolderSearch.js';
+import { playGroupCopies } from '../serverSearch/nodeGroupCopySearch.js';
 import { playHosts } from '../serverSearch/nodeHostSearch.js';
+import { playRunbook } from '../serverSearch/nodeRunbookSearch.js';
 import { playStaleServer } from '../serverSearch/nodeStaleSearch.js';
 import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { playOverload } from '../serverSearch/overloadSearch.js';
@@ -141,6 +143,11 @@ function actorSearch(): ScheduleSearch {
   };
 }
 
+const playShardPrograms: SeedSearch = async (seed) => {
+  if (seed % 3 > 0) return playClientPrograms(seed);
+  return playRollbacks(seed) ?? (seed % 9 === 0 ? playGroupCopies(seed) : undefined);
+};
+
 function shardSearch(): ScheduleSearch {
   const stateMachine = fromShardReducer({
     shardCount: 16,
@@ -153,7 +160,7 @@ function shardSearch(): ScheduleSearch {
   return {
     ...campaign,
     schedules: withSignals(withFaultBursts(campaign.schedules)),
-    programs: async (seed) => (seed % 3 === 0 ? playRollbacks(seed) : playClientPrograms(seed)),
+    programs: playShardPrograms,
   };
 }
 
@@ -183,14 +190,19 @@ async function playJob(seed: number): Promise<string | undefined> {
   return problem && `Jobs Match One Program: ${problem}`;
 }
 
+const playBoth =
+  (first: SeedSearch, second: SeedSearch): SeedSearch =>
+  async (seed) =>
+    (await first(seed)) ?? second(seed);
+
 /** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
 const sessionWorkloads = [
   playServers,
-  playSessions,
+  playBoth(playSessions, playRunbook),
   playServers,
-  playSessions,
+  playBoth(playSessions, playRunbook),
   playFolder,
-  playLogCrashes,
+  playBoth(playLogCrashes, playTls),
   playLogCrashes,
 ];
 

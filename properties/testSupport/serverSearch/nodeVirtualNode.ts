@@ -22,6 +22,9 @@ import { installVirtualTls } from './nodeVirtualTls.js';
 const endMs = 90_000;
 /** The date at which a run begins. Certificates must be valid then. */
 const startMs = Date.UTC(2030, 0);
+const conditionWaitMs = 15_000;
+/** A shorter delay could be lost in rounding, and a timer for the rest would repeat forever. */
+const delayMsMin = 1e-6;
 const eventsPerMsMax = 100_000;
 /** How long the timers of a real disk may outlive it, in ms. They do not keep a process alive. */
 const diskTimerMs = 1_000;
@@ -75,6 +78,20 @@ export class VirtualNode {
     return new Promise((resolve) => void this.clock.schedule(ms, resolve));
   }
 
+  /** Polls a condition. If that does not come true in time, the run ends with a violation. */
+  async until(
+    law: string,
+    what: string,
+    holds: () => boolean | Promise<boolean>,
+    intervalMs = 20,
+  ): Promise<void> {
+    const deadlineMs = this.clock.monotonicMs() + conditionWaitMs;
+    while (!(await holds())) {
+      this.check(this.clock.monotonicMs() < deadlineMs, law, `it never happens that ${what}`);
+      await this.sleep(intervalMs);
+    }
+  }
+
   /** Describes the state of a run that hangs. */
   describe(): readonly string[] {
     return [];
@@ -87,7 +104,7 @@ export class VirtualNode {
       ...this.clock,
       wallMs: () => startMs + this.clock.wallMs(),
       random: () => this.dice.between(0, 999) / 1_000,
-      setTimer: (ms, run) => this.clock.schedule(ms, run),
+      setTimer: (ms, run) => this.clock.schedule(ms > 0 ? Math.max(ms, delayMsMin) : ms, run),
     });
     // Promise jobs run between the events, so microtasks keep their real order.
     Object.assign(globalThis, { queueMicrotask });
