@@ -1,7 +1,8 @@
 /**
  * A program of the search `actors`: endless steps interrupt one leader after another, and processes
  * restart, some with other charts. The leaders of both groups must move to processes without an
- * interruption, and stay where they are if there is none.
+ * interruption, and stay where they are if there is none. That includes a leader that is elected
+ * after its interruption.
  */
 import { assign, createMachine } from 'xstate';
 import { interrupterOption, replicate } from '../../../services/replicated/replicate.js';
@@ -9,7 +10,7 @@ import { patient, Violated } from '../actorSearch/clientWorld.js';
 import { burn, SimulatedInterrupter } from '../actorSearch/simulatedInterrupter.js';
 import { Dice } from '../runs/dice.js';
 import { deployLaws } from './deployLaws.js';
-import { MachineCluster } from './machineCluster.js';
+import { groupNames, MachineCluster } from './machineCluster.js';
 
 const spin = {
   actions: assign(() => {
@@ -53,8 +54,17 @@ export function playHandOvers(seed: number): Promise<string | undefined> {
     if (group === undefined || unfit().length === cluster.processes.length) return undefined;
     return `process ${leader} keeps leading ${group}`;
   };
+  /** An operator makes an interrupted process the leader, and it must hand over again. */
+  const returnLeadership = async (process: number): Promise<void> => {
+    barred = [];
+    for (const group of groupNames) cluster.transfer(group, process);
+    await cluster.sleep(watchMs);
+    await cluster.until(deployLaws.handOver, findProblem);
+    barred = unfit();
+  };
   return cluster.run(deployLaws.handOver, async () => {
     const [machines, connection] = [replicate({ top: charts[0]! }), cluster.connect()];
+    let hasReturned = false;
     for (let round = dice.between(3, 5); round > 0; round--) {
       const follower = cluster.processes.find((it) => ![...leaders.values()].includes(it))!;
       if (dice.oneIn(4)) {
@@ -67,6 +77,10 @@ export function playHandOvers(seed: number): Promise<string | undefined> {
       barred = unfit();
       await cluster.until(deployLaws.handOver, findProblem);
       await cluster.sleep(watchMs);
+      if (!hasReturned && unfit().length === 1 && edited === undefined) {
+        hasReturned = true;
+        await returnLeadership(unfit()[0]!);
+      }
     }
   });
 }

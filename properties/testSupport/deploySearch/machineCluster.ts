@@ -191,6 +191,13 @@ export class MachineCluster {
     return this.#groups.group(group).begin(fault);
   }
 
+  /** Asks the group's leader to hand over to a process, as an operator does. */
+  transfer(group: string, process: number): void {
+    const { servers } = this.#groups.group(group);
+    const { id } = servers[process % this.#options.servers]!;
+    for (const { actor } of servers) actor?.transferLeadership(id);
+  }
+
   cutOff(group: string): Heal {
     return this.#groups.cutOff(group);
   }
