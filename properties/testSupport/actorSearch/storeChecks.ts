@@ -11,6 +11,7 @@ import {
   exportShards,
   importShards,
   measureShards,
+  prerequisiteOf,
 } from '../../../services/replicated/sharding/shardTransfer.js';
 import { SpeculativeStore } from '../../../services/replicated/speculation/speculativeStore.js';
 import { FieldIndex } from '../../../services/replicated/state/fieldIndex.js';
@@ -21,6 +22,7 @@ import {
   emptyDigest,
   firesAtMs,
   type Instance,
+  type Message,
   parseAddress,
 } from '../../../services/replicated/state/instance.js';
 import {
@@ -30,7 +32,7 @@ import {
 } from '../../../services/replicated/state/instanceBytes.js';
 import { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
 import { InstancesSnapshotReader } from '../../../services/replicated/state/instancesSnapshot.js';
-import { shardCount } from '../../../services/replicated/state/shardMapping.js';
+import { shardCount, shardOfAddress } from '../../../services/replicated/state/shardMapping.js';
 import type { Dice } from '../runs/dice.js';
 import { differenceOf } from './nodeDifference.js';
 
@@ -188,20 +190,53 @@ export function beginSnapshotCheck(
   };
 }
 
+/** A shard must refuse a group below feature level 7 exactly if it has data of that level. */
+export function checkPrerequisites(store: InstanceStore): string | undefined {
+  // With links in the charts, every shard counts as having a parent.
+  if (store.charts?.hasLinks === true) return undefined;
+  const isNewer = ({ link, create }: Pick<Message, 'link' | 'create'>) => link || create === false;
+  const holders = instancesOf(store).filter(
+    ({ parent, pause, failure, activities }) =>
+      parent ||
+      pause?.inbox.some(isNewer) ||
+      [...activities, ...(failure?.activities ?? [])].some((it) => it.checkpoint),
+  );
+  const newer = new Set([
+    ...holders.map(({ address }) => shardOfAddress(address)),
+    ...store.outbox.messages().flatMap((it) => (isNewer(it) ? shardOfAddress(it.from) : [])),
+  ]);
+  const shards = Array.from({ length: shardCount }, (_, shard) => shard);
+  return differenceOf(
+    'the shards that need feature level 7',
+    shards.filter((it) => prerequisiteOf(store, { first: it, last: it })),
+    shards.filter((it) => newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0),
+  );
+}
+
 /** The fields of an instance that its new group assigns. */
 const groupFields = new Set(['number', 'version', 'digest', 'layout', 'claim']);
 
-/** Moves a copy of all shards into an empty store, and then drops them there. */
+/** Moves a copy of all shards into an empty store, in three ranges, and then drops them there. */
 export function checkMove(store: InstanceStore, dice: Dice): string | undefined {
   const [twin, shards] = [new InstanceStore(), { first: 0, last: shardCount - 1 }];
   twin.rules = store.rules;
   const bytesMax = 1 + store.bytes / dice.between(1, 6);
-  let from: Uint8Array | undefined;
-  do {
-    const { piece, next } = exportShards(store, 0, { shards, from, bytesMax });
-    importShards(twin, piece, 0);
-    from = next;
-  } while (from !== undefined);
+  // The middle range is one shard with data, so that a wrong bound loses or repeats something.
+  const used = instancesOf(store).map(({ address }) => shardOfAddress(address));
+  const middle = used.length > 0 ? dice.pick(used) : 0;
+  const ranges = [
+    { first: 0, last: middle - 1 },
+    { first: middle, last: middle },
+    { first: middle + 1, last: shards.last },
+  ].filter(({ first, last }) => first <= last);
+  for (const range of ranges) {
+    let from: Uint8Array | undefined;
+    do {
+      const { piece, next } = exportShards(store, 0, { shards: range, from, bytesMax });
+      importShards(twin, piece, 0);
+      from = next;
+    } while (from !== undefined);
+  }
   const [actual, expected] = [twin, store].map((it) =>
     JSON.parse(
       JSON.stringify(dataOf(it), (name, value) => (groupFields.has(name) ? undefined : value)),
@@ -217,7 +252,8 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
   const problem =
     differenceOf('a moved store', actual, expected) ??
     differenceOf('the size of all shards', measureShards(twin, shards), size) ??
-    checkBookkeeping(twin);
-  dropShards(twin, shards);
+    checkBookkeeping(twin) ??
+    checkPrerequisites(store);
+  for (const range of ranges) dropShards(twin, range);
   return problem ?? differenceOf('an emptied store', dataOf(twin), dataOf(new InstanceStore()));
 }
