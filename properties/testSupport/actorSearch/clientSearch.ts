@@ -23,6 +23,11 @@
  * - `../patternSearch/replyPrograms.ts`: replies, and calls that must not create their instance.
  * - `../patternSearch/erasurePrograms.ts`: an erasure, and a search of the disks.
  * - `../patternSearch/patchPrograms.ts`: slow watchers of a long state.
+ * - `../patternSearch/refactoringPrograms.ts`: a deploy that reorders and moves running logic.
+ * - `../patternSearch/effectPrograms.ts`: callbacks, plain actions and bursts of progress.
+ * - `../patternSearch/mailPrograms.ts`: messages that return to children, or wait for an inbox.
+ * - `../patternSearch/nodeBurstPrograms.ts`: calls with different options that share an entry.
+ * - `../patternSearch/tabPrograms.ts`: the tabs of a browser, with and without Web Locks.
  *
  * Half of the runs have no faults. An election, a late call or a repeated activity is a violation
  * unless a fault near it explains it.
@@ -32,10 +37,15 @@ import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { LawBrokenInTest } from '../../../testing/virtualTimeDriver.js';
+import { effectScenario } from '../patternSearch/effectPrograms.js';
 import { erasureScenario } from '../patternSearch/erasurePrograms.js';
+import { mailScenario } from '../patternSearch/mailPrograms.js';
+import { burstScenario } from '../patternSearch/nodeBurstPrograms.js';
 import { patchScenario } from '../patternSearch/patchPrograms.js';
 import { streamScenario, tenantScenario } from '../patternSearch/progressPrograms.js';
+import { refactoringScenario } from '../patternSearch/refactoringPrograms.js';
 import { replyScenario } from '../patternSearch/replyPrograms.js';
+import { tabScenario } from '../patternSearch/tabPrograms.js';
 import { Dice } from '../runs/dice.js';
 import { leadChecked } from '../runs/formerLeaders.js';
 import { assertNothingLingers } from '../runs/nodeLeftovers.js';
@@ -56,7 +66,7 @@ import { inputScenario } from './inputPrograms.js';
 import { leaseScenario } from './leasePrograms.js';
 import { ledgerScenario } from './ledgerPrograms.js';
 import { drawBudgets, overrideLimits } from './limitOverrides.js';
-import { batchScenario, limitScenario } from './limitPrograms.js';
+import { batchScenario, limitScenario, stepLimitScenario } from './limitPrograms.js';
 import { memoryScenario } from './memoryPrograms.js';
 import { valueScenario } from './nodeValuePrograms.js';
 import { operatorScenario } from './operatorPrograms.js';
@@ -99,6 +109,12 @@ export const clientScenarios: readonly ((dice: Dice) => ClientScenario)[] = [
   replyScenario,
   batchScenario,
   timeoutScenario,
+  stepLimitScenario,
+  refactoringScenario,
+  effectScenario,
+  mailScenario,
+  burstScenario,
+  tabScenario,
 ];
 
 async function injectFaults({ cluster, below, sleep, faults, handOver }: World): Promise<void> {
@@ -118,6 +134,20 @@ async function injectFaults({ cluster, below, sleep, faults, handOver }: World):
     await sleep(durationMs);
     end();
   }
+}
+
+/** Returns the function that restores the global variables. */
+function overrideGlobals(globals: object = {}): () => void {
+  const saved = Object.keys(globals).map(
+    (name) => [name, Object.getOwnPropertyDescriptor(globalThis, name)] as const,
+  );
+  Object.defineProperties(globalThis, Object.getOwnPropertyDescriptors(globals));
+  return () => {
+    for (const [name, descriptor] of saved) {
+      if (descriptor === undefined) Reflect.deleteProperty(globalThis, name);
+      else Object.defineProperty(globalThis, name, descriptor);
+    }
+  };
 }
 
 /** Plays one run. After a violation, returns the invariant's name, a colon and the details. */
@@ -176,6 +206,7 @@ export async function playClients(seed: number): Promise<string | undefined> {
   };
   const programs = Object.entries({ ...scenario.programs, ...(hasFaults && { injectFaults }) });
   const restoreLimits = overrideLimits({ ...drawBudgets(dice), ...scenario.limits });
+  const restoreGlobals = overrideGlobals(scenario.globals);
   const running = new Set(programs.map(([law]) => law));
   try {
     // With faults, calls also arrive before the first election.
@@ -201,6 +232,7 @@ export async function playClients(seed: number): Promise<string | undefined> {
   }
   const result = [...audit.violations][0]?.join(': ') ?? failure?.message;
   restoreLimits();
+  restoreGlobals();
   await cluster.stop();
   return result;
 }

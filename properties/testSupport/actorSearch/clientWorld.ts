@@ -63,6 +63,8 @@ export interface ClientScenario {
   /** The programs by name. One that throws or hangs has violated the invariant of that name. */
   readonly programs: Readonly<Record<string, (world: World) => Promise<void>>>;
   readonly limits?: LimitOverrides;
+  /** Global variables that are replaced during the run. */
+  readonly globals?: object;
   /** Set by a scenario that injects its own faults: the size of its cluster. */
   readonly servers?: number | undefined;
 }

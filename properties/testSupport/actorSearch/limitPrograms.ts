@@ -29,7 +29,6 @@ import {
   until,
   type World,
 } from './clientWorld.js';
-import type { LimitOverrides } from './limitOverrides.js';
 
 const hourMs = 3_600_000;
 const ampleBytes = 2 ** 30;
@@ -351,22 +350,27 @@ export function batchScenario(): ClientScenario {
   };
 }
 
+export function stepLimitScenario(): ClientScenario {
+  return {
+    stateMachine: machines,
+    servers: 2,
+    limits: Object.fromEntries(Object.entries(uses).map(([name, [n]]) => [name, n])),
+    programs: {
+      'Limits Refuse Without Effect': reachStepLimits,
+      'Unsafe Charts Are Refused': refuseCharts,
+    },
+  };
+}
+
 export function limitScenario(dice: Dice): ClientScenario {
   const memory = { usedBytes: 1_000, leastFreeBytes: ampleBytes, groupCountMax: 1 };
-  const stepLimits: LimitOverrides = Object.fromEntries(
-    Object.entries(uses).map(([name, [n]]) => [name, n]),
-  );
   return {
     stateMachine: (id, surroundings) => Object.assign(machines(id, surroundings), { memory }),
     servers: 2,
     ...dice.pick<Partial<ClientScenario> & Pick<ClientScenario, 'programs'>>([
-      { limits: stepLimits, programs: { 'Limits Refuse Without Effect': reachStepLimits } },
       {
         limits: { instancesMax: 3, timersMax: 2 },
-        programs: {
-          'Limits Refuse Without Effect': fillGroup,
-          'Unsafe Charts Are Refused': refuseCharts,
-        },
+        programs: { 'Limits Refuse Without Effect': fillGroup },
       },
       {
         limits: {

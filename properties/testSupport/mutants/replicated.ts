@@ -576,12 +576,7 @@ const idsByScenario: Readonly<Record<string, readonly string[]>> = {
     'failure-drops-activities',
     'final-instance-removed-early',
   ],
-  limitScenario: [
-    'timer-limit-exceeded',
-    'unsafe-chart-accepted',
-    'clients-use-reserve',
-    'full-fills-inbox',
-  ],
+  limitScenario: ['clients-use-reserve', 'full-fills-inbox'],
   memoryScenario: [
     'full-refuses-outcome',
     'no-finishers',
@@ -596,6 +591,7 @@ const idsByScenario: Readonly<Record<string, readonly string[]>> = {
     'call-ignores-create',
     'machine-ignores-create',
   ],
+  stepLimitScenario: ['timer-limit-exceeded', 'unsafe-chart-accepted'],
   timeoutScenario: ['retry-applies-rejected-event'],
   valueScenario: ['buffer-loses-class', 'changed-item-shared', 'step-time-is-rounded'],
   webScenario: ['web-requests-overtake', 'web-view-defaults-to-all'],
