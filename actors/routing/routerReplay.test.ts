@@ -14,7 +14,7 @@ import type { ForwardRequest } from '../transport/transport.js';
 const command = proposal('command', Uint8Array.of(49)) as ForwardRequest;
 const logLength = 1_500;
 
-it('a request follows the hand-over of a restarted server that has heard from no leader', async () => {
+it('a restarted leader holds its requests until it hands over', async () => {
   const time = new ManualClock();
   const network = inMemory(time, undefined);
   const runUntil = async (holds: () => boolean) => {
