@@ -37,7 +37,8 @@ export class TcpLink {
   /** When this link began to send without receiving anything from the server, in ms. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
-  #dialedMs = 0;
+  /** When a handshake or a response last showed that the server receives from this link, in ms. */
+  #confirmedMs = 0;
 
   constructor(context: TcpContext, peerId: ServerId, addresses: CandidateAddresses) {
     this.#context = context;
@@ -73,7 +74,10 @@ export class TcpLink {
       );
   }
 
-  markAlive(): void {
+  markAlive({ type }: Message): void {
+    // The time of the last send is close enough, and saves reading the clock for each response.
+    if (type.endsWith('Response'))
+      this.#confirmedMs = Math.max(this.#confirmedMs, this.#lastSendMs);
     this.#silentSinceMs = undefined;
     if (!this.#isEstablished || this.#hasReceivedMessage) return;
     this.#hasReceivedMessage = true;
@@ -103,13 +107,17 @@ export class TcpLink {
   }
 
   /**
-   * Redials, because the peer has abandoned a connection whose end never arrived. This one is then
-   * probably dead too, but the peer's new messages would hide that from `#closeIfSilent`. A recent
-   * connection stays, so that two servers do not make each other redial forever.
+   * Called when the peer has redialed, perhaps because it receives nothing on this connection. The
+   * peer's own messages would hide that from `#closeIfSilent`. Redials if the connection is in use,
+   * or if the end of the peer's previous connection never arrived (`isEndLost`).
+   *
+   * A connection that is known to have worked within `silenceMs` stays. Otherwise two servers would
+   * make each other redial forever, and a follower would take its leader's redial for a crash.
    */
-  redialIfOld(): void {
-    const ageMs = performance.now() - this.#dialedMs;
-    if (!this.#isEstablished || ageMs < this.#context.limits.silenceMs) return;
+  redialIfSuspect(isEndLost: boolean): void {
+    const cutoffMs = performance.now() - this.#context.limits.silenceMs;
+    if (!this.#isEstablished || this.#confirmedMs > cutoffMs) return;
+    if (!isEndLost && this.#lastSendMs <= cutoffMs) return;
     this.close();
     this.#dial();
   }
@@ -127,7 +135,6 @@ export class TcpLink {
   #dial(): void {
     this.#retryTimer = undefined;
     this.#silentSinceMs = undefined;
-    this.#dialedMs = performance.now();
     const { handshake, limits } = this.#context;
     const outgoing = this.#context.dial(this.address, this.#peerId);
     const { connection } = outgoing;
@@ -136,6 +143,7 @@ export class TcpLink {
     runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection, isRefused) => {
       if (rejection !== undefined) return this.#onConnectionLost(connection, rejection, isRefused);
       this.#isEstablished = true;
+      this.#confirmedMs = performance.now();
       this.#retryCount = 0;
       connection.handler = {
         onMessage: () => connection.close('it sent a frame on a send-only connection'),

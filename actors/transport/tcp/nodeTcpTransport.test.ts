@@ -170,6 +170,67 @@ it('replaces both connections after a cut that only one server has noticed', asy
   expect(onEnd).not.toHaveBeenCalled();
 });
 
+describe('two servers, of which `a` sends requests', () => {
+  async function startExchange() {
+    const { open, deliver, sockets } = startNetwork();
+    const options = { silenceMs: 100, reconnectMinMs: 1 };
+    const [b, a] = [await open('b', options), await open('a', options)];
+    let term = 0;
+    /** Sends 40 requests, for four times `silenceMs`. */
+    const run = async (onTick?: (term: number) => void) => {
+      for (let count = 0; count < 40; count++) {
+        vi.advanceTimersByTime(10);
+        a.transport.send('b', 0, requestVote({ term: ++term }));
+        onTick?.(term);
+        await deliver();
+      }
+    };
+    const vote = { type: 'RequestVoteResponse', from: 'b', atMs: 0, voteGranted: true } as const;
+    const responder = b.transport.messages$.subscribe((request) =>
+      b.transport.send('a', 0, { ...vote, term: request.term }),
+    );
+    /** Returns the dialer's socket, and then the listener's. */
+    const socketsTo = (id: 'a' | 'b') =>
+      [...sockets.sockets].filter(({ port }) => servers[id].endsWith(`:${port}`));
+    return { a, b, run, responder, socketsTo };
+  }
+
+  it.each(['a', 'b'] as const)('replace a cut connection to %s, and then rest', async (id) => {
+    const { a, b, run, socketsTo } = await startExchange();
+    for (const socket of socketsTo(id)) socket.isCut = true;
+    // A follower that receives nothing campaigns.
+    await run((term) => {
+      if (b.terms.at(-1) !== term - 1) b.transport.send('a', 0, requestVote({ term: 0 }));
+    });
+    expect(a.terms.at(-1)).toBe(40);
+    const replaced = [...socketsTo('a'), ...socketsTo('b')];
+    await run();
+    expect(replaced.map(({ destroyed }) => destroyed)).toEqual([false, false, false, false]);
+  });
+
+  it.each([false, true])(
+    'keep an answered connection if the other one is reset (unnoticed by `a`: %s)',
+    async (isUnnoticed) => {
+      const { a, run, socketsTo } = await startExchange();
+      await run();
+      const [[answered], [dialed, accepted]] = [socketsTo('b'), socketsTo('a')];
+      accepted!.isCut = isUnnoticed;
+      dialed!.destroy();
+      await run();
+      expect([answered!.destroyed, a.terms.at(-1)]).toEqual([false, 80]);
+    },
+  );
+
+  it('keep the connection of a server that is too busy to respond', async () => {
+    const { run, responder, socketsTo } = await startExchange();
+    await run();
+    responder.unsubscribe();
+    const [idle] = socketsTo('a');
+    await run();
+    expect(idle!.destroyed).toBe(false);
+  });
+});
+
 it('drops what exceeds its limits, and lets only independent messages overtake', async () => {
   const { open, deliver } = startNetwork();
   const [b, a] = [

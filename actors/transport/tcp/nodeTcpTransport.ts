@@ -237,7 +237,7 @@ class TcpTransport implements Transport {
       onMessage: (body) => {
         const bytes = mayCarryEntries(body) ? this.#retainer.retain(body) : body;
         const message = decodeMessage(new ByteReader(bytes), from);
-        link?.markAlive();
+        link?.markAlive(message);
         this.messages$.next(message);
       },
       onFragment: () => this.pieces$.next(from),
@@ -251,9 +251,8 @@ class TcpTransport implements Transport {
     // A peer that redials has abandoned its previous connection, even if that still looks open.
     const previous = this.#incomingConnections.get(from);
     this.#incomingConnections.set(from, connection);
-    if (previous === undefined) return;
-    link?.redialIfOld();
-    this.#replaceConnection(from, previous, connection);
+    link?.redialIfSuspect(previous !== undefined);
+    if (previous !== undefined) this.#replaceConnection(from, previous, connection);
   }
 
   #replaceConnection(from: ServerId, previous: TcpConnection, { remoteHost }: TcpConnection): void {
