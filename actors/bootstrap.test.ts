@@ -189,6 +189,15 @@ describe('a joining server’s store', () => {
     expect((await recovered()).identity).toEqual(identity);
   });
 
+  it('is left unchanged by a bootstrap once it has a leader’s term', async () => {
+    const { store, settled, recovered } = emptyStore();
+    await recovered();
+    const identity = { clusterId: 'main', serverId: 'd', storeId: 'x' };
+    await settled(new Promise((done) => store.found(identity, 2, [], () => store.close(done))));
+    await settled(bootstrapServer({ ...main, servers: { d: 'd' }, store }));
+    expect(await recovered()).toMatchObject({ identity, currentTerm: 2, entries: [] });
+  });
+
   it('cannot be bootstrapped, nor can a bootstrapped store join', async () => {
     const servers = { d: 'd', e: 'e' };
     const bootstrapped = emptyStore();

@@ -37,8 +37,9 @@ export interface FoundOptions extends JoinOptions {
 /**
  * Bootstraps an initial member of a new cluster: writes the server's identity and the first
  * configuration to its empty store. Call it once per server, before the first start. Repeating it
- * with the same ids changes nothing, also in a restored store; any other initialized store is
- * rejected with RAFT_WRONG_CLUSTER.
+ * with the same ids changes nothing, also in a restored store. Nor does it change the store of a
+ * member that has joined, for which only `id` and `cluster` are compared. Any other initialized
+ * store, including one that still waits to join, is rejected with RAFT_WRONG_CLUSTER.
  */
 export function bootstrapServer(options: FoundOptions): Promise<void> {
   const { id, cluster, servers, store, random = systemRandom() } = options;
