@@ -19,6 +19,8 @@ export interface Step {
   readonly base: DraftBase | undefined;
   /** The highest timer or activity number before the step. */
   readonly lastNumber: number;
+  /** Whether the step belongs to the sweep of an upgrade, so that no event or timer awaits it. */
+  readonly isSweep?: boolean;
 }
 
 /** A step that delivers an event, or without one creates an instance. */

@@ -97,6 +97,8 @@ export class Evaluator implements StepRunner {
   #speculation: Speculation | undefined;
   #position = 0;
   #lastStepMs = 0;
+  /** When the latest sweep began, in monotonic ms, and where the log ended at that time. */
+  #sweep = { term: 0, lastIndex: 0, startMs: 0 };
 
   constructor(host: EvaluatorHost, slowSteps: SlowSteps) {
     this.#host = host;
@@ -201,12 +203,28 @@ export class Evaluator implements StepRunner {
   }
 
   /** An upgrade sweeps after its checks. So does a tick, with which a router's batch begins too. */
-  #isSweepOver({ base }: Step, record: EntryRecord): boolean {
+  #isSweepOver({ base, isSweep }: Step, record: EntryRecord): boolean {
     const { command } = this.#speculation!;
     const sweeps = command === undefined || storedKindOf(command) === 'upgrade';
     if (!sweeps || base === undefined) return false;
     const nowMs = this.#host.interrupter?.nowMs() ?? 0;
-    return nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax;
+    if (nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax) return true;
+    return isSweep === true && nowMs > this.#joinSweep(record.entry, nowMs) + sweepMsMax;
+  }
+
+  /**
+   * Returns when an entry's sweep began. The entries that are in the log at that time share its
+   * time limit. Each round of reads adds a tick, so a call would otherwise wait for many sweeps.
+   */
+  #joinSweep({ index }: UpcomingEntry, nowMs: number): number {
+    const { log } = this.#host;
+    const term = log.term();
+    if (term !== this.#sweep.term || index > this.#sweep.lastIndex) {
+      let lastIndex = index;
+      while (log.entryAt(lastIndex + 1) !== undefined) lastIndex++;
+      this.#sweep = { term, lastIndex, startMs: nowMs };
+    }
+    return this.#sweep.startMs;
   }
 
   /** Half of the entry's room is left for the remaining steps of the current command. */

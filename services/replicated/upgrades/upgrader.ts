@@ -205,11 +205,17 @@ export class Upgrader {
     this.rescan();
   }
 
-  #runStep<T>(instance: Instance, base: Instance | undefined, compute: () => T): T {
+  #runStep<T>(
+    instance: Instance,
+    base: Instance | undefined,
+    compute: () => T,
+    isSweep = false,
+  ): T {
     const store = this.host.getStore();
     const [{ address, version: seed }, { lastNumber }] = [instance, store];
     store.work += workOf(instance);
-    return this.host.runStep({ address, event: upgradeEvent, seed, base, lastNumber }, compute);
+    const step = { address, event: upgradeEvent, seed, base, lastNumber, isSweep };
+    return this.host.runStep(step, compute);
   }
 
   /** Adapts the next batch of instances, if an upgrade is in progress. */
@@ -222,7 +228,8 @@ export class Upgrader {
       const servedInstances = outdated.filter(({ address }) => store.isServed(address));
       const isFull = count >= instancesPerBatch || (count > 0 && store.isOverBudget);
       if (servedInstances.length > 0 && isFull) return;
-      for (const { address } of servedInstances) if (this.tryAdapt(address) === 'waits') return;
+      for (const { address } of servedInstances)
+        if (this.tryAdapt(address, true) === 'waits') return;
       count += servedInstances.length;
       this.host.position.hasSkippedInstances ||= servedInstances.length < outdated.length;
       this.host.position.nextPage = next;
@@ -231,9 +238,9 @@ export class Upgrader {
   }
 
   /** Like `adapt`, but says whether the instance must wait instead of throwing. */
-  tryAdapt(address: string): 'adapted' | 'needless' | 'waits' {
+  tryAdapt(address: string, isSweep = false): 'adapted' | 'needless' | 'waits' {
     try {
-      return this.adapt(address) ? 'adapted' : 'needless';
+      return this.adapt(address, isSweep) ? 'adapted' : 'needless';
     } catch (error) {
       if (error instanceof Backpressure) return 'waits';
       throw error;
@@ -244,7 +251,7 @@ export class Upgrader {
    * Upgrades one instance if the upgrade has not reached it yet. Returns true if it did so. Throws
    * {@link Backpressure} if the step must wait.
    */
-  adapt(address: string | undefined): boolean {
+  adapt(address: string | undefined, isSweep = false): boolean {
     const { releases } = this.host;
     const store = this.host.getStore();
     if (store.upgradedFrom === 0 || address === undefined) return false;
@@ -265,7 +272,7 @@ export class Upgrader {
         const previous = this.#previousReleaseOf(instance);
         return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
       };
-      this.host.store(this.#runStep(instance, instance, upgrade));
+      this.host.store(this.#runStep(instance, instance, upgrade, isSweep));
       const { refusedBy, event } = instance.failure ?? {};
       const hasNoOtherFailure = Object(event).type === upgradeEvent.type;
       if (refusedBy === store.release && hasNoOtherFailure) this.host.restore(store.get(address)!);
