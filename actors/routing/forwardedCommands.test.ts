@@ -2,6 +2,8 @@
 
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
+import { type Entry, proposal } from '../../machines/entry.js';
+import { Log } from '../../machines/log.js';
 import {
   lost,
   requested,
@@ -92,10 +94,54 @@ describe('a forwarded command whose response is lost', () => {
   });
 });
 
+describe('a lost response on a server that lags', () => {
+  /** The log holds command 1, a command of another server, and the next leader's first entry. */
+  function start(baseIndex: number, kind: Entry['kind'] = 'noop') {
+    const stage = startForwarding();
+    const fields = [{ sequence: stage.tags[0]! }, { sequence: 2 }, { term: 3, kind }];
+    const entries = fields.map((own, n) => ({
+      ...proposal('command'),
+      index: baseIndex + 1 + n,
+      term: 2,
+      stampMs: 0,
+      ...own,
+    }));
+    const log = Log.empty({ index: baseIndex, term: 2, stampMs: 0 }).append(entries);
+    stage.loseResponses();
+    stage.ask(4);
+    stage.follow('c', 3);
+    const commit = (count: number) => {
+      Object.assign(stage.now, { log, commitIndex: baseIndex + count });
+      stage.clock.advance(300);
+    };
+    return { ...stage, entries, commit };
+  }
+
+  it('delays later commands only until an entry of a later term is committed', () => {
+    const { commit, names, ended, apply, entries } = start(1);
+    commit(2);
+    expect(names('c')).toEqual([]);
+    commit(3);
+    expect([names('c'), ended[1]]).toEqual([['2', '3', '4'], []]);
+    for (const entry of entries) apply(entry, Uint8Array.of());
+    expect(ended).toEqual({ 1: ['done'], 2: [], 3: [], 4: [] });
+  });
+
+  it.each([
+    ['a snapshot that is being restored', 2, 'noop'],
+    ['a recovery', 1, 'recovery'],
+  ] as const)('is not sent again after %s', (_, baseIndex, kind) => {
+    const { commit, names, ended } = start(baseIndex, kind);
+    commit(3);
+    expect(names('c')).toEqual(['4']);
+    expect(ended).toEqual({ 1: [], 2: ['unknown'], 3: ['unknown'], 4: [] });
+  });
+});
+
 describe('the recovery of a response', () => {
   function start() {
     const [applied$, events$, clock] = [new Subject(), new Subject(), new ManualClock()];
-    const snapshot = { context: { log: { termAt: () => 3 } } };
+    const snapshot = { context: { commitIndex: 0, log: { termAt: () => 3 } } };
     const actor = { applied$, events$, lastApplied: 1, snapshot };
     const commands = new ForwardedCommands({ actor, clock, random: () => 0 } as never);
     const lose = (id: number, term: number) => {

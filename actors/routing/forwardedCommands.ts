@@ -11,16 +11,19 @@
  *   the term that the request names, and terms never decrease along a log. So once this server has
  *   applied an entry of a later term, it has either applied the command or never will. The command
  *   then has its real result, or can be sent to the next leader without being applied twice.
+ *   A server that lags reads its committed entries instead, because later requests wait meanwhile.
  *
  * Unlike a session, this needs no replicated state, and works with leaders of every release.
  */
 import type { Subscription } from 'rxjs';
+import type { Entry } from '../../machines/entry.js';
 import { DeferredResult } from '../applying/slicing.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import { errorMessageOf } from '../raftError.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { type QueryEvaluator, type Respond, whenAppliedLocally } from './queryEvaluator.js';
 import { encodeResult, isCommand } from './requestHandler.js';
@@ -124,6 +127,7 @@ export class ForwardedCommands {
   /**
    * Finds the outcome of a command whose response was lost. `done` receives the command's result,
    * `notDone` if the command will never be applied, or `unknown`. It is not called after `forget`.
+   * If this server has yet to apply the entry, the result is left out: call `respondWhenApplied`.
    */
   recover(id: number, done: Respond): void {
     const command = this.#commands.get(id)!;
@@ -152,6 +156,7 @@ export class ForwardedCommands {
   #scheduleLeaderCheck(previousContactMs: number | undefined): void {
     const { actor, clock } = this.#options;
     this.#cancelLeaderCheck = clock.schedule(leaderCheckMs, () => {
+      this.#settleFromCommittedEntries();
       this.#cancelLeaderCheck = undefined;
       const [oldest] = this.#recoveries();
       if (oldest === undefined) return;
@@ -163,20 +168,52 @@ export class ForwardedCommands {
     });
   }
 
+  /** Decides the recoveries of earlier terms without waiting for a replay or a long entry. */
+  #settleFromCommittedEntries(): void {
+    const { snapshot, lastApplied } = this.#options.actor;
+    if (snapshot === undefined || snapshot.context.commitIndex <= lastApplied) return;
+    const { log, commitIndex } = snapshot.context;
+    const decided = this.#recoveries().filter(({ term }) => term < (log.termAt(commitIndex) ?? 0));
+    if (decided.length === 0) return;
+    const indexes = new Map<ForwardedCommand | undefined, number>();
+    let hasGap = log.base.index > lastApplied;
+    for (let index = Math.max(lastApplied, log.base.index) + 1; index <= commitIndex; index++) {
+      const entry = log.entryAt(index)!;
+      hasGap ||= entry.kind === 'recovery';
+      indexes.set(this.#commandOf(entry), index);
+    }
+    for (const command of decided) {
+      const { id, gapCount, onRecovered } = command;
+      if (this.#commands.get(id) !== command) continue;
+      const index = indexes.get(command);
+      command.onRecovered = undefined;
+      if (index !== undefined) onRecovered!(omittedResultAt(index));
+      else {
+        this.forget(id);
+        onRecovered!(outcomeWithoutEntry(hasGap || gapCount !== this.#gapCount));
+      }
+    }
+  }
+
+  #commandOf({ term, sessionId, sequence }: Entry): ForwardedCommand | undefined {
+    const isTagged = sessionId === 0 && sequence > this.#tagBase;
+    const command = isTagged ? this.#commands.get(sequence - this.#tagBase) : undefined;
+    return command?.term === term ? command : undefined;
+  }
+
   #onApplied({ entry, outcome }: Applied): void {
     if (this.#commands.size === 0) {
       this.#subscription?.unsubscribe();
       this.#subscription = undefined;
       return;
     }
-    const { index, term, kind, sessionId, sequence } = entry;
+    const { index, term, kind } = entry;
     const isNewTerm = term > this.#appliedTerm;
     if (index > this.#appliedIndex + 1 || kind === 'recovery') this.#gapCount++;
     this.#appliedIndex = index;
     this.#appliedTerm = term;
-    const isTagged = sessionId === 0 && sequence > this.#tagBase;
-    const command = isTagged ? this.#commands.get(sequence - this.#tagBase) : undefined;
-    if (command?.term === term) {
+    const command = this.#commandOf(entry);
+    if (command !== undefined) {
       command.result = { index, response: this.#encode(index, outcome), earlier: command.result };
       this.#settleIfDecided(command);
     }
@@ -196,9 +233,7 @@ export class ForwardedCommands {
     if (onRecovered === undefined || (result === undefined && this.#appliedTerm <= term)) return;
     if (this.#commands.take(id) === undefined) return;
     if (result !== undefined) this.#respondWith(result, onRecovered);
-    else if (gapCount === this.#gapCount)
-      onRecovered({ type: 'notDone', reason: 'the leader changed before it was committed' });
-    else onRecovered({ type: 'unknown', reason: 'a snapshot may have covered its entry' });
+    else onRecovered(outcomeWithoutEntry(gapCount !== this.#gapCount));
   }
 
   #encode(index: number, outcome: EntryOutcome): CapturedResult['response'] {
@@ -213,4 +248,11 @@ export class ForwardedCommands {
     if (!(response instanceof DeferredResult)) return done(response);
     this.#options.queries.computeInSlices(response.steps, index, done);
   }
+}
+
+/** The outcome of a command that has no entry before the first one of a later term. */
+function outcomeWithoutEntry(hasSkippedEntries: boolean): ForwardAnswer {
+  return hasSkippedEntries
+    ? { type: 'unknown', reason: 'a snapshot may have covered its entry' }
+    : { type: 'notDone', reason: 'the leader changed before it was committed' };
 }

@@ -61,7 +61,12 @@ export function startRouter({
   const waits = new IndexWaiters();
   const forwarded$ = new Subject<Forwarded>();
   const clients$ = new Subject<Forwarded>();
-  const now = { leaderId: undefined as string | undefined, term: 1, leaderContactMs: 0 };
+  const now = {
+    leaderId: undefined as string | undefined,
+    term: 1,
+    leaderContactMs: 0,
+    commitIndex: 0,
+  };
   const sent: SentRequest[] = [];
   const proposed: ProposedEntry[] = [];
   const streams: { to: string; term: number; isOpen: boolean }[] = [];
