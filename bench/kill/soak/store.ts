@@ -13,12 +13,19 @@ const responseTimeoutMs = 1_500;
 export function storeApplication(site: Site): Application {
   const { cluster } = site;
   let clientCount = 0;
-  const open = (timeoutMs: number) =>
-    new RedisJournals(() => cluster.memberPorts, clientCount++, timeoutMs);
+  const open = (timeoutMs: number, name?: string) => {
+    let turn = clientCount++;
+    const nextPort = (): number => {
+      const port = cluster.memberPorts[turn++ % cluster.memberPorts.length]!;
+      if (name !== undefined) site.timeline.note(`${name} turns to port ${port}`);
+      return port;
+    };
+    return new RedisJournals(nextPort, timeoutMs);
+  };
   const auditor = open(responseTimeoutMs);
   const writers = [0, 1, 2, 3].flatMap((n) => [
     { client: open(responseTimeoutMs), kind: 'call' as const },
-    { client: open(hangMs), kind: `call of patient client ${n}` as const },
+    { client: open(hangMs, `patient client ${n}`), kind: `call of patient client ${n}` as const },
   ]);
   const restartAll = () => cluster.rollingRestart(shuffled(site, cluster.members)).then(() => true);
   return {
@@ -48,14 +55,12 @@ export function storeApplication(site: Site): Application {
 class RedisJournals implements JournalClient {
   /** The port of the latest connection. */
   port: number | undefined;
-  readonly #ports: () => readonly number[];
+  readonly #nextPort: () => number;
   readonly #timeoutMs: number;
-  #turn: number;
   #connection: Promise<Redis | undefined> | undefined;
 
-  constructor(ports: () => readonly number[], firstTurn: number, timeoutMs: number) {
-    this.#ports = ports;
-    this.#turn = firstTurn;
+  constructor(nextPort: () => number, timeoutMs: number) {
+    this.#nextPort = nextPort;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -86,8 +91,7 @@ class RedisJournals implements JournalClient {
 
   async #send<T>(command: (redis: Redis) => Promise<T>): Promise<T> {
     if (this.#connection === undefined) {
-      const ports = this.#ports();
-      this.port = ports[this.#turn++ % ports.length]!;
+      this.port = this.#nextPort();
       this.#connection = connectRedis(this.port, this.#timeoutMs);
     }
     const connection = this.#connection;
