@@ -96,7 +96,7 @@ describe('a forwarded command whose response is lost', () => {
 
 describe('a lost response on a server that lags', () => {
   /** The log holds command 1, a command of another server, and the next leader's first entry. */
-  function start(baseIndex: number, kind: Entry['kind'] = 'noop') {
+  function start(baseIndex: number, kind: Entry['kind'] = 'noOp') {
     const stage = startForwarding();
     const fields = [{ sequence: stage.tags[0]! }, { sequence: 2 }, { term: 3, kind }];
     const entries = fields.map((own, n) => ({
@@ -128,7 +128,7 @@ describe('a lost response on a server that lags', () => {
   });
 
   it.each([
-    ['a snapshot that is being restored', 2, 'noop'],
+    ['a snapshot that is being restored', 2, 'noOp'],
     ['a recovery', 1, 'recovery'],
   ] as const)('is not sent again after %s', (_, baseIndex, kind) => {
     const { commit, names, ended } = start(baseIndex, kind);

@@ -3,8 +3,9 @@ import {
   ActorHarness,
   stateMachineOf,
 } from '../../properties/testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
-import { backpressureOf, QueryEvaluator } from './queryEvaluator.js';
+import { backpressureOf, QueryEvaluator, whenAppliedLocally } from './queryEvaluator.js';
 
 const query: Forwarded = {
   kind: 'query',
@@ -97,4 +98,12 @@ describe('long reads', () => {
     queries.stop();
     expect(responses.map(({ type }) => type)).toEqual(['notDone', 'notDone', 'notDone']);
   });
+});
+
+it('a wait for an index on a stopped server ends once, and leaves no timer', () => {
+  const [clock, done] = [new ManualClock(), vi.fn()];
+  const whenApplied = (_: number, reject: (reason: string) => void) => reject('stopped');
+  const actor = { lastApplied: 0, whenApplied } as never;
+  whenAppliedLocally(1, { actor, clock, deadlineMs: 100 }, done);
+  expect([done.mock.calls, clock.timers]).toEqual([[['stopped']], 0]);
 });

@@ -4,7 +4,7 @@ import type { Steps } from '../applying/slicing.js';
 import type { ReadCallback } from '../pending/readQueue.js';
 import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
-import type { Cancel, Clock } from '../time/clock.js';
+import type { Clock } from '../time/clock.js';
 import type { TimeoutClock } from '../time/requestClock.js';
 import { TimeSlicer } from '../timeSlicer.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
@@ -149,13 +149,13 @@ export function whenAppliedLocally(
 ): void {
   const { actor, clock, deadlineMs } = options;
   if (actor.lastApplied >= index) return done(undefined);
-  let cancelTimer: Cancel = () => {};
+  // The timer comes first, because a stopped server calls back at once.
+  const cancelTimer = clock.schedule(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
+    cancelWait();
+    done(`this server did not apply index ${index} in time`);
+  });
   const cancelWait = actor.whenApplied(index, (rejection) => {
     cancelTimer();
     done(rejection);
-  });
-  cancelTimer = clock.schedule(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
-    cancelWait();
-    done(`this server did not apply index ${index} in time`);
   });
 }
