@@ -33,3 +33,10 @@ it('a router survives slow steps that follow cheap ones', slow, async () => {
   const load = { ...calm, caller: 'routed', load: 5, keyCount: 999, timeoutMs: 3_000 } as const;
   expect(await playOverload(3, { ...load, startsCheap: true })).toBeUndefined();
 });
+
+it('a router sheds a load although lost responses stall it again and again', slow, async () => {
+  const load = { ...calm, caller: 'routed', load: 5, keyCount: 1, stepMs: 13 } as const;
+  expect(
+    await playOverload(668837105, { ...load, hasFaults: true, hasDrift: true }),
+  ).toBeUndefined();
+});

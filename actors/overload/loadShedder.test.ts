@@ -22,3 +22,28 @@ it('does not shed a burst that begins slowly, as on a cold server', () => {
 it('does not shed a burst that backpressure holds back', () => {
   expect(sheds([8_000, 310, 910, 3_000, 6_000], [80, 300, 900, 3_000, 6_000])).toBe(false);
 });
+
+const steady = Array.from({ length: 12 }, () => 500);
+
+it('sheds a load that is served in lumps, seconds apart', () => {
+  expect(sheds(steady, [0, 0, 90, 0, 0, 90, 0, 0, 90, 0, 0, 90])).toBe(true);
+});
+
+it('does not shed the backlog of an outage', () => {
+  const served = [499, 20, 0, 0, 0, 0, 0, 0, 0, 30, 9_000, 500];
+  expect(sheds(steady, served)).toBe(false);
+});
+
+it('does not shed the backlogs of two outages between which the queue kept up', () => {
+  expect(sheds(steady, [0, 1_000, 499, 20, 0, 0, 0, 0, 0, 30, 9_000, 500])).toBe(false);
+});
+
+it('keeps shedding between lumps, but spares calls with time to wait', () => {
+  const shedder = new LoadShedder();
+  for (let second = 0; second < 16; second++) {
+    for (let n = 0; n < 500; n++) shedder.onArrival(second * 1_000);
+    if (second % 4 === 3) for (let n = 0; n < 100; n++) shedder.onDeparture(true);
+  }
+  expect(shedder.isOverloadedFor(5_000, 15_500)).toBe(true);
+  expect(shedder.isOverloadedFor(600_000, 15_500)).toBe(false);
+});

@@ -6,6 +6,10 @@
  * Overload counts as lasting if calls arrived steadily, and faster than they were served, in each
  * of three seconds, and the expected wait (Little's law) exceeds a call's timeout. Such a call then
  * waits only briefly, until the queue has kept up for about a second.
+ *
+ * A second in which nothing is served may be an outage, after which the queue drains quickly, so the
+ * count of seconds restarts. That happens only once until the queue keeps up: long steps and lost
+ * responses cause such seconds again and again, and must not hide the overload.
  */
 
 const periodMs = 1_000;
@@ -27,6 +31,8 @@ export class LoadShedder {
   #previousArrivedCount = 0;
   #previousServedPerMs = 0;
   #growingPeriods = 0;
+  /** Whether a period has served nothing since the queue last kept up. */
+  #hasStalled = false;
   /** The longest wait that was expected during this overload, in ms. */
   #expectedWaitMs = 0;
   #overloadEndMs = Number.NEGATIVE_INFINITY;
@@ -56,20 +62,22 @@ export class LoadShedder {
 
   #endPeriod(nowMs: number): void {
     const [elapsedMs, servedCount] = [nowMs - this.#periodStartMs, this.#servedCount];
-    // A queue that serves nothing has an outage, after which it may drain quickly.
-    const isGrowing =
-      servedCount > 0 && this.#arrivedCount > servedCount && elapsedMs < 2 * periodMs;
+    const isGrowing = this.#arrivedCount > servedCount && elapsedMs < 2 * periodMs;
+    const isOutage = servedCount === 0 && !this.#hasStalled;
+    this.#hasStalled = isGrowing && (this.#hasStalled || isOutage);
     const change = this.#arrivedCount / this.#previousArrivedCount;
     if (Math.max(change, 1 / change) > steadyFactorMax) this.#growingPeriods = 0;
     this.#previousArrivedCount = this.#arrivedCount;
-    this.#growingPeriods = isGrowing ? this.#growingPeriods + 1 : 0;
+    if (!isGrowing || isOutage) this.#growingPeriods = 0;
+    else if (servedCount > 0) this.#growingPeriods++;
     [this.#periodStartMs, this.#arrivedCount, this.#servedCount] = [nowMs, 0, 0];
     // Batches finish in lumps, so the rate is that of two periods.
     const servedPerMs = (servedCount / elapsedMs + this.#previousServedPerMs) / 2;
     this.#previousServedPerMs = servedCount / elapsedMs;
     if (this.#growingPeriods < growingPeriodsMin) return;
     const earlierWaitMs = nowMs < this.#overloadEndMs ? this.#expectedWaitMs : 0;
-    this.#expectedWaitMs = Math.max(earlierWaitMs, this.#waitingCount / servedPerMs);
+    if (servedCount > 0)
+      this.#expectedWaitMs = Math.max(earlierWaitMs, this.#waitingCount / servedPerMs);
     // The margin reaches the end of the next period, which only an arrival can end.
     this.#overloadEndMs = nowMs + periodMs + shortWaitMs;
   }
