@@ -27,7 +27,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
-import { allSearches } from '../../properties/testSupport/mutants/allSearches.js';
+import { selectWorkloads } from '../../properties/testSupport/mutants/allSearches.js';
 import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import { drawMutants, sampledMutant } from './mutantSample.js';
 import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
@@ -120,9 +120,8 @@ async function measureSample(values: Flags): Promise<number> {
   const { sample, ids, try: stage = 'both' } = values;
   if (!sampleStages.includes(stage))
     throw new RangeError(`--try: expected one of ${sampleStages.join(', ')}`);
-  const searches = values.only?.split(',');
-  const unknown = searches?.find((name) => !Object.hasOwn(allSearches, name));
-  if (unknown !== undefined) throw new RangeError(`--only: there is no search ${unknown}`);
+  const named = values.only === undefined ? undefined : selectWorkloads(values.only.split(','));
+  const searches = named?.map(({ name }) => name);
   const seed = parseCount('seed', values.seed, 1);
   const seconds = parseCount('seconds', values.seconds, 45);
   const mutants =

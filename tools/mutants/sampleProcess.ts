@@ -11,7 +11,7 @@ import type { SearchCase } from '../search/runningSearch.js';
 export interface SampleRequest {
   /** The mutated contents of built files, by URL. */
   readonly sources: Readonly<Record<string, string>>;
-  /** The searches to run, each with its share of the time. */
+  /** The workloads to run, each with its share of the time. */
   readonly shares: ReadonlyMap<string, number>;
   readonly seed: number;
   readonly msMax: number;
@@ -53,12 +53,12 @@ async function runSearches(request: SampleRequest): Promise<void> {
   register('../../properties/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
     data: sources,
   });
-  const { allSearches } = await import('../../properties/testSupport/mutants/allSearches.js');
+  const { allWorkloads } = await import('../../properties/testSupport/mutants/allSearches.js');
   const { RunningSearch, nextInTurn } = await import('../search/runningSearch.js');
-  const searches = [...shares].map(
-    ([name, share]) =>
-      new RunningSearch({ name, listed: { ...allSearches[name]!, share }, seed, shrinkRunsMax: 0 }),
-  );
+  const searches = [...shares].map(([name, share]) => {
+    const workload = { ...allWorkloads.find((it) => it.name === name)!, share };
+    return new RunningSearch({ workload, seed, shrinkRunsMax: 0 });
+  });
   const startMs = processorMs();
   let failure: string | undefined;
   do {

@@ -7,6 +7,7 @@ import { compiledUrl } from '../search/measuredCode.js';
 import { executionsOf, mutatedModule, type SampledMutant } from './mutantSample.js';
 import type { SampleProgress, SampleRequest } from './sampleProcess.js';
 import { SampleTests } from './sampleTests.js';
+import { workloadShares } from './workloadShares.js';
 
 export const sampleStages: readonly string[] = ['none', 'searches', 'tests', 'both'];
 
@@ -15,7 +16,7 @@ export interface SampleOptions {
   readonly stage: string;
   readonly seed: number;
   readonly seconds: number;
-  /** Searches and test files to use instead of those that the coverage selects. */
+  /** Workloads and test files to use instead of those that the coverage selects. */
   readonly searches: readonly string[] | undefined;
   readonly tests: readonly string[] | undefined;
 }
@@ -60,8 +61,8 @@ export async function judgeSample(
 }
 
 /**
- * Divides the time by the square root of each search's executions of the mutated branch. The branch
- * around it counts a third as much, and so on, because a short measurement misses rare executions.
+ * Divides the time by the executions of the mutated branch. The branch around it counts a third as
+ * much, and so on, because a short measurement misses rare executions.
  */
 function sharesFor(mutant: SampledMutant, { searches }: SampleOptions): Map<string, number> {
   if (searches !== undefined) return new Map(searches.map((name) => [name, 1]));
@@ -69,9 +70,8 @@ function sharesFor(mutant: SampledMutant, { searches }: SampleOptions): Map<stri
   if (coverages.length === 0) throw new RangeError('no coverage: run `npm run search` first');
   const shares = new Map<string, number>();
   for (const [depth, executions] of executionsOf(mutant, coverages).entries()) {
-    const total = [...executions.values()].reduce((sum, count) => sum + Math.sqrt(count), 0);
-    for (const [name, count] of executions)
-      shares.set(name, (shares.get(name) ?? 0) + Math.sqrt(count) / total / 3 ** depth);
+    for (const [name, share] of workloadShares(executions))
+      shares.set(name, (shares.get(name) ?? 0) + share / 3 ** depth);
   }
   return new Map([...shares].sort(([, a], [, b]) => b - a));
 }

@@ -1,4 +1,4 @@
-/** One of the searches of `npm run search`: plays its runs, counts them, and saves its failures. */
+/** One of the workloads of `npm run search`: plays its runs, counts them, and saves its failures. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { violationLines } from '../../cli/simulator/simulationReport.js';
@@ -6,9 +6,9 @@ import { undecidedLawName } from '../../properties/laws/clients/linearizability.
 import type { Case } from '../../properties/search/campaign.js';
 import { minimize } from '../../properties/search/minimize.js';
 import type {
-  ListedSearch,
   ScheduleSearch,
   SeedSearch,
+  Workload,
 } from '../../properties/testSupport/mutants/allSearches.js';
 import {
   GuidedCases,
@@ -20,8 +20,7 @@ import type { Run } from '../../sim/run.js';
 import type { BranchCounts } from './branchCoverage.js';
 
 export interface RunningSearchOptions {
-  readonly name: string;
-  readonly listed: ListedSearch;
+  readonly workload: Workload;
   readonly seed: number;
   readonly shrinkRunsMax: number;
 }
@@ -47,16 +46,14 @@ export class RunningSearch {
   readonly branchCounts: BranchCounts = {};
   readonly #options: RunningSearchOptions;
   readonly #search: ScheduleSearch | SeedSearch;
-  readonly #programs: SeedSearch | undefined;
   readonly #cases: GuidedCases<unknown> | undefined;
 
   constructor(options: RunningSearchOptions) {
-    const search = options.listed.create();
-    this.name = options.name;
-    this.share = options.listed.share;
+    const search = options.workload.create();
+    this.name = options.workload.name;
+    this.share = options.workload.share;
     this.#options = options;
     this.#search = search;
-    this.#programs = typeof search === 'function' ? search : search.programs;
     this.#cases =
       typeof search === 'function' ? undefined : new GuidedCases(search.schedules, options.seed);
   }
@@ -74,16 +71,13 @@ export class RunningSearch {
   }
 
   draw(): SearchCase {
-    const { runs } = this.counts;
-    const { schedulePeriod = 20 } = this.#search as ScheduleSearch;
-    const isSchedule = this.#programs === undefined || runs % schedulePeriod === schedulePeriod - 1;
-    return (isSchedule ? this.#cases?.next() : undefined) ?? this.#options.seed + runs;
+    return this.#cases?.next() ?? this.#options.seed + this.counts.runs;
   }
 
   /** Plays and counts a run. Resolves with its failure, if it has one. */
   async play(testCase: SearchCase): Promise<Violation | string | undefined> {
     this.counts.runs++;
-    if (typeof testCase === 'number') return this.#programs!(testCase).catch(String);
+    if (typeof testCase === 'number') return (this.#search as SeedSearch)(testCase).catch(String);
     const search = this.#search as ScheduleSearch;
     const { violations, faults, sometimes, history, events } = playCatching(search, testCase);
     for (const { fired } of Object.values(faults)) this.counts.faults += fired;
@@ -91,7 +85,7 @@ export class RunningSearch {
     for (const [situation, count] of Object.entries(sometimes))
       this.sometimes[situation] = (this.sometimes[situation] ?? 0) + count;
     if (violations[0]?.law === undecidedLawName) this.counts.undecided++;
-    if (violations.length > 0 || this.#options.listed.isUnguided === true) return violations[0];
+    if (violations.length > 0 || this.#options.workload.isUnguided === true) return violations[0];
     this.#cases!.record(testCase, [
       ...situationFeatures(sometimes),
       ...(search.features?.() ?? []),
@@ -115,12 +109,12 @@ export class RunningSearch {
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
     // Tests replay the files of these folders.
-    const folder = join('properties', 'counterexamples', this.name);
+    const folder = join('properties', 'counterexamples', this.#options.workload.search);
     const law = found.law
       .toLowerCase()
       .replaceAll(/[^a-z]+/gu, '-')
       .replace(/-$/u, '');
-    const file = join(folder, `${law}-${this.#options.seed}-${this.counts.runs}.json`);
+    const file = join(folder, `${law}-${seed}-${this.counts.runs}.json`);
     mkdirSync(folder, { recursive: true });
     const save = (failing: typeof schedule) =>
       writeFileSync(file, scheduleText({ schedule: failing, seed }));

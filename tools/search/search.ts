@@ -10,7 +10,7 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 import { Command, CommanderError } from 'commander';
-import { BranchCounter, loadCoverage, saveCoverage } from './branchCoverage.js';
+import { BranchCounter, clearCoverage, loadCoverage, saveCoverage } from './branchCoverage.js';
 import { reportUnreached } from './coverageReport.js';
 import { buildUrl } from './measuredCode.js';
 import { processorMs } from './processorTime.js';
@@ -28,7 +28,7 @@ const { durationValue, seedFromClock, seedValue, shardValue } = await import(
 );
 const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
 const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
-const { allSearches, raftTransitions } = await import(
+const { allSearches, raftTransitions, selectWorkloads } = await import(
   '../../properties/testSupport/mutants/allSearches.js'
 );
 const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
@@ -75,7 +75,7 @@ async function search(options: SearchOptions): Promise<boolean> {
     searches.reduce((n, { counts }) => n + counts[name], 0);
   const shouldStop = () => isOver() || sum('failures') >= failuresMax;
   // Reading the counters after each turn is costly, so a measured search gets few, long turns.
-  const turnMsPerShare = counter === undefined ? 0 : Math.min(minutes * 300, 1_000);
+  const turnMs = counter === undefined ? 0 : Math.min(minutes * 300, 2_000);
   let progressShownMs = processorMs();
   do {
     const next = nextInTurn(searches);
@@ -84,7 +84,7 @@ async function search(options: SearchOptions): Promise<boolean> {
       await next.playNext();
       // Yield to the event loop, so that signals are handled.
       await new Promise(setImmediate);
-    } while (processorMs() - startMs < turnMsPerShare * next.share && !shouldStop());
+    } while (processorMs() - startMs < turnMs && !shouldStop());
     next.usedMs += processorMs() - startMs;
     await counter?.addTo(next.branchCounts);
     if (startMs - progressShownMs < progressIntervalMs) continue;
@@ -92,6 +92,7 @@ async function search(options: SearchOptions): Promise<boolean> {
     process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
   } while (!shouldStop());
   if (counter !== undefined) {
+    if (options.only === undefined) clearCoverage('searches');
     for (const { name, usedMs, branchCounts } of searches)
       saveCoverage('searches', { name, ms: usedMs, counts: branchCounts });
     reportUnreached('unreached', loadCoverage('searches'));
@@ -103,16 +104,19 @@ async function search(options: SearchOptions): Promise<boolean> {
 
 function createSearches({ only, shrink, replay }: SearchOptions, seed: number) {
   const names = only?.split(',') ?? Object.keys(allSearches);
-  const unknown = names.find((name) => !Object.hasOwn(allSearches, name));
-  if (unknown !== undefined) command.error(`--only: there is no search ${unknown}`);
   if (replay !== undefined && names.length > 1)
     command.error('--replay: name its search with --only');
   if (!/^\d+$/u.test(shrink)) command.error(`--shrink: ${shrink} is not a number of runs`);
-  const shared = {
-    seed,
-    shrinkRunsMax: Number(shrink),
-  };
-  return names.map((name) => new Search({ name, listed: allSearches[name]!, ...shared }));
+  const shrinkRunsMax = Number(shrink);
+  return workloadsNamed(names).map((workload) => new Search({ workload, seed, shrinkRunsMax }));
+}
+
+function workloadsNamed(names: readonly string[]): ReturnType<typeof selectWorkloads> {
+  try {
+    return selectWorkloads(names);
+  } catch (error) {
+    return command.error((error as RangeError).message);
+  }
 }
 
 function printSummary(searches: readonly RunningSearch[], seed: number): void {
@@ -151,7 +155,10 @@ async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Pr
 const command: Command = new Command('npm run search --')
   .description('search for schedules that violate an invariant, with fresh seeds')
   .option('--minutes <number>', 'the processor time for all searches', durationValue('min'), 10)
-  .option('--only <names>', `only some of: ${Object.keys(allSearches).join(',')}`)
+  .option(
+    '--only <names>',
+    `only some of ${Object.keys(allSearches).join(',')}, or workloads such as clients/web`,
+  )
   .option('--coverage', 'with --only: measure the coverage of these searches again')
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')

@@ -151,9 +151,12 @@ function overrideGlobals(globals: object = {}): () => void {
 }
 
 /** Plays one run. After a violation, returns the invariant's name, a colon and the details. */
-export async function playClients(seed: number): Promise<string | undefined> {
+export async function playClients(
+  seed: number,
+  drawScenario = clientScenarios.at(seed % clientScenarios.length)!,
+): Promise<string | undefined> {
   const dice = new Dice(seed);
-  const scenario = clientScenarios.at(seed % clientScenarios.length)!(dice);
+  const scenario = drawScenario(dice);
   const hasFaults = scenario.servers === undefined && dice.oneIn(2);
   const { servers: count = hasFaults ? 3 : 2 } = scenario;
   const snapshotInterval = dice.pick([20, 60, Number.POSITIVE_INFINITY]);

@@ -20,7 +20,7 @@ import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
 import { shardCampaign } from '../../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../actorSearch/actorSearch.js';
-import { playClients } from '../actorSearch/clientSearch.js';
+import { clientScenarios, playClients } from '../actorSearch/clientSearch.js';
 import { peerEditions } from '../actorSearch/messagingMachines.js';
 import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch.js';
 import { busyFailovers } from '../causes/busyFailover.js';
@@ -55,7 +55,7 @@ import { playStaleServer } from '../serverSearch/nodeStaleSearch.js';
 import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { playOverload } from '../serverSearch/overloadSearch.js';
 import { playServers } from '../serverSearch/serverSearch.js';
-import { layerSearch } from './layerSearch.js';
+import { layerSearch, workloadNames } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
 import { playClientPrograms } from './shardPrograms/clientPrograms.js';
 import { playRollbacks } from './shardPrograms/rollbackPrograms.js';
@@ -66,10 +66,8 @@ export interface ScheduleSearch {
   play(testCase: any): Run;
   /** Names what the runs so far have reached, besides the situations that each run counts. */
   features?(): readonly string[];
-  /** Short runs that await promises. Several of them come before each schedule. */
+  /** The search's other workloads, which await promises. */
   readonly programs?: SeedSearch;
-  /** With `programs`, one run in this many plays a schedule. Default: 20. */
-  readonly schedulePeriod?: number;
 }
 
 /** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
@@ -80,7 +78,36 @@ export interface ListedSearch {
   readonly share: number;
   /** Whether every run is drawn afresh. Otherwise some are mutations of earlier ones. */
   readonly isUnguided?: true;
+  /** Returns the search with all its workloads in one sequence of seeds, for the listed mutants. */
   create(): ScheduleSearch | SeedSearch;
+  /** The workloads by name, if there are several. They get equal parts of the search's time. */
+  readonly workloads?: Readonly<Record<string, ListedSearch['create']>>;
+}
+
+/** Returns the workloads that a seed plays, one after another. */
+type ProgramChoice = (
+  seed: number,
+) => readonly ((seed: number) => ReturnType<SeedSearch> | string | undefined)[];
+
+function playChosen(choose: ProgramChoice): SeedSearch {
+  return async (seed) => {
+    for (const play of choose(seed)) {
+      const failure = await play(seed);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  };
+}
+
+/** Lists what any seed may choose. The workload of `playLogCrashes` is named `logCrashes`. */
+function workloadsOf(choose: ProgramChoice): NonNullable<ListedSearch['workloads']> {
+  const programs = new Set(Array.from({ length: 1_000 }, (_, seed) => choose(seed)).flat());
+  return Object.fromEntries(
+    [...programs].map((play) => [
+      play.name.replace(/^play(.)/u, (_, letter: string) => letter.toLowerCase()),
+      () => playChosen(() => [play]),
+    ]),
+  );
 }
 
 /** Counts the transitions of the Raft statecharts that the search `raft` takes. */
@@ -124,8 +151,10 @@ function kvSearch(groups: number): ScheduleSearch {
   };
 }
 
-const playOperations: SeedSearch = async (seed) =>
-  (await playHandOvers(seed)) ?? playShardedErasure(seed);
+const chooseActorPrograms: ProgramChoice = (seed) =>
+  [[playHandOvers, playShardedErasure], [playLinks], [playLinks], [playLinks], [playTrees]][
+    seed % 11
+  ] ?? [playDeploys];
 
 function actorSearch(): ScheduleSearch {
   const dense = withBusyMoves(peerSchedules({ isDense: true }));
@@ -135,17 +164,13 @@ function actorSearch(): ScheduleSearch {
   return {
     schedules: withSignals(withWorkers),
     play: playPeers,
-    programs: (seed) =>
-      ([playOperations, playLinks, playLinks, playLinks, playTrees][seed % 11] ?? playDeploys)(
-        seed,
-      ),
-    schedulePeriod: 4,
+    programs: playChosen(chooseActorPrograms),
   };
 }
 
-const playShardPrograms: SeedSearch = async (seed) => {
-  if (seed % 3 > 0) return playClientPrograms(seed);
-  return playRollbacks(seed) ?? (seed % 9 === 0 ? playGroupCopies(seed) : undefined);
+const chooseShardPrograms: ProgramChoice = (seed) => {
+  if (seed % 3 > 0) return [playClientPrograms];
+  return seed % 9 === 0 ? [playRollbacks, playGroupCopies] : [playRollbacks];
 };
 
 function shardSearch(): ScheduleSearch {
@@ -160,7 +185,7 @@ function shardSearch(): ScheduleSearch {
   return {
     ...campaign,
     schedules: withSignals(withFaultBursts(campaign.schedules)),
-    programs: playShardPrograms,
+    programs: playChosen(chooseShardPrograms),
   };
 }
 
@@ -190,35 +215,29 @@ async function playJob(seed: number): Promise<string | undefined> {
   return problem && `Jobs Match One Program: ${problem}`;
 }
 
-const playBoth =
-  (first: SeedSearch, second: SeedSearch): SeedSearch =>
-  async (seed) =>
-    (await first(seed)) ?? second(seed);
-
 /** The number of entries is odd, because `playSessions` chooses its client by the seed's parity. */
 const sessionWorkloads = [
-  playServers,
-  playBoth(playSessions, playRunbook),
-  playServers,
-  playBoth(playSessions, playRunbook),
-  playFolder,
-  playBoth(playLogCrashes, playTls),
-  playLogCrashes,
+  [playServers],
+  [playSessions, playRunbook],
+  [playServers],
+  [playSessions, playRunbook],
+  [playFolder],
+  [playLogCrashes, playTls],
+  [playLogCrashes],
 ];
 
 /** One seed in this many plays an overload, which takes much longer than the other workloads. */
 const overloadInterval = 13;
 
 /** One seed in `hostInterval` takes the next of these, which are also long. */
-const hostWorkloads = [playHosts, playDevServer, playTls, playMemoryCluster];
+const hostWorkloads = [[playHosts], [playDevServer], [playTls], [playMemoryCluster]];
 const hostInterval = 9;
 
-async function playSessionWorkload(seed: number): Promise<string | undefined> {
-  if (seed % overloadInterval === 1)
-    return (await playOverload(seed)) ?? (await playApplyLag(seed)) ?? playStaleServer(seed);
+const chooseSessionPrograms: ProgramChoice = (seed) => {
+  if (seed % overloadInterval === 1) return [playOverload, playApplyLag, playStaleServer];
   const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
-  return workloads.at(seed % workloads.length)!(seed);
-}
+  return workloads.at(seed % workloads.length)!;
+};
 
 /** Adds the invariants about causes, and calm runs in which they accept little. */
 function withCauses(search: ScheduleSearch): ScheduleSearch {
@@ -229,17 +248,77 @@ function withCauses(search: ScheduleSearch): ScheduleSearch {
   };
 }
 
+const createShardSearch = (): ScheduleSearch => withCauses(shardSearch());
+const createActorSearch = (): ScheduleSearch => withCauses(actorSearch());
+
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: () => withCauses(raftSearch()) },
-  sessions: { share: 3, create: () => playSessionWorkload },
+  sessions: {
+    share: 6,
+    create: () => playChosen(chooseSessionPrograms),
+    workloads: workloadsOf(chooseSessionPrograms),
+  },
   store: { share: 3, create: () => storeSpace },
   kv1: { share: 2, create: () => withCauses(kvSearch(1)) },
   kv3: { share: 4, create: () => withCauses(kvSearch(3)) },
-  shards: { share: 2, create: () => withCauses(shardSearch()) },
-  // Mutations would spend most of the time on the two workloads that count the most situations.
-  layers: { share: 6, isUnguided: true, create: () => withCauses(layerSearch()) },
-  actors: { share: 5, create: () => withCauses(actorSearch()) },
-  clients: { share: 4, create: () => playClients },
+  shards: {
+    share: 3,
+    create: createShardSearch,
+    workloads: { schedules: createShardSearch, ...workloadsOf(chooseShardPrograms) },
+  },
+  layers: {
+    share: 6,
+    // Mutations would spend most of the time on the two workloads that count the most situations.
+    isUnguided: true,
+    create: () => withCauses(layerSearch()),
+    workloads: Object.fromEntries(
+      workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
+    ),
+  },
+  actors: {
+    share: 6,
+    create: createActorSearch,
+    workloads: { schedules: createActorSearch, ...workloadsOf(chooseActorPrograms) },
+  },
+  clients: {
+    share: 8,
+    create: () => playClients,
+    workloads: Object.fromEntries(
+      clientScenarios.map((scenario) => [
+        scenario.name.replace(/Scenario$/u, ''),
+        () => (seed: number) => playClients(seed, scenario),
+      ]),
+    ),
+  },
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
 };
+
+/** A workload with its part of the time. Its name is `search/workload`, or that of its search. */
+export interface Workload extends Omit<ListedSearch, 'workloads'> {
+  readonly name: string;
+  readonly search: string;
+}
+
+export const allWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
+  ([search, { workloads, ...listed }]) =>
+    workloads === undefined
+      ? [{ ...listed, name: search, search }]
+      : Object.entries(workloads).map(([name, create], _, { length }) => ({
+          ...listed,
+          name: `${search}/${name}`,
+          search,
+          share: listed.share / length,
+          create,
+        })),
+);
+
+/** Returns the workloads that these names of searches or workloads select, for `--only`. */
+export function selectWorkloads(names: readonly string[]): readonly Workload[] {
+  const selected = names.flatMap((wanted) => {
+    const found = allWorkloads.filter(({ name, search }) => name === wanted || search === wanted);
+    if (found.length === 0) throw new RangeError(`--only: there is no search ${wanted}`);
+    return found;
+  });
+  return [...new Set(selected)];
+}

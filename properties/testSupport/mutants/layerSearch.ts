@@ -25,7 +25,7 @@ import { clientRun, moveRun, transactionRun } from './shortRuns/shardRuns.js';
 import { allReads, playTransactions } from './transactionSearch/runTransactionSchedule.js';
 import { shardedLists } from './transactionSearch/shardedLists.js';
 
-const workloadNames = [
+export const workloadNames = [
   'moves',
   'transactions',
   'client',
