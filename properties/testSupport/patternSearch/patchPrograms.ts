@@ -34,15 +34,21 @@ export function patchScenario(dice: Dice): ClientScenario {
   async function stream(world: World): Promise<void> {
     const { connection, cluster, sleep, below, faults, fail } = world;
     const logic = machines.actor(connection, 'chat', 'k');
-    const states = new Set([JSON.stringify(start)]);
-    let [context, seen, wholeCount, lifeCount] = [start, '', 0, 1];
+    /** For each state, how often the instance had been forgotten before it. */
+    const lives = new Map([[JSON.stringify(start), 0]]);
+    let [context, seen, wholeCount, life] = [start, '', 0, 0];
+    /** The life that the watcher had reached when the faults ended. It may lag by seconds. */
+    let firstLife: number | undefined;
     await logic.start();
     const send = async (query: never, options: object): Promise<InstanceChanges> => {
       const startMs = cluster.clock.monotonicMs();
+      const seenLife = lives.get(seen) ?? 0;
       await sleep(below(200));
       const response = (await connection.watch(query, options)) as InstanceChanges;
+      if (faults.explain(startMs)) return response;
+      firstLife ??= seenLife;
       for (const sent of 'changes' in response ? response.changes : [response])
-        if (JSON.stringify(sent).length > 1_000 && !faults.explain(startMs)) wholeCount++;
+        if (JSON.stringify(sent).length > 1_000) wholeCount++;
       return response;
     };
     const watch = (query: never, options: object = {}) =>
@@ -50,9 +56,9 @@ export function patchScenario(dice: Dice): ClientScenario {
     const query = { machine: 'chat', key: 'k' };
     const stop = subscribeToInstance({ ...connection, watch }, query, cluster.clock, {
       onUpdate({ state }) {
-        seen = JSON.stringify(state?.context);
-        if (state && !states.has(seen))
-          fail(new Violated(law, `a watcher sees ${seen.slice(-80)}`));
+        if (!state) return;
+        seen = JSON.stringify(state.context);
+        if (!lives.has(seen)) fail(new Violated(law, `a watcher sees ${seen.slice(-80)}`));
       },
       onStopped: () => {},
     });
@@ -62,15 +68,17 @@ export function patchScenario(dice: Dice): ClientScenario {
       if (below(20) === 0) {
         await logic.forget();
         context = start;
-        if (!faults.explain(cluster.clock.monotonicMs() + 500, Infinity)) lifeCount++;
+        life++;
       }
-      const text = world.dice.pick(['a', '"\\', '語', '\ud83d', '\ude00', 'é€ 😀']);
+      const token = world.dice.pick(['a', '"\\', '語', '\ud83d', '\ude00', 'é€ 😀']);
+      const text = context === start ? `${life}${token}` : token;
       context = { ...context, count: context.count + 1, text: context.text + text };
-      states.add(JSON.stringify(context));
+      lives.set(JSON.stringify(context), life);
       await logic.execute({ type: 'token', text });
     }
     await until(world, () => seen === JSON.stringify(context), 'the watcher has the last state');
     stop();
+    const lifeCount = 1 + life - (firstLife ?? life);
     check(wholeCount <= lifeCount, 'whole states and lives:', wholeCount, lifeCount);
   }
 
