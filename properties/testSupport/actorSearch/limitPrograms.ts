@@ -215,6 +215,12 @@ async function fillGroup(world: World): Promise<void> {
   await expect('applied', 'c', arm, 'x');
   await expect('applied', 'd', use, 'x');
   checkEqual('the steps', [(await contextOf('c')).count, (await contextOf('d')).count], [2, 1]);
+  // The leader evaluates these calls together, so its view must count the instances too.
+  for (const key of ['c', 'd']) await logicOf(key).forget();
+  await Promise.all([
+    ...['b', 'b', 'e', 'e', 'f'].map((key) => expect('applied', key, use)),
+    expect(postponed, 'g', use),
+  ]);
 }
 
 async function fillMemory(world: World, memory: { leastFreeBytes: number }): Promise<void> {
