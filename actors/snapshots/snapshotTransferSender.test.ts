@@ -91,6 +91,16 @@ describe('sending a snapshot', () => {
     expect(sent.slice(1)).toEqual([['S2', 400, bytes7.slice(400, 800), false]]);
   });
 
+  it('starts again for a follower that has lost its chunks', () => {
+    const { clock, sent, failures, requestChunk } = startSending();
+    const offsets = [0, 400, 0, 400, 800];
+    for (const offset of offsets) {
+      requestChunk('S2', base7, offset);
+      clock.settle();
+    }
+    expect([sent.map(([, offset]) => offset), failures]).toEqual([offsets, []]);
+  });
+
   it('serves each follower independently', () => {
     const { clock, store, sent, requestChunk, sender } = startSending();
     requestChunk('S2', base7, 0);

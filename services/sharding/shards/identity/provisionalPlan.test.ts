@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type ShardConfiguration, unplanned } from '../shardConfiguration.js';
-import { newestValidPlan, shouldAdopt } from './provisionalPlan.js';
+import { hasProvisionalPlan, newestValidPlan, shouldAdopt } from './provisionalPlan.js';
 import { reconcileOwners } from './reconcileOwners.js';
 
 const older: ShardConfiguration = { number: 1, groups: { a: [], b: [] }, ranges: [], planner: 'a' };
@@ -13,6 +13,11 @@ it.each([
   [{ emptied: { b: 1 } }, false],
 ])('a recovered plan that explains a missing group with %j is a fork: %s', (fields, isFork) => {
   expect(shouldAdopt('a', { plan: { ...newer, ...fields }, recovery }, older)).toBe(isFork);
+});
+
+it('after a recovery, a plan is provisional only in a group that has written it', () => {
+  const holder = { plan: { ...older, passedOnBy: 'b' }, recovery };
+  expect(['a', 'b', 'c'].filter((name) => hasProvisionalPlan(name, holder))).toEqual(['a', 'b']);
 });
 
 it('a recovered planner keeps its plan if a peer has none', () => {
