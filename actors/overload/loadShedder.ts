@@ -7,9 +7,9 @@
  * of three seconds, and the expected wait (Little's law) exceeds a call's timeout. Such a call then
  * waits only briefly, until the queue has kept up for about a second.
  *
- * A second in which nothing is served may be an outage, after which the queue drains quickly, so the
- * count of seconds restarts. That happens only once until the queue keeps up: long steps and lost
- * responses cause such seconds again and again, and must not hide the overload.
+ * A second in which nothing is served may be an outage, after which the queue drains quickly, so
+ * the count of seconds restarts. That happens only once until the queue keeps up: long steps and
+ * lost responses cause such seconds again and again, and must not hide the overload.
  */
 
 const periodMs = 1_000;

@@ -1,4 +1,4 @@
-/** One of the workloads of `npm run search`: plays its runs, counts them, and saves its failures. */
+/** One workload of `npm run search`: plays its runs, counts them, and saves its failures. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { violationLines } from '../../cli/simulator/simulationReport.js';
