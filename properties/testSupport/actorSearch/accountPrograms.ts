@@ -223,6 +223,8 @@ class AccountTest {
   async play(round: Round): Promise<void> {
     const [{ dice, servers, cluster }, model] = [this.#world, this.#model];
     const targets = dice.subset(keys.length, keys.length, keys);
+    const lastStepOf = (key: string) => model.accounts.get(key)?.history.at(-1);
+    const lastSteps = keys.map(lastStepOf);
     await Promise.all(
       round.operations.map((it, n) => this.#perform(it, round.target ?? targets[n]!, round)),
     );
@@ -242,6 +244,8 @@ class AccountTest {
       model.select({}).map((account) => [account.key, viewOf(account)]),
       lawsByOperation[round.operations[0]!],
     );
+    const changed = keys.filter((key, n) => lastStepOf(key) !== lastSteps[n]);
+    await Promise.all(changed.map((key) => this.#checkHistory(key)));
     await this.#query(round, round.target ?? targets[0]!);
   }
 
