@@ -26,6 +26,7 @@ import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch
 import { busyFailovers } from '../causes/busyFailover.js';
 import { withCalmRuns } from '../causes/calmRuns.js';
 import { checkCauses } from '../causes/causeLaws.js';
+import { componentWorkloads } from '../componentSearch/allComponents.js';
 import { playDeploys } from '../deploySearch/deploySearch.js';
 import { playHandOvers } from '../deploySearch/handOvers.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
@@ -41,6 +42,7 @@ import { deposedLeaders } from '../raftSearch/deposedLeaders.js';
 import { withRareSettings } from '../raftSearch/rareSettings.js';
 import { savedEntries } from '../raftSearch/savedEntries.js';
 import { playSessions } from '../raftSearch/sessionSearch.js';
+import { Dice } from '../runs/dice.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
 import { playApplyLag } from '../serverSearch/applyLagSearch.js';
@@ -271,9 +273,13 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
     // Mutations would spend most of the time on the two workloads that count the most situations.
     isUnguided: true,
     create: () => withCauses(layerSearch()),
-    workloads: Object.fromEntries(
-      workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
-    ),
+    workloads: Object.fromEntries([
+      ...workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
+      ...Object.entries(componentWorkloads).map(([name, play]) => [
+        name,
+        (): SeedSearch => async (seed) => void (await play(new Dice(seed))),
+      ]),
+    ]),
   },
   actors: {
     share: 6,

@@ -1,0 +1,4 @@
+/** The workloads for the components that store and step instances. */
+import type { ComponentWorkloads } from '../componentWorkload.js';
+
+export const instanceWorkloads: ComponentWorkloads = {};
