@@ -1,7 +1,7 @@
 /**
  * Benchmarks replicated actors beside XState on PostgreSQL and Restate, with three durable replicas
- * each. For each load, all systems get the same warm-up, and then take turns in rounds. A figure is
- * the median of the rounds. The size argument is a round's length in ms.
+ * each. For each load, all systems get the same warm-up, and then take short turns, which add up to
+ * rounds. A figure is the median of the rounds. The size argument is a round's length in ms.
  */
 import { median } from '../percentile.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
@@ -10,7 +10,7 @@ import { ClientProcess } from './clientProcess.js';
 import type { Operation, Round } from './loads.js';
 import { hasPostgres } from './systems/postgres.js';
 import { hasRestate } from './systems/restate.js';
-import { rivalsFolder, thisCheckout } from './systems/system.js';
+import { range, rivalsFolder, thisCheckout } from './systems/system.js';
 import { printTargets } from './targets.js';
 
 export type SystemName = 'raftchart' | 'baseline' | 'no history' | 'PostgreSQL' | 'Restate';
@@ -35,6 +35,8 @@ const loads = {
 } as const satisfies Record<string, Load>;
 type LoadName = keyof typeof loads;
 
+/** A machine's speed drifts within a minute, so only short turns expose all systems to it alike. */
+const turnMsMax = 2_500;
 const timerCount = 10_000;
 const columns: Readonly<Record<keyof Round, string>> = {
   perSecond: 'a second',
@@ -69,8 +71,10 @@ async function availableSystems(print: Print): Promise<Map<SystemName, SystemOpt
 
 async function compare(print: Print, clients: Clients, roundMs: number): Promise<boolean> {
   const results = new Map<string, Map<SystemName, Round[]>>();
-  for (const [name, load] of Object.entries(loads))
-    results.set(name, await measure(clients, load, roundMs));
+  for (const [name, load] of Object.entries(loads)) {
+    // The servers' cost of workflows under load peaks about every 20 s.
+    results.set(name, await measure(clients, load, name === 'workflows' ? 2 * roundMs : roundMs));
+  }
   for (const client of clients.values()) await client.call('verify');
   const figureOf = (load: string, system: SystemName, field: keyof Round): number =>
     median(
@@ -118,12 +122,27 @@ export async function measure(
   const runFor = (name: SystemName, ms: number) =>
     clients.get(name)!.call('round', operation, inFlight, ms);
   for (const name of names) await runFor(name, 1_000 * warmUpSeconds);
-  const rounds = new Map(names.map((name) => [name, [] as Round[]]));
-  for (let round = 0; round < roundCount; round++) {
-    for (const name of round % 2 === 0 ? names : names.toReversed())
-      rounds.get(name)!.push(await runFor(name, roundMs));
+  const turnsPerRound = Math.ceil(roundMs / turnMsMax);
+  const turns = new Map(names.map((name) => [name, range(roundCount).map((): Round[] => [])]));
+  for (const turn of range(roundCount * turnsPerRound)) {
+    for (const name of turn % 2 === 0 ? names : names.toReversed())
+      turns.get(name)![turn % roundCount]!.push(await runFor(name, roundMs / turnsPerRound));
   }
-  return rounds;
+  return new Map(names.map((name) => [name, turns.get(name)!.map(combineTurns)]));
+}
+
+/** Returns the figures of a round from those of its turns, which are equally long. */
+function combineTurns(turns: readonly Round[]): Round {
+  const mean = (figureOf: (turn: Round) => number): number =>
+    turns.reduce((sum, turn) => sum + figureOf(turn), 0) / turns.length;
+  const perSecond = mean((turn) => turn.perSecond);
+  return {
+    perSecond,
+    medianMs: median(turns.map((turn) => turn.medianMs)),
+    serverMicros: mean((turn) => turn.serverMicros * turn.perSecond) / perSecond,
+    totalMicros: mean((turn) => turn.totalMicros * turn.perSecond) / perSecond,
+    otherCores: mean((turn) => turn.otherCores),
+  };
 }
 
 /** Returns the larger distance of the two quartiles from the median, in per cent. */
