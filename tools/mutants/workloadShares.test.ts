@@ -9,3 +9,11 @@ it('divides the time among the searches first, and then among their workloads', 
     'clients/lease': 4 / 14,
   });
 });
+
+it('components get a quarter of the time, unless nothing else executes the branch', () => {
+  const component = ['layers/components/a', 1e9] as const;
+  expect([...workloadShares(new Map([component, ['layers/moves', 1]])).values()]).toEqual([
+    0.25, 0.75,
+  ]);
+  expect([...workloadShares(new Map([component])).values()]).toEqual([1]);
+});

@@ -9,3 +9,6 @@ import type { Dice } from '../runs/dice.js';
 export type ComponentWorkload = (dice: Dice) => void | Promise<void>;
 
 export type ComponentWorkloads = Readonly<Record<string, ComponentWorkload>>;
+
+/** The name of these workloads as a whole, which precedes the name of each. */
+export const componentsName = 'layers/components';

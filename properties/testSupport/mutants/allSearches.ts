@@ -27,6 +27,7 @@ import { busyFailovers } from '../causes/busyFailover.js';
 import { withCalmRuns } from '../causes/calmRuns.js';
 import { checkCauses } from '../causes/causeLaws.js';
 import { componentWorkloads } from '../componentSearch/allComponents.js';
+import { componentsName } from '../componentSearch/componentWorkload.js';
 import { playDeploys } from '../deploySearch/deploySearch.js';
 import { playHandOvers } from '../deploySearch/handOvers.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
@@ -273,13 +274,9 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
     // Mutations would spend most of the time on the two workloads that count the most situations.
     isUnguided: true,
     create: () => withCauses(layerSearch()),
-    workloads: Object.fromEntries([
-      ...workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
-      ...Object.entries(componentWorkloads).map(([name, play]) => [
-        name,
-        (): SeedSearch => async (seed) => void (await play(new Dice(seed))),
-      ]),
-    ]),
+    workloads: Object.fromEntries(
+      workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
+    ),
   },
   actors: {
     share: 6,
@@ -306,7 +303,7 @@ export interface Workload extends Omit<ListedSearch, 'workloads'> {
   readonly search: string;
 }
 
-export const allWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
+const listedWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
   ([search, { workloads, ...listed }]) =>
     workloads === undefined
       ? [{ ...listed, name: search, search }]
@@ -319,10 +316,22 @@ export const allWorkloads: readonly Workload[] = Object.entries(allSearches).fla
         })),
 );
 
+/** The share of all workloads of components together. */
+const componentsShare = 10;
+
+export const allWorkloads: readonly Workload[] = listedWorkloads.concat(
+  Object.entries(componentWorkloads).map(([name, play], _, { length }) => ({
+    name: `${componentsName}/${name}`,
+    search: 'layers',
+    share: componentsShare / length,
+    create: (): SeedSearch => async (seed) => void (await play(new Dice(seed))),
+  })),
+);
+
 /** Returns the workloads that these names of searches or workloads select, for `--only`. */
 export function selectWorkloads(names: readonly string[]): readonly Workload[] {
   const selected = names.flatMap((wanted) => {
-    const found = allWorkloads.filter(({ name, search }) => name === wanted || search === wanted);
+    const found = allWorkloads.filter(({ name }) => `${name}/`.startsWith(`${wanted}/`));
     if (found.length === 0) throw new RangeError(`--only: there is no search ${wanted}`);
     return found;
   });
