@@ -161,5 +161,5 @@ export function startRouter({
   const names = (to?: string) =>
     sent.filter((s) => to === undefined || s.to === to).map(({ name }) => name);
   const harness = { router, clock, now, sent, streams, atOnce, ended, ask, follow, apply, names };
-  return { ...harness, actor, proposed, forwarded$, clients$ };
+  return { ...harness, actor, waits, proposed, forwarded$, clients$ };
 }

@@ -1,4 +1,19 @@
 /** The workloads for the components of groups, members and routing. */
 import type { ComponentWorkloads } from '../componentWorkload.js';
+import { playForwardedRequests } from './forwardedRequests.js';
+import { playHostedGroups } from './hostedGroups.js';
+import { playMemberChanges } from './memberChanges.js';
+import { playPlanCommands } from './planCommands.js';
+import { playPlanProcedure } from './planProcedure.js';
+import { playRepairCommands } from './repairCommands.js';
+import { playShardedGroup } from './shardedGroup.js';
 
-export const groupWorkloads: ComponentWorkloads = {};
+export const groupWorkloads: ComponentWorkloads = {
+  forwardedRequests: playForwardedRequests,
+  hostedGroups: playHostedGroups,
+  memberChanges: playMemberChanges,
+  planCommands: playPlanCommands,
+  planProcedure: playPlanProcedure,
+  repairCommands: playRepairCommands,
+  shardedGroup: playShardedGroup,
+};
