@@ -109,7 +109,11 @@ export class RollbackGroup {
   }
 
   get status(): ShardStatus {
-    return this.#machine.query!(codec.statusQuery) as ShardStatus;
+    return this.query(codec.statusQuery) as ShardStatus;
+  }
+
+  query(query: unknown): unknown {
+    return this.#machine.query!(query);
   }
 
   serves(shard: number): boolean {

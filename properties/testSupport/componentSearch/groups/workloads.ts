@@ -6,7 +6,9 @@ import { playMemberChanges } from './memberChanges.js';
 import { playPlanCommands } from './planCommands.js';
 import { playPlanProcedure } from './planProcedure.js';
 import { playRepairCommands } from './repairCommands.js';
+import { playShardCalls } from './shardCalls.js';
 import { playShardedGroup } from './shardedGroup.js';
+import { playShardPlans } from './shardPlans.js';
 
 export const groupWorkloads: ComponentWorkloads = {
   forwardedRequests: playForwardedRequests,
@@ -15,5 +17,7 @@ export const groupWorkloads: ComponentWorkloads = {
   planCommands: playPlanCommands,
   planProcedure: playPlanProcedure,
   repairCommands: playRepairCommands,
+  shardCalls: playShardCalls,
   shardedGroup: playShardedGroup,
+  shardPlans: playShardPlans,
 };
