@@ -139,11 +139,15 @@ class NodeDisk implements Disk {
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void {
     const write = (descriptor: number, callback: fs.NoParamCallback): void =>
       fillWithZeros(descriptor, size, hasTime, callback);
+    const onOpened: Done<DiskFile> = (error, file) => {
+      if (error === undefined) done(undefined, file);
+      else fs.unlink(this.#path(name), () => done(error, noFile));
+    };
     this.#writeNewFile(name, 'wx', write, (error) => {
-      if (error === undefined) return this.#open(name, true, done);
+      if (error === undefined) return this.#open(name, true, onOpened);
       // Do not remove a file that existed before this call.
       if (error.code === 'EEXIST') done(error, noFile);
-      else fs.unlink(this.#path(name), () => done(error, noFile));
+      else onOpened(error, noFile);
     });
   }
 
@@ -172,8 +176,11 @@ class NodeDisk implements Disk {
   remove(name: string, done: Done): void {
     this.#watch.inodes.delete(name);
     fs.unlink(this.#path(name), (error) => {
-      if (!error) this.#syncFolders([this.place], done);
-      else done(nodeDiskError(error, `remove ${name}`, this.place));
+      if (!error) return this.#syncFolders([this.place], done);
+      const failure = nodeDiskError(error, `remove ${name}`, this.place);
+      if (error.code !== 'ENOENT') return done(failure);
+      // An earlier call may have unlinked the file, and then failed to sync the folder.
+      this.#syncFolders([this.place], (syncError) => done(syncError ?? failure));
     });
   }
 

@@ -3,8 +3,13 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../properties/testSupport/eventually.js';
+import { entry, identity } from '../testSupport/walHistory.fixture.js';
 import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
+import type { Recovered, SnapshotWriter } from './logStore.js';
 import { nodeDisk } from './nodeDisk.js';
+import { segmentName } from './wal/walFormat.js';
+import { walStore } from './wal/walStore.js';
 
 /** Bytes that the fake file system accepts per write, and in total. */
 const limits = { bytesPerWrite: Number.POSITIVE_INFINITY, freeBytes: Number.POSITIVE_INFINITY };
@@ -196,4 +201,48 @@ it('a read reports an error, and invents no bytes for a file that has shrunk', a
   await expect(promisify<Uint8Array>((done) => disk.read('.', done))).rejects.toThrow(
     'cannot read',
   );
+});
+
+it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment', async (verb) => {
+  const place = fs.mkdtempSync(join(folder, verb));
+  const pathOf = (segment: number) => join(place, segmentName(segment));
+  const store = walStore({ disk: nodeDisk(place), segmentBytes: 2_048, segmentRecordsMax: 1 });
+  await promisify<Recovered>((done) => store.open(done));
+  await promisify((done) => store.found(identity, 1, [], done));
+  const { open } = fs;
+  let hasStruck = false;
+  const fake = (path: string, flags: unknown, ...rest: any[]): void => {
+    const isDue =
+      verb === 'creates' ? path === pathOf(3) && flags !== 'wx' : !fs.existsSync(pathOf(1));
+    if (hasStruck || !isDue) return Reflect.apply(open, fs, [path, flags, ...rest]);
+    hasStruck = true;
+    setImmediate(rest.at(-1), Object.assign(new Error('too many files'), { code: 'EMFILE' }));
+  };
+  Object.assign(fs, { open: fake });
+  syncBuiltinESMExports();
+  onTestFinished(async () => {
+    Object.assign(fs, { open });
+    syncBuiltinESMExports();
+    await new Promise<void>((done) => store.close(done));
+  });
+  const entries = [1, 2, 3].map((index) => entry(index, 1, Uint8Array.of(1)));
+  const failures: Error[] = [];
+  let [isDurable, hasRoom] = [false, false];
+  store.listen({
+    persisted: () => (isDurable = true),
+    failed: (error) => failures.push(error),
+    room: (isTrue) => (hasRoom = isTrue && isDurable),
+  });
+  store.append({ number: 1, currentTerm: 1, votedFor: undefined, isVote: false, entries });
+  await eventually(() => {
+    store.findRoom();
+    expect(hasRoom || failures.length > 0).toBe(true);
+  });
+  const writer = await promisify<SnapshotWriter>((done) => store.createSnapshot(entries[2]!, done));
+  await promisify((done) => writer.commit(done));
+  await eventually(() => {
+    store.compact(3);
+    expect(!fs.existsSync(pathOf(verb === 'creates' ? 1 : 2)) || failures.length > 0).toBe(true);
+  });
+  expect([hasStruck, failures]).toEqual([true, []]);
 });

@@ -55,8 +55,10 @@ export class WalCompaction {
     if (segment === undefined)
       return this.#snapshots.remove(oldSnapshot!, (error) => this.#onRemoved(error));
     this.#disk.remove(segmentName(segment.number), (error) => {
-      if (error === undefined) this.#segments.forgetOldest();
-      this.#onRemoved(error);
+      // An earlier attempt may have deleted the file, and then run out of space or descriptors.
+      const isGone = error === undefined || (error as { code?: unknown }).code === 'ENOENT';
+      if (isGone) this.#segments.forgetOldest();
+      this.#onRemoved(isGone ? undefined : error);
     });
   }
 
