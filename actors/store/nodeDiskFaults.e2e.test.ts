@@ -216,7 +216,7 @@ it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment',
       verb === 'creates' ? path === pathOf(3) && flags !== 'wx' : !fs.existsSync(pathOf(1));
     if (hasStruck || !isDue) return Reflect.apply(open, fs, [path, flags, ...rest]);
     hasStruck = true;
-    setImmediate(rest.at(-1), Object.assign(new Error('too many files'), { code: 'EMFILE' }));
+    setImmediate(() => rest.at(-1)(Object.assign(new Error('too many files'), { code: 'EMFILE' })));
   };
   Object.assign(fs, { open: fake });
   syncBuiltinESMExports();

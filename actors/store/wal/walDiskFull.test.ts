@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { SectorDisk } from '../../../sim/disks/disk.js';
 import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
+import { identity } from '../../testSupport/walHistory.fixture.js';
 import type { Recovered } from '../logStore.js';
+import { walStore } from './walStore.js';
 
 const thirdSegment = 'wal-0000000003.log';
 const diskError = (code = 'ENOSPC'): Error =>
@@ -207,4 +210,19 @@ describe('a disk that fails when a segment is created', () => {
     harness.run();
     expect(harness.events).toEqual([1, 2, 'no room', 'room', 3]);
   });
+});
+
+it('replaces a spare that a full disk could neither finish nor delete', () => {
+  // The creation succeeds. The write of the header and the removal fail.
+  const outcomes = [undefined, diskError(), diskError()];
+  const faultOf = (_kind: string, file: string) =>
+    file === secondSegment ? outcomes.shift() : undefined;
+  const disk = new SectorDisk((_kind, _file, run) => run(), 'disk', faultOf);
+  const store = walStore({ disk, segmentBytes: 2_048 });
+  const reports: unknown[] = [];
+  const report = (value: unknown) => reports.push(value);
+  store.open(() => store.found(identity, 1, [], () => {}));
+  store.listen({ persisted: report, failed: report, room: report });
+  store.findRoom();
+  expect(reports).toEqual([false, true]);
 });

@@ -64,6 +64,8 @@ export class WalSegments {
   #isSpareAwaited = false;
   /** Whether creating the spare segment failed for lack of space; see `retrySpareCreation`. */
   #isOutOfSpace = false;
+  /** The number of the latest spare whose creation has failed. */
+  #failedNumber = 0;
   #isReportRequested = false;
   #onSpareCreated: (() => void) | undefined;
 
@@ -144,14 +146,25 @@ export class WalSegments {
     const { disk, limits, encodeHeader } = this.#options;
     this.#isCreatingSpare = true;
     const number = this.#current.number + 1;
+    const create = (done: SegmentCallback): void =>
+      createSegment(disk, number, limits.segmentBytes, encodeHeader, done, this.#mayThrottle);
     const onCreated: SegmentCallback = (error, segment) => {
+      if (error !== undefined) this.#failedNumber = number;
       this.#isCreatingSpare = false;
       this.#isSpareAwaited = false;
       this.#spare = segment;
       this.#reportSpace(error);
       this.#onSpareCreated?.();
     };
-    createSegment(disk, number, limits.segmentBytes, encodeHeader, onCreated, this.#mayThrottle);
+    create((error, segment) => {
+      const exists = (error as { code?: unknown } | undefined)?.code === 'EEXIST';
+      if (!exists || number !== this.#failedNumber) return onCreated(error, segment);
+      // The failed attempt has left its file, since some file systems need space to delete.
+      disk.remove(segmentName(number), (failure) => {
+        if (failure === undefined) create(onCreated);
+        else onCreated(failure, undefined);
+      });
+    });
   }
 
   /** Starts creating the spare segment at full speed, because a batch is waiting for it. */
