@@ -1,0 +1,317 @@
+/**
+ * The applier with its sessions, slices and progress note. Logs have retries, purges, slow and
+ * failing commands, under tiny limits. A list of sessions predicts every outcome, also after a
+ * restore.
+ */
+
+import { Applier } from '../../../../actors/applying/applier.js';
+import { ApplyProgress, notedIndexOf } from '../../../../actors/applying/applyProgress.js';
+import type { BytesStateMachine } from '../../../../actors/applying/bytesStateMachine.js';
+import { fromReducer } from '../../../../actors/applying/fromReducer.js';
+import type { SessionLimits, SessionSnapshot } from '../../../../actors/applying/sessions.js';
+import { decodeSessions, encodeSessions } from '../../../../actors/applying/sessionsFormat.js';
+import { DeferredResult, finishSteps, type Steps } from '../../../../actors/applying/slicing.js';
+import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
+import type { EntryOutcome } from '../../../../actors/outcome.js';
+import { entry } from '../../../../actors/testSupport/walHistory.fixture.js';
+import { concatChunks } from '../../../../actors/wire/bytes.js';
+import { ByteFeed } from '../../../../actors/wire/incrementalParser.js';
+import { type Entry, proposal } from '../../../../machines/entry.js';
+import { Log, logStart } from '../../../../machines/log.js';
+import type { Dice } from '../../runs/dice.js';
+import { attempt, drawChunks, holds, ignore, same, sumOf, takeSteps } from './nodeSteps.js';
+
+/** A command is the position of its effect in this list, and the length of its result. */
+const effects = [
+  'plain',
+  'throws',
+  'unencodable',
+  'purges',
+  'misdirected',
+  'slow',
+  'reads',
+] as const;
+
+interface Session {
+  readonly id: number;
+  touchedMs: number;
+  floor: number;
+  results: { sequence: number; index: number; size: number; outcome: string }[];
+}
+
+class SessionModel {
+  /** Least recently used first. */
+  sessions: Session[] = [];
+  readonly #limits: SessionLimits;
+
+  constructor(limits: SessionLimits) {
+    this.#limits = limits;
+  }
+
+  /** Returns the hook of the state machine that an entry calls, and the entry's outcome. */
+  apply(next: Entry): [hook: string, outcome: string] {
+    const { kind, index, stampMs, sessionId, sequence, bytes } = next;
+    const { sessionExpiryMs, sessionsMax, requestsInFlightMax, answerBytesMax } = this.#limits;
+    const effect = effects[bytes[0]!];
+    if (kind === 'tick' || kind === 'recovery') return [kind, 'done'];
+    if (kind === 'command' && (sessionId === 0 || effect === 'misdirected')) {
+      if (effect === 'purges') this.#erase(index - 2);
+      return [effect === 'reads' ? 'read' : 'apply', effect === 'throws' ? 'threw' : 'done'];
+    }
+    this.sessions = this.sessions.filter((it) => it.touchedMs + sessionExpiryMs >= stampMs);
+    if (kind === 'openSession') {
+      this.sessions = [
+        ...this.sessions,
+        { id: index, touchedMs: stampMs, floor: 1, results: [] },
+      ].slice(-sessionsMax);
+      return ['tick', 'done'];
+    }
+    const session = this.sessions.find(({ id }) => id === sessionId);
+    this.sessions = this.sessions.filter((it) => it !== session);
+    if (kind === 'closeSession') return ['tick', 'done'];
+    if (session === undefined) return ['tick', 'expired'];
+    [session.touchedMs, session.floor] = [
+      stampMs,
+      Math.max(session.floor, next.firstUnacknowledged),
+    ];
+    session.results = session.results.filter((it) => it.sequence >= session.floor);
+    const cached = session.results.find((it) => it.sequence === sequence)?.outcome;
+    if (cached !== 'expired') this.sessions.push(session);
+    if (cached !== undefined || sequence < session.floor) return ['tick', cached ?? 'unknown'];
+    if (sequence - session.floor >= requestsInFlightMax) return ['tick', 'notDone'];
+    if (effect === 'purges') this.#erase(index - 2);
+    const outcome = `${index} ${effect === 'throws' || effect === 'unencodable'} ${bytes[1]}`;
+    session.results.push({ sequence, index, size: bytes[1]!, outcome });
+    while (
+      sumOf(
+        this.sessions.flatMap((it) => it.results),
+        (it) => it.size + 128,
+      ) > answerBytesMax
+    )
+      this.sessions.shift();
+    return ['apply', outcome];
+  }
+
+  #erase(lastIndex: number): void {
+    for (const result of this.sessions.flatMap((it) => it.results))
+      if (result.index <= lastIndex) [result.size, result.outcome] = [0, 'expired'];
+  }
+}
+
+function textOf(outcome: EntryOutcome): string {
+  if (outcome.type === 'done' && outcome.value instanceof DeferredResult)
+    finishSteps(outcome.value.steps);
+  if (outcome.type !== 'answered') return outcome.type;
+  return `${outcome.answer.index} ${outcome.answer.threw} ${outcome.answer.bytes.length}`;
+}
+
+export function playApplier(dice: Dice): void {
+  const limits = {
+    sessionsMax: dice.between(1, 3),
+    sessionExpiryMs: dice.pick([3, 30]),
+    answerBytesMax: 64 * dice.between(4, 16),
+    requestsInFlightMax: dice.between(1, 3),
+  };
+  const [model, hooks] = [new SessionModel(limits), [] as string[]];
+  const views: [readonly SessionSnapshot[], Uint8Array][] = [];
+  const [entriesPerTurnMax, replayedCount] = [dice.pick([1, 2, 99]), dice.between(0, 9)];
+  let [log, applied, restored, nowMs, stampMs, stepsLeft] = [Log.empty(), 0, 0, 0, 0, 0];
+  let [isGateOpen, replayEnds, isPredicted] = [true, 0, false];
+  let prepared = 0;
+  function* prepare(): Steps<void> {
+    prepared = applied + 1;
+    for (stepsLeft = dice.between(0, 12); stepsLeft > 0; stepsLeft--, nowMs++) yield;
+    if (dice.oneIn(4)) throw new Error('the preparation fails');
+  }
+  function* read(): Steps<number> {
+    yield;
+    return hooks.push('read');
+  }
+  const failIf = (effect: string, command: Uint8Array): Uint8Array => {
+    if (effects[command[0]!] === effect) throw new Error('x'.repeat(command[1]!));
+    return command;
+  };
+  const stateMachine: BytesStateMachine = {
+    apply(command, { index, purge }) {
+      if (command.length === 0) throw new CannotApply('RAFT_VERSION', 'an unknown command');
+      hooks.push(effects[command[0]!] !== 'slow' || prepared === index ? 'apply' : 'unprepared');
+      nowMs += 2;
+      if (effects[command[0]!] === 'purges') purge!(index, index - 2);
+      return failIf('throws', command);
+    },
+    tick: () => hooks.push('tick'),
+    recovered: () => hooks.push('recovery'),
+    isMisdirected: ([code]) => effects[code!] === 'misdirected',
+    replay: () => () => replayEnds++,
+    workSteps: () => nowMs,
+    slicing: {
+      prepare: (command) => (command && effects[command[0]!] === 'slow' ? prepare() : undefined),
+      read: ([code]) => (effects[code!] === 'reads' ? read() : undefined),
+    },
+    snapshot: () => [],
+    restore: ignore,
+  };
+  const applier: Applier = new Applier({
+    stateMachine,
+    sessionLimits: limits,
+    entriesPerTurnMax,
+    monotonicMs: () => nowMs,
+    encodeValue: (value) => new Uint8Array(failIf('unencodable', value as Uint8Array)[1]!),
+    gate(index) {
+      isPredicted = applier.commandOf(log.entryAt(index)!) !== undefined;
+      return isGateOpen;
+    },
+    onApplied(next, outcome) {
+      const actual = [next.index, isGateOpen, stepsLeft];
+      same('entries are applied in order, when ready', actual, [++applied, true, 0]);
+      const [text, [hook, expected]] = [textOf(outcome), model.apply(next)];
+      same('a command is applied exactly once', [hooks.splice(0), text], [[hook], expected]);
+      if (effects[next.bytes[0]!] !== 'misdirected')
+        same('the look ahead is right', isPredicted, hook === 'apply' || hook === 'read');
+      same('a replay ends at the first new entry', replayEnds, Number(applied > replayedCount));
+    },
+  });
+  applier.beginReplay({ index: replayedCount, term: 1, stampMs: 0 });
+  const encode = (view: readonly SessionSnapshot[]) => concatChunks([...encodeSessions(view)]);
+  const verify = (): void => {
+    const [startMs, first] = [nowMs, applied];
+    isGateOpen = !dice.oneIn(9);
+    const hasMore = applier.apply(log, log.lastIndex);
+    if (isGateOpen) same('unfinished work is reported', hasMore, applied < log.lastIndex);
+    holds('a slice is short', nowMs - startMs <= 7 && applied - first <= entriesPerTurnMax);
+    if (applied > first) same('work is counted', applier.workSteps, nowMs);
+    const actual = [applier.sessions, applier.appliedSinceSnapshot.entries, applier.isInLongEntry];
+    same('the counts', actual, [model.sessions.length, applied - restored, stepsLeft > 0]);
+  };
+  const append = (): void => {
+    const { id = 0, floor = 1 } =
+      dice.pick([undefined, ...model.sessions, ...model.sessions]) ?? {};
+    const kind = dice.oneIn(id === 0 ? 2 : 9)
+      ? dice.pick(['openSession', 'openSession', 'closeSession', 'tick', 'recovery'])
+      : 'command';
+    const bytes = Uint8Array.of(dice.between(0, 6), dice.pick([64, 128]));
+    stampMs += dice.between(0, 1);
+    log = log.append([
+      {
+        kind,
+        bytes,
+        index: log.lastIndex + 1,
+        term: 1,
+        stampMs,
+        sessionId: id,
+        sequence: floor + dice.between(-1, 2),
+        firstUnacknowledged: floor + dice.pick([-1, 0, 0, 0, 0, 0, 0, 1, 3]),
+      },
+    ]);
+  };
+  takeSteps(dice, 50, verify, {
+    append,
+    appendMany: () => dice.list(0, 4, append),
+    freeze(content = applier.freeze()) {
+      if (!dice.oneIn(4)) return;
+      views.push([content.sessions, encode(content.sessions)]);
+      if (dice.oneIn(2)) return;
+      const feed = new ByteFeed(decodeSessions(limits));
+      for (const chunk of drawChunks(dice, views.at(-1)![1])) feed.push(chunk);
+      applier.adoptSnapshot({ ...content, sessions: feed.result! });
+      [restored, stepsLeft] = [applied, 0];
+      const actual = [applier.isInLongEntry, applier.appliedSinceSnapshot.bytes];
+      same('a restore starts afresh', actual, [false, 0]);
+    },
+  });
+  for (const [view, bytes] of views) same('a frozen view never changes', encode(view), bytes);
+  for (let slices = 0; applied < log.lastIndex; verify())
+    holds('the log is applied', slices++ < 9_999);
+  log = log.append([{ ...proposal('command'), index: applied + 1, term: 1, stampMs }]);
+  const isStopped = dice.oneIn(2);
+  if (isStopped) applier.stop();
+  isGateOpen = true;
+  same(
+    'an unknown command stops a running server',
+    attempt(() => applier.apply(log, applied + 1)),
+    !isStopped && 'RAFT_VERSION',
+  );
+}
+
+/** Processes stop or die in turn. After two deaths in a row, the note names the fatal entry. */
+export function playProgressNote(dice: Dice): void {
+  const entries = dice.list(6, 6, (n) => entry(n + 1, 1, Uint8Array.of(n + 1)));
+  const reports: string[] = [];
+  let line: string | undefined;
+  let [blamed, nowMs] = [0, 0];
+  const note = {
+    read: () => line,
+    write: (text: string) => (line = text),
+    remove: () => (line = undefined),
+    report: (text: string) => reports.push(text),
+  };
+  for (let starts = 0, hasDied = false; starts < 8; starts++) {
+    const recovered = { base: logStart, entries: entries.slice(0, dice.between(0, 6)) };
+    const progress = new ApplyProgress({
+      note,
+      recovered,
+      describe: ([n]) => `key${n}`,
+      monotonicMs: () => nowMs,
+    });
+    const actual = reports.splice(0).map((it) => Number(/entry (\d)/u.exec(it)?.[1]));
+    same('the fatal entry is reported', actual, blamed > 0 ? [blamed] : []);
+    same('a server records after a death', progress.isRecording, hasDied);
+    const [earlier, last] = [blamed, dice.between(1, 6)];
+    for (const next of hasDied ? entries.slice(0, last) : []) {
+      progress.onEntry(next);
+      blamed = Math.max(earlier, next.index);
+      if (next.index >= earlier)
+        same(
+          'an unstored entry is described',
+          line!.endsWith(`key${next.index}`),
+          next.index > recovered.entries.length,
+        );
+      if (!dice.oneIn(3)) continue;
+      progress.onPause(true);
+      if (next.index > earlier) blamed = 0;
+    }
+    if (hasDied && blamed === last && dice.oneIn(3)) {
+      const ms = dice.pick([5_000, 5_001]);
+      [nowMs, blamed] = [nowMs + ms, 0];
+      progress.onPause(false);
+      const expected = ms === 5_000 || last <= recovered.entries.length;
+      same('recording ends after catching up', progress.isRecording, expected);
+    }
+    same('the note names the running entry', notedIndexOf(line) ?? 0, blamed);
+    if ((hasDied = !dice.oneIn(4))) continue;
+    progress.stop();
+    progress.onPause(false);
+    holds('a stopped server records nothing', !progress.isRecording);
+    blamed = 0;
+  }
+}
+
+/** Each server gets its own copy of a reducer's initial state, with the same shape. */
+export function playReducer(dice: Dice): void {
+  const parts: unknown[] = [1, null, 'text'];
+  for (let count = 0; count < 6; count++) {
+    const [a, b] = [dice.pick(parts), dice.pick(parts)];
+    parts.push(
+      dice.pick([
+        [a, b],
+        { a, ['__proto__']: b },
+        new Map([[a, b]]),
+        new Set([a]),
+        Object.create(null),
+        /x/u,
+      ]),
+    );
+  }
+  const create = fromReducer({
+    initial: [parts, parts] as unknown[][],
+    apply: (_, n: number) => ({ state: [[n]], result: n }),
+  });
+  const [first, second] = [create('a'), create('b')];
+  const [copy, alias] = first.query!();
+  same('a copy has the same shape', [copy, copy === alias], [parts, true]);
+  for (const [n, part] of parts.entries())
+    same('servers share no data', copy![n] === part, n < 3 || part instanceof RegExp);
+  const result = first.apply(dice.between(0, 9), {} as AppliedEntry);
+  second.restore(drawChunks(dice, concatChunks([...first.snapshot()])));
+  same('a snapshot holds the state', second.query!(), [[result]]);
+}
