@@ -1,0 +1,166 @@
+/**
+ * The containers of a store, at sizes at which they split, compact and evict: text segments, sorted
+ * addresses, the counts by state, the queue of recent states, and histories. Each must match a map.
+ */
+
+import { decoder } from '../../../../actors/wire/utf8.js';
+import { Histories } from '../../../../services/replicated/state/histories.js';
+import { SortedAddresses } from '../../../../services/replicated/state/instanceIndex.js';
+import { pageIndexOf } from '../../../../services/replicated/state/shardMapping.js';
+import {
+  readText,
+  type StoredText,
+  TextSegments,
+  utf8Of,
+} from '../../../../services/replicated/state/textSegments.js';
+import {
+  emptyStore,
+  put,
+  stateJson,
+} from '../../../../services/replicated/testSupport/stores.fixture.js';
+import { check, checkEqual } from '../../actorSearch/clientWorld.js';
+import { Dice } from '../../runs/dice.js';
+import { around, interleave, sumOf, times } from './draws.js';
+
+function playSegments(dice: Dice): void {
+  const [segments, texts, live] = [
+    new TextSegments(),
+    new Map<StoredText, string>(),
+    [] as StoredText[],
+  ];
+  const isLarge = dice.oneIn(8);
+  const add = (): void => {
+    const length = isLarge ? around(dice, 65_536) : dice.pick([1_024, dice.between(5, 1_024)]);
+    const text = `${dice.pick(['', '', '', '', '"', '€', '\ud800'])}${texts.size}`.padEnd(
+      length,
+      'x',
+    );
+    live.push(segments.add(text));
+    texts.set(live.at(-1)!, text);
+  };
+  const release = (): void => {
+    for (const it of live.splice(dice.between(0, live.length), 1))
+      segments.release(it, dice.oneIn(2));
+  };
+  const verify = (): void => {
+    checkEqual(
+      'the live bytes',
+      segments.liveBytes,
+      sumOf(live, (it) => it.byteLength),
+    );
+    check(
+      segments.gapBytes >= 0 &&
+        segments.gapBytes <= segments.liveBytes / 8 + (isLarge ? 2 ** 21 : 2 ** 15),
+      'gaps are not reclaimed',
+    );
+  };
+  times(40, add);
+  interleave(dice, 200, [add, release], verify);
+  for (const [stored, text] of texts) {
+    const bytes = utf8Of(stored);
+    check(
+      readText(stored) === text && (!bytes || decoder.decode(bytes) === text),
+      'a stored text has changed',
+    );
+  }
+}
+
+function playAddresses(dice: Dice): void {
+  const [sorted, model] = [new SortedAddresses(), new Set<string>()];
+  for (let round = 0; round < 6; round++) {
+    const [first, isAdding] = [dice.between(1_000, 1_700), round === 0 || dice.oneIn(2)];
+    for (const address of dice.list(300, 900, (n) => `${first + n}`)) {
+      if (isAdding && !model.has(address)) sorted.add(address);
+      if (isAdding) model.add(address);
+      else if (model.delete(address)) sorted.remove(address);
+    }
+    const from = `${dice.between(1_000, 2_000)}`;
+    if (dice.oneIn(2))
+      checkEqual(
+        'the sorted addresses',
+        [...sorted.from(from)].join(),
+        [...model]
+          .filter((it) => it >= from)
+          .sort()
+          .join(),
+      );
+  }
+}
+
+function playChurn(dice: Dice): void {
+  const [store, model] = [emptyStore(), new Map<string, string>()];
+  store.idle.lengthMax = dice.pick([0, 500]);
+  for (const step of times(dice.oneIn(8) ? 11_000 : 1_200, String)) {
+    const [address, text] = [`m/${dice.between(0, 99)}`, stateJson('x'.repeat(100), step)];
+    model.set(address, put(store, address, { text }).text);
+  }
+  for (const [address, text] of model) checkEqual('a state', store.get(address)!.text, text);
+  checkEqual(
+    'the counts by state',
+    store.index.buckets().map((it) => it.count),
+    times(model.size, () => 1),
+  );
+  checkEqual(
+    'the memory of states',
+    store.idle.bytes,
+    sumOf(model.values(), (it) => it.length),
+  );
+}
+
+/** Some share a page, in which the oldest history gives way. */
+const historyAddresses = times(9_000, (n) => `m/${n}`).filter((it) => pageIndexOf(it) < 3);
+
+function playHistories(dice: Dice): void {
+  const [histories, model] = [new Histories(), new Map<string, string[]>()];
+  let [lengthMax, frozen, expected] = [Infinity, histories.freeze(), new Map<string, string>()];
+  const length = (): number => sumOf(model.values(), (it) => 100 + it.join('').length);
+  const write = (address = dice.pick(historyAddresses)): void => {
+    const [line, countMax] = [`${dice.between(0, 200)}\n`, dice.between(2, 3)];
+    model.set(address, [...(model.get(address) ?? []), line].slice(-countMax));
+    if (dice.oneIn(4)) histories.set(address, model.get(address)!.join(''));
+    else histories.append(address, line, countMax);
+    checkEqual(
+      'whether the latest history is kept',
+      histories.get(address) !== undefined,
+      lengthMax > 0,
+    );
+    const neighbours = historyAddresses.filter(
+      (it) => pageIndexOf(it) === pageIndexOf(address) && histories.get(it),
+    );
+    check(
+      lengthMax === 0 || histories.length <= lengthMax || neighbours.length <= 1,
+      'no history gives way',
+    );
+  };
+  const limit = (): void => {
+    const before = histories.length;
+    histories.limitTo((lengthMax = dice.pick([0, before, 400, 5_000, 5_000])));
+    check(before <= lengthMax || histories.length < before, 'no history gives way');
+  };
+  const freeze = (): void => {
+    checkEqual('the frozen histories', new Map(frozen), expected);
+    [frozen, expected] = [
+      histories.freeze(),
+      new Map([...model].map(([key, it]) => [key, it.join('')])),
+    ];
+  };
+  const remove = (address = dice.pick(historyAddresses)): unknown => [
+    histories.delete(address),
+    model.delete(address),
+  ];
+  interleave(dice, 80, [...times(10, () => write), limit, freeze, remove], () => {
+    const mayDrop = length() > lengthMax;
+    for (const it of model.keys()) if (mayDrop && !histories.get(it)) model.delete(it);
+    for (const it of historyAddresses)
+      checkEqual('a history', histories.get(it), model.get(it)?.join(''));
+    checkEqual(
+      'the length of histories',
+      [histories.length, histories.lengthOfShard(0)],
+      [length(), length()],
+    );
+  });
+}
+
+export function playContainers(dice: Dice): void {
+  (dice.oneIn(20) ? playChurn : dice.pick([playSegments, playAddresses, playHistories]))(dice);
+}

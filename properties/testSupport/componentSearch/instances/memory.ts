@@ -1,0 +1,408 @@
+/**
+ * The leader's admission control. Random steps at the borders of the stages must be treated as the
+ * manual's section on memory says. Beyond the reserve, random workflows and trees of children must
+ * end in bounded memory, beside instances that never end, and with few attempts at once.
+ */
+import { createMachine } from 'xstate';
+import { type LinkWait } from '../../../../services/replicated/activities/systemCommand.js';
+import { messageType } from '../../../../services/replicated/messages/sendToInstance.js';
+import { limits } from '../../../../services/replicated/sandbox/limits.js';
+import { LinkWaits } from '../../../../services/replicated/speculation/linkWaits.js';
+import { MemoryGuard } from '../../../../services/replicated/speculation/memoryGuard.js';
+import { MemoryLoans } from '../../../../services/replicated/speculation/memoryLoans.js';
+import { SpeculativeStore } from '../../../../services/replicated/speculation/speculativeStore.js';
+import { type Instance } from '../../../../services/replicated/state/instance.js';
+import { roughBytesOf } from '../../../../services/replicated/state/instanceBytes.js';
+import { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
+import { shardOfAddress } from '../../../../services/replicated/state/shardMapping.js';
+import { headOf } from '../../../../services/replicated/state/stateText.js';
+import {
+  allShardsBut,
+  emptyStore,
+  put,
+  stateJson,
+} from '../../../../services/replicated/testSupport/stores.fixture.js';
+import { check, checkEqual } from '../../actorSearch/clientWorld.js';
+import { ManualClock } from '../../manualClock.js';
+import { Dice } from '../../runs/dice.js';
+import { around, interleave, sumOf, thrownBy, times, withLimits } from './draws.js';
+
+const limitBytes = 40_000;
+const endings = { m: { type: 'final' }, endless: {} } as const;
+const machines = new Map(
+  Object.entries(endings).map(([name, end]) => [
+    name,
+    { chart: { machine: createMachine({ initial: 'a', states: { a: {}, end } }) } },
+  ]),
+);
+
+/** A group whose instances, as they are at `fill`, take a given amount of memory. */
+class Group {
+  readonly store: InstanceStore = emptyStore();
+  readonly guard = new MemoryGuard({
+    getStore: () => this.store,
+    getMemory: () => ({
+      usedBytes: this.usedBytes,
+      leastFreeBytes: limitBytes - this.usedBytes,
+      groupCountMax: 1,
+    }),
+    onWait: () => {},
+  });
+  #otherBytes = 0;
+
+  get usedBytes(): number {
+    return this.#otherBytes + this.store.heldBytes;
+  }
+
+  fill(usedBytes: number): void {
+    this.#otherBytes = usedBytes - this.store.heldBytes;
+  }
+
+  admits(base: object, next: { text: string; emitted?: object[] }, source: object = {}): boolean {
+    const draft: any = { emitted: [], ...base, ...next, state: headOf(next.text) };
+    const [store, code] = [
+      new SpeculativeStore(this.store),
+      { release: (): any => ({ machines }) },
+    ];
+    const error = thrownBy(() =>
+      this.guard.assertFits(draft, base as Instance, {
+        store,
+        code,
+        isFromClient: false,
+        ...source,
+      }),
+    );
+    if (error && Reflect.get(error, 'reason') !== 'overloaded') throw error;
+    return error === undefined;
+  }
+}
+
+/** Nothing is lent here, so a step that needs a loan waits. */
+function checkStage(dice: Dice): void {
+  const group = new Group();
+  const { store, guard } = group;
+  const [address, cause] = [
+    dice.pick(['m/k', 'endless/k']),
+    dice.pick(['client', 'client', 'message', 'outcome', 'timer', 'activity', 'progress']),
+  ];
+  const [growth, target] = [dice.pick([-1, 0, 1, 512, 513]), dice.pick(['a', 'a', 'b', 'end'])];
+  const [isNew, hasBacklog, sentCount, kind] = [
+    ['client', 'message'].includes(cause) && dice.oneIn(5),
+    dice.oneIn(2),
+    dice.pick([0, 0, 1, 2]),
+    dice.pick(['event', 'start']),
+  ];
+  const activity = { id: 'a', source: 'work', number: 2, claim: { term: 1, token: 1 } };
+  const work = { timers: [{ dueMs: 0, number: 1 }], activities: [activity] };
+  const stored = isNew
+    ? { address, text: '', ...work }
+    : put(store, address, { text: stateJson('x'), ...work });
+  const taken = {
+    timer: { timers: [] },
+    activity: { activities: [] },
+    progress: { activities: [{ ...activity, claim: { token: 1, reports: 1 } }] },
+  }[cause as string];
+  store.outbox.add(
+    { from: 'm/x', to: 'm/y', event: 'x'.repeat(limitBytes / 32 - 106 + Number(hasBacklog)) },
+    0,
+  );
+  group.fill(dice.pick([1, 1.125, 1.25, 1.4]) * limitBytes + dice.between(0, 1));
+  const share = group.usedBytes / limitBytes;
+  const text = JSON.stringify({
+    status: target === 'end' ? 'done' : 'active',
+    value: target,
+    context: 'x'.repeat(1 + growth),
+  });
+  const emitted = times(sentCount, () => ({ type: messageType, event: {}, link: { kind } }));
+  const isMessage = cause === 'message' || cause === 'outcome';
+  const source = {
+    isFromClient: cause === 'client',
+    message: isMessage ? { link: { kind: cause } } : undefined,
+  };
+  const addsMessages =
+    (sentCount > 1 && kind === 'start') || (sentCount > 0 && hasBacklog && !isMessage);
+  const mayGrow = target === 'end' || (cause === 'outcome' && sentCount === 0);
+  const addsData = cause !== 'activity' && (isNew || addsMessages || growth > (mayGrow ? 512 : 0));
+  const isSignal = address === 'm/k' && growth <= 512 && !addsMessages;
+  const isNewWork = cause === 'client' && (isNew || (target === 'a' && !isSignal));
+  checkEqual(
+    `whether a step of a ${cause} is admitted at ${share}`,
+    group.admits({ ...stored, ...taken }, { text, emitted, ...work }, source),
+    !addsData || share <= (isNewWork ? 1 : 1.25),
+  );
+  checkEqual(
+    'whether an inbox takes a message',
+    !thrownBy(() => guard.assertInboxFits(address, store)),
+    share <= 1 || !hasBacklog,
+  );
+  const [reply, view] = ['x'.repeat(around(dice, 512)), new SpeculativeStore(store)];
+  checkEqual(
+    'whether ids keep two replies',
+    times(2, () => !thrownBy(() => guard.reserveReply(address, reply, view))),
+    [share <= 1.125, share < 1.125].map((it) => it || reply.length <= 512),
+  );
+  checkEqual('whether attempts take turns', guard.isBeyondReserve, share > 1.25);
+  const condition = dice.pick([undefined, { failure: work }, { pause: { inbox: [] } }]);
+  put(store, 'm/parent', condition);
+  const child = put(store, 'm/child', {
+    text: stateJson(reply),
+    parent: { address: 'm/parent', id: '' },
+  });
+  const output = JSON.stringify({ status: 'done', value: 'end', output: reply.slice(2) });
+  group.fill(Math.round(share * limitBytes));
+  checkEqual(
+    'whether a child may end',
+    group.admits(child, { text: output }),
+    !condition || !hasBacklog || share <= 1.25 || reply.length <= 512,
+  );
+}
+
+interface Workflow {
+  readonly address: string;
+  /** The states that are left. It enters the last one only after its children have gone. */
+  readonly path: string[];
+  readonly children: readonly string[];
+}
+
+function playWorkflows(dice: Dice): void {
+  const [groups, clock] = [dice.list(1, 2, () => new Group()), new ManualClock()];
+  const groupOf = (address: string): Group => groups[shardOfAddress(address) % groups.length]!;
+  const [bytes, path, hasTrees] = [
+    dice.pick([100, 500, 3_000]),
+    dice.list(2, 4, () => dice.pick(['a', 'b'])),
+    dice.oneIn(2),
+  ];
+  const flows = times(
+    dice.between(3, 20),
+    (n): Workflow => ({
+      address: `m/${n}`,
+      path: [...path],
+      children: hasTrees && n < 4 ? [`m/${2 * n + 2}`, `m/${2 * n + 3}`] : [],
+    }),
+  );
+  const childrenOf = ({ children }: Workflow): string[] =>
+    children.filter((child) => flows.some((it) => it.address === child));
+  const textOf = (flow: Workflow, value: string, context: string): string =>
+    JSON.stringify({
+      status: 'active',
+      value,
+      context,
+      actors: flow.children.map((address) => ({ link: { address } })),
+    });
+  const idlers = dice.list(
+    0,
+    8,
+    (n): Workflow => ({ address: `endless/${n}`, path: ['a', 'a'], children: [] }),
+  );
+  for (const flow of [...flows, ...idlers])
+    put(groupOf(flow.address).store, flow.address, { text: textOf(flow, 'a', '') });
+  const share = dice.pick([1.26, 1.45, 3]);
+  for (const [n, group] of groups.entries()) {
+    group.store.setServed((shard) => shard % groups.length === n);
+    group.guard.lead(
+      clock,
+      (wait: LinkWait) => dice.oneIn(4) || groupOf(wait.to).guard.onLinkWait(wait),
+    );
+    group.fill(share * limitBytes);
+  }
+  const advance = (flow: Workflow): void => {
+    const [group, [value]] = [groupOf(flow.address), flow.path];
+    const base = group.store.get(flow.address)!;
+    if (value === undefined && flows.includes(flow)) {
+      group.store.remove(base);
+      flows.splice(flows.indexOf(flow), 1);
+      // New instances take the memory that this one had at the start.
+      return group.fill(group.usedBytes + roughBytesOf(base) - path.length * bytes);
+    }
+    if (value === undefined || (flow.path.length === 1 && childrenOf(flow).length > 0)) return;
+    const text = textOf(flow, value, JSON.parse(base.text).context + 'x'.repeat(bytes));
+    if (group.admits(base, { text }))
+      put(group.store, flow.address, { text, value: flow.path.shift() });
+    group.guard.reconcile();
+    const accountCount = new Set(path.map((to, n) => `${path[n - 1] ?? 'a'}${to}`)).size;
+    const bytesMax =
+      Math.max(1.5, share + 1 / 16) * limitBytes + (accountCount * path.length + 2) * bytes;
+    check(
+      hasTrees || group.usedBytes <= bytesMax,
+      'accepted work exceeds the reserve',
+      group.usedBytes,
+    );
+  };
+  for (let round = 0; flows.length > 0; round++) {
+    check(round < 500, 'workflows never end', flows);
+    for (const flow of [
+      ...(round < 4 ? idlers : []),
+      ...dice.subset(flows.length, flows.length, flows),
+    ])
+      if (!dice.oneIn(5)) advance(flow);
+    clock.advance(700);
+  }
+  for (const group of groups) {
+    if (dice.oneIn(2)) group.guard.reset();
+    else group.fill(0);
+  }
+  clock.advance(20_000);
+  checkEqual('the timers after a shortage', clock.timers, 0);
+}
+
+/** Exactly `finishersMax` attempts of an activity run, and as many report for each process. */
+function playAttempts(dice: Dice): void {
+  const [group, lane] = [new Group(), {}];
+  const { store, guard } = group;
+  const [running, reporting] = [new Set<number>(), new Set<number>()];
+  const renew = (number: number): void => {
+    const claim = { token: store.version, worker: `w${number % 2}` };
+    put(store, `m/${number}`, {
+      activities: [{ source: 'work', number, failures: store.version, claim }],
+    });
+    for (const set of [running, reporting]) set.delete(number);
+  };
+  times(8, renew);
+  group.fill(1.3 * limitBytes);
+  for (const number of times(30, () => dice.between(0, 7))) {
+    const stored = store.get(`m/${number}`)!;
+    const activity = stored.activities[0]!;
+    if (running.size < limits.finishersMax) running.add(number);
+    if ([...reporting].filter((it) => it % 2 === number % 2).length < limits.finishersMax)
+      reporting.add(number);
+    checkEqual(
+      'whether an attempt starts',
+      guard.admitAttempt(lane, stored.address, activity),
+      running.has(number),
+    );
+    const activities = [{ ...activity, claim: { ...activity.claim, reports: 1 } }];
+    checkEqual(
+      'whether progress is stored',
+      group.admits({ ...stored, activities }, { text: stateJson('more') }),
+      reporting.has(number),
+    );
+    for (const it of running)
+      check([...guard.preferred(lane)].includes(`m/${it}`), 'an admitted attempt loses its turn');
+    if (dice.oneIn(3)) renew(number);
+  }
+}
+
+/** A wait reaches all descendants of a blocker in turn, is announced every 2 s, and expires. */
+function playWaits(dice: Dice): void {
+  const [store, clock, announced] = [emptyStore(), new ManualClock(), [] as LinkWait[]];
+  const chain = [...dice.list(1, 4, (n) => `m/${n}`), 'm/far'];
+  const [pausedAt, role] = [
+    dice.between(0, 6),
+    dice.pick([undefined, undefined, 'child', 'parent']),
+  ];
+  for (const [n, address] of chain.slice(1).entries())
+    put(store, chain[n]!, {
+      text: JSON.stringify({ actors: [{ link: { address } }] }),
+      ...(n === pausedAt && { pause: { inbox: [] } }),
+    });
+  store.setServed(allShardsBut('m/far'));
+  const parent = !role && dice.oneIn(3) ? 'm/far' : undefined;
+  let blockers = role ? undefined : [{ account: 'x', address: 'm/0', parent }];
+  const waits = new LinkWaits({
+    clock,
+    getStore: () => store,
+    findBlockers: () => blockers,
+    announce: (it) => announced.push(it),
+  });
+  if (role) waits.receive({ kind: 'linkWait', account: 'x', from: 'm/far', to: 'm/0', role });
+  else waits.watch();
+  const awaited = parent
+    ? [parent]
+    : chain.slice(role ? 0 : 1, role === 'parent' ? 1 : pausedAt + 1);
+  const outcome = {
+    from: 'm/far',
+    to: chain.at(-2)!,
+    event: '',
+    link: { kind: 'outcome', id: '' },
+  } as const;
+  const view = (): unknown => [
+    waits.awaitedAddresses,
+    announced.length,
+    waits.isUrgentOutcome(outcome),
+    clock.timers,
+  ];
+  const count = awaited.includes('m/far') ? 3 : 0;
+  clock.advance(5_500);
+  checkEqual('the waits', view(), [awaited, count, count > 0 && !parent, 1]);
+  blockers = undefined;
+  clock.advance(2_000);
+  checkEqual('the expired waits', view(), [[], count, false, 0]);
+}
+
+/** Loans add up to the growth and the messages of their instances, until those are gone. */
+function playLoans(dice: Dice): void {
+  const [store, loans, debts] = [emptyStore(), new MemoryLoans(), new Map<string, number>()];
+  const addresses = times(5, (n) => put(store, `m/${n}`).address);
+  store.onChange = (address) => loans.settle(address, store);
+  const owe = (address: string, bytes: number): unknown =>
+    debts.set(address, (debts.get(address) ?? 0) + bytes);
+  const grow = (address = dice.pick(addresses)): void => {
+    const [bytes, sentBytes, stored] = [
+      dice.between(1, 60),
+      dice.pick([0, 20]),
+      store.get(address)!,
+    ];
+    const [text, freeBytes] = [stored.text + ' '.repeat(bytes), dice.pick([0, 100, 300])];
+    // The outcome of an activity asks for no loan.
+    const isOutcome = debts.has(address) && dice.oneIn(4);
+    const isDue =
+      loans.isFirstFinisher(address) ||
+      loans.findBlockers(store).length === 0 ||
+      loans.netBytes + bytes + sentBytes < freeBytes / 2;
+    if (isOutcome) loans.onSent(address, sentBytes);
+    else if (
+      !loans.admitStep(
+        { work: dice.between(0, 1), address, store, freeBytes },
+        { ...stored, text },
+        sentBytes,
+      )
+    )
+      return check(!isDue, 'a loan is refused without need');
+    loans.settle(address, store);
+    checkEqual(
+      'the loans before a commit',
+      loans.netBytes,
+      sumOf(debts.values(), Number) + sentBytes + (isOutcome ? 0 : bytes),
+    );
+    check(
+      isOutcome || freeBytes > 0 || loans.isFirstFinisher(address),
+      'memory is lent that is not free',
+    );
+    put(store, address, { text });
+    owe(address, bytes + sentBytes);
+  };
+  const end = (address = dice.pick(addresses)): void => {
+    const [isFirst, { netBytes }] = [loans.isFirstFinisher(address), loans];
+    loans.onLargeOutput(address, 'm/p');
+    store.outbox.add({ from: address, to: 'm/p', event: '', link: { kind: 'outcome', id: '' } }, 0);
+    store.remove(store.get(address)!);
+    checkEqual(
+      'a loan whose output waits',
+      [loans.findBlockers(store).some((it) => it.parent), loans.netBytes],
+      [isFirst, netBytes],
+    );
+    store.outbox.drop(() => true);
+    check(
+      loans.findBlockers(store).every((it) => it.address !== address),
+      'a removed instance blocks others',
+    );
+    check(loans.netBytes <= netBytes - (debts.get(address) ?? 0), 'a loan is not repaid');
+    // A new instance takes the memory that this one had at the start.
+    put(store, address);
+    debts.delete(address);
+    loans.netBytes = sumOf(debts.values(), Number);
+  };
+  interleave(dice, 40, [grow, grow, end], () =>
+    checkEqual('the sum of the loans', loans.netBytes, sumOf(debts.values(), Number)),
+  );
+}
+
+export function playMemory(dice: Dice): void {
+  const [play, finishersMax] = [
+    dice.pick([playWorkflows, playAttempts, playWaits, playLoans]),
+    dice.between(1, 3),
+  ];
+  if (!dice.oneIn(3)) withLimits({ finishersMax }, () => play(dice));
+  else
+    withLimits({ finishersMax: 0, smallBacklogBytes: 0 }, () => times(12, () => checkStage(dice)));
+}
