@@ -38,15 +38,20 @@ export function hasFieldAnywhere(value: unknown, tag: string, depth = 0): boolea
   return false;
 }
 
-function findBuffers(value: unknown, path: string[] = [], found: Path[] = []): Path[] {
+function findBuffers(
+  value: unknown,
+  path: string[] = [],
+  found: Path[] = [],
+  isEscaped = false,
+): Path[] {
   if (typeof value !== 'object' || value === null || path.length > packedDepthMax) return found;
   const names = Object.keys(value);
   // The content of `$object` is a record whose only field looks like a tag.
-  const isTag = names.length === 1 && path.at(-1) !== '$object';
+  const isTag = names.length === 1 && !isEscaped;
   if (isTag && names[0] === '$buffer') found.push([...path]);
   for (const name of names) {
     path.push(name);
-    findBuffers((value as JsonObject)[name], path, found);
+    findBuffers((value as JsonObject)[name], path, found, isTag && name === '$object');
     path.pop();
   }
   return found;

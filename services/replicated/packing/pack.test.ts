@@ -240,3 +240,11 @@ describe('a command in the form that earlier releases read', () => {
     });
   });
 });
+
+it.each([{}, { other: 1 }])(
+  'a field with the name of the escape tag hides no Buffer, beside %j',
+  (rest) => {
+    const packed = withoutBuffers(pack({ ...rest, $object: Buffer.of(1) }, 'value'));
+    expect(unpack(packed, 'value')).toStrictEqual({ ...rest, $object: Uint8Array.of(1) });
+  },
+);

@@ -62,15 +62,7 @@ function drawValue(dice: Dice, rules: number, depth: number): [any, any] {
     ]);
     return [leaf, leaf];
   }
-  // A known limit: below feature level 5, a `Buffer` in a field named `$object` is rejected.
-  const names = dice.subset(0, 3, [
-    'a',
-    '0',
-    '$map',
-    '$buffer',
-    '$bytes',
-    rules < 5 ? 'b' : '$object',
-  ]);
+  const names = dice.subset(0, 3, ['a', '0', '$map', '$buffer', '$bytes', '$object']);
   const [parts, shape] = [names.map(() => drawValue(dice, rules, depth - 1)), dice.between(0, 4)];
   const keepsBare = rules >= 7 && !(names.length === 1 && names[0]!.startsWith('$'));
   const build = (side: number): unknown => {
