@@ -137,8 +137,11 @@ class NodeDisk implements Disk {
   }
 
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void {
-    const write = (descriptor: number, callback: fs.NoParamCallback): void =>
+    let isCreated = false;
+    const write = (descriptor: number, callback: fs.NoParamCallback): void => {
+      isCreated = true;
       fillWithZeros(descriptor, size, hasTime, callback);
+    };
     const onOpened: Done<DiskFile> = (error, file) => {
       if (error === undefined) done(undefined, file);
       else fs.unlink(this.#path(name), () => done(error, noFile));
@@ -146,8 +149,8 @@ class NodeDisk implements Disk {
     this.#writeNewFile(name, 'wx', write, (error) => {
       if (error === undefined) return this.#open(name, true, onOpened);
       // Do not remove a file that existed before this call.
-      if (error.code === 'EEXIST') done(error, noFile);
-      else onOpened(error, noFile);
+      if (isCreated) onOpened(error, noFile);
+      else done(error, noFile);
     });
   }
 

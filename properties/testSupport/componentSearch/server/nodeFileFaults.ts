@@ -237,8 +237,6 @@ function useDisk(
     },
     create(name = drawName(), size = dice.pick([2_048, 16_384, 21_000])) {
       const before = inodeOf(name);
-      // A store never creates a file twice, so that does not coincide with a fault.
-      if (before) state.odds = 0;
       const created = call<DiskFile>((done) => disk.create(name, size, done), !!before && 'EEXIST');
       if (created) checkDurable(name, new Uint8Array(size));
       else if (!state.faults.includes('unlink'))
