@@ -76,6 +76,6 @@ export class ManualClock implements Clock {
       if (nextMs > endMs) break;
       this.#nowMs = Math.max(this.#nowMs, nextMs);
     }
-    this.#nowMs = endMs;
+    this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 }

@@ -60,7 +60,6 @@ class ForwardingRun {
   #refusingStream = 0;
   #deadStream = 0;
   #lagEndMs = 0;
-  #stallEndMs = 0;
   #electionMs = 0;
 
   constructor(dice: Dice) {
@@ -258,8 +257,6 @@ class ForwardingRun {
       waits.advanceTo(entry.index);
     }
     clock.advance(ms);
-    // `advance` turns the clock back if a stall has passed its end.
-    clock.stall(Math.max(0, this.#stallEndMs - clock.monotonicMs()));
   }
 
   #resultOf(id: number): Uint8Array {
@@ -267,7 +264,6 @@ class ForwardingRun {
     if (throws) throw new Error(`${id}`);
     if (kind !== 'query' || size !== 'large') return largeResult.subarray(0, id + 1);
     this.#server.clock.stall(5);
-    this.#stallEndMs = this.#server.clock.monotonicMs();
     return largeResult;
   }
 
