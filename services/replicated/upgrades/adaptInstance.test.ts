@@ -781,3 +781,19 @@ it.each([
   if (expected === '`id`') expect(run).toThrow(expected);
   else expect(run()).toBe(expected);
 });
+
+it('a nested state keeps its timer and its work, although another region has a namesake', () => {
+  const region = {
+    initial: 'open',
+    states: { open: { after: { 9000: {} }, invoke: { src: work } } },
+  };
+  const regions = (left: object) =>
+    chart({ both: { type: 'parallel', states: { left, right: region } } });
+  const instance = running(regions(region));
+  const numbers = () => instance.stored.activities.map(({ number }) => number);
+  const before = numbers();
+  const value = { both: { left: { outer: 'open' }, right: 'open' } };
+  deploy(instance, regions({ initial: 'outer', states: { outer: region } }), moveTo(value));
+  expect(Object.values(deadlines(instance))).toEqual([10_000, 10_000]);
+  expect(numbers()).toEqual(before);
+});

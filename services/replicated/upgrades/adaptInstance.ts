@@ -341,7 +341,7 @@ class InstanceUpgrade {
       number,
       before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
       after: { chart, state, nodes },
-      matches: matchStates(oldNodes, nodes),
+      matches: matchStates(oldNodes, nodes, this.#isLogged),
     };
     this.#adaptAfterTimers(change);
     this.#assertEventsHandled(change);
@@ -736,6 +736,7 @@ function handlesEvent(node: AnyStateNode, type: string): boolean {
 function matchStates(
   oldNodes: readonly AnyStateNode[],
   newNodes: readonly AnyStateNode[],
+  isLogged: boolean,
 ): ReadonlyMap<AnyStateNode, AnyStateNode> {
   const matches = new Map<AnyStateNode, AnyStateNode>();
   const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
@@ -743,12 +744,21 @@ function matchStates(
     old.parent !== undefined &&
     matches.get(node.parent) === old.parent;
   const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
+  /** Returns the counterpart of the nearest ancestor that has one. */
+  const anchorOf = ({ parent }: AnyStateNode): AnyStateNode | undefined =>
+    parent && (matches.get(parent) ?? anchorOf(parent));
+  const isNestedInPlace = (old: AnyStateNode, node: AnyStateNode): boolean => {
+    const neighbours = newNodes.filter((it) => anchorOf(it) === old.parent);
+    return isNew(node) && neighbours.includes(node) && !isAmbiguous(node, neighbours);
+  };
   const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
     (old, node) => old.parent === undefined && node.parent === undefined,
     (old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)),
     // Match the remaining states by name, in case they were moved or their parent was renamed.
     (old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes),
-    (old, node) => old.key === node.key && isSibling(old, node),
+    // A namesake in another region is no rival for a state that has only got new parents.
+    (old, node) =>
+      old.key === node.key && (isSibling(old, node) || (isLogged && isNestedInPlace(old, node))),
     (old, node) =>
       isSibling(old, node) &&
       (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
