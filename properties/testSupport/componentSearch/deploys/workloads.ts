@@ -1,4 +1,17 @@
 /** The workloads for the components of deploys, activities and the actors' clients. */
-import type { ComponentWorkloads } from '../componentWorkload.js';
+import { type ComponentWorkloads } from '../componentWorkload.js';
+import { playErasureRounds } from './erasureRounds.js';
+import { playRecipeOwners } from './recipeOwners.js';
+import { playRollingDeploys } from './rollingDeploys.js';
+import { playScheduledAttempts } from './scheduledAttempts.js';
+import { playSingleEdits } from './singleEdits.js';
+import { playWebRequests } from './webRequests.js';
 
-export const deployWorkloads: ComponentWorkloads = {};
+export const deployWorkloads: ComponentWorkloads = {
+  erasureRounds: playErasureRounds,
+  recipeOwners: playRecipeOwners,
+  rollingDeploys: playRollingDeploys,
+  scheduledAttempts: playScheduledAttempts,
+  singleEdits: playSingleEdits,
+  webRequests: playWebRequests,
+};
