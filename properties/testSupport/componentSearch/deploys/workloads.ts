@@ -1,6 +1,9 @@
 /** The workloads for the components of deploys, activities and the actors' clients. */
 import { type ComponentWorkloads } from '../componentWorkload.js';
+import { playBulkRepairs } from './bulkRepairs.js';
 import { playErasureRounds } from './erasureRounds.js';
+import { playPayloadChains } from './payloadChains.js';
+import { playProxyClients } from './proxyClients.js';
 import { playRecipeOwners } from './recipeOwners.js';
 import { playRollingDeploys } from './rollingDeploys.js';
 import { playScheduledAttempts } from './scheduledAttempts.js';
@@ -8,7 +11,10 @@ import { playSingleEdits } from './singleEdits.js';
 import { playWebRequests } from './webRequests.js';
 
 export const deployWorkloads: ComponentWorkloads = {
+  bulkRepairs: playBulkRepairs,
   erasureRounds: playErasureRounds,
+  payloadChains: playPayloadChains,
+  proxyClients: playProxyClients,
   recipeOwners: playRecipeOwners,
   rollingDeploys: playRollingDeploys,
   scheduledAttempts: playScheduledAttempts,
