@@ -782,18 +782,73 @@ it.each([
   else expect(run()).toBe(expected);
 });
 
-it('a nested state keeps its timer and its work, although another region has a namesake', () => {
-  const region = {
-    initial: 'open',
-    states: { open: { after: { 9000: {} }, invoke: { src: work } } },
-  };
-  const regions = (left: object) =>
-    chart({ both: { type: 'parallel', states: { left, right: region } } });
-  const instance = running(regions(region));
-  const numbers = () => instance.stored.activities.map(({ number }) => number);
-  const before = numbers();
-  const value = { both: { left: { outer: 'open' }, right: 'open' } };
-  deploy(instance, regions({ initial: 'outer', states: { outer: region } }), moveTo(value));
-  expect(Object.values(deadlines(instance))).toEqual([10_000, 10_000]);
-  expect(numbers()).toEqual(before);
+describe('states of one name', () => {
+  const busy = (ms: number) => ({
+    after: { [ms]: {} },
+    invoke: { src: activity(() => new Promise(() => {})), input: ms },
+  });
+  const [short, long] = [busy(9_000), busy(60_000)];
+  const only = (key: string, state: object) => ({ initial: key, states: { [key]: state } });
+  const regions = (states: object) => createMachine({ id: 'm', type: 'parallel', states } as never);
+  const flat = { left: only('open', long), right: only('open', short) };
+  const nested = { ...flat, left: only('outer', flat.left) };
+  const parent = (key: string) => only(key, { ...long, ...flat.right });
+  const idle = only('open', {});
+  const wrapped = (outer: object) => ({
+    left: only('wrap', only('open', { ...outer, ...only('pending', short) })),
+  });
+  const workOf = (instance: DraftedInstance) => [
+    deadlines(instance),
+    Object.fromEntries(instance.stored.activities.map(({ id, input }) => [id, input])),
+  ];
+
+  it.each([
+    ['one is nested', flat, nested],
+    ['one loses its parent', nested, flat],
+    ['the outer one is renamed', { left: parent('open') }, { left: parent('active') }],
+    [
+      'that has a further namesake',
+      { left: parent('open'), idle },
+      { left: parent('active'), idle },
+    ],
+    ['the outer one is nested, and the inner one renamed', { left: parent('open') }, wrapped(long)],
+    ['one goes, and one is nested', flat, { right: only('outer', flat.right) }],
+    ['one and the other region are renamed', flat, { left: only('waiting', long), r2: flat.right }],
+  ])('keep their own timers and work if %s', (_, before, after) => {
+    const [instance, expected] = [running(regions(before)), running(regions(after))];
+    const numbers = instance.stored.activities.map(({ number }) => number);
+    deploy(instance, regions(after), moveTo(expected.snapshot.value));
+    expect(workOf(instance)).toEqual(workOf(expected));
+    for (const { number } of instance.stored.activities) expect(numbers).toContain(number);
+  });
+
+  it.each([
+    ['left', 61_000],
+    ['right', 14_000],
+  ] as const)('keep the timer of %s, if only that region stays', (side, dueMs) => {
+    const sides = {
+      left: only('open', { after: long.after }),
+      right: only('open', { after: short.after, on: { again: { target: 'open', reenter: true } } }),
+    };
+    for (const next of [regions({ renamed: sides[side] }), chart(sides[side].states)]) {
+      const instance = running(regions(sides));
+      instance.send({ type: 'again' });
+      instance.nowMs = 6_000;
+      deploy(instance, next, moveTo(running(next).snapshot.value));
+      expect(Object.values(deadlines(instance))).toEqual([dueMs]);
+    }
+  });
+
+  it('are ambiguous if the outer one is nested and edited, and the inner one renamed', () => {
+    const [instance, next] = [
+      running(regions({ left: parent('open') })),
+      regions(wrapped(busy(70_000))),
+    ];
+    expect(() => deploy(instance, next, moveTo(running(next).snapshot.value))).toThrow('`id`');
+  });
+
+  it('are ambiguous if one region goes, and the other is renamed', () => {
+    const [instance, next] = [running(regions(flat)), regions({ r2: flat.right })];
+    expect(() => deploy(instance, next, moveTo({ r2: 'open' }))).toThrow('`id`');
+  });
 });

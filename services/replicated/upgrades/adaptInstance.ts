@@ -58,6 +58,7 @@ import {
   movedSpawnOf,
   twinsIn,
 } from './inlineLogic.js';
+import { guessedStates, matchByRules, matchStates } from './matchStates.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
@@ -499,7 +500,9 @@ class InstanceUpgrade {
       return sites.get(srcOf(old)) === next.definition.src;
     };
     const isStrict = this.#isLogged;
-    const guessed = isStrict ? guessedStates(after.nodes, matches) : new Set<AnyStateNode>();
+    const guessed = isStrict
+      ? guessedStates(before.nodes, after.nodes, matches)
+      : new Set<AnyStateNode>();
     const pairing = { srcOf, matches, guessed, isSameInline, isStrict };
     const pairs = pairInvocations(oldInvocations, newInvocations, pairing);
     const keptInvocations = new Set(pairs.values());
@@ -622,26 +625,6 @@ function isSameTwin(old: Invocation, next: Invocation): boolean {
   return countOf(old) === countOf(next);
 }
 
-/** Maps new items to old items, one rule after another. Each item is matched at most once. */
-function matchByRules<T>(
-  oldItems: readonly T[],
-  newItems: readonly T[],
-  rules: readonly ((old: T, next: T) => boolean)[],
-  matches = new Map<T, T>(),
-): ReadonlyMap<T, T> {
-  const unmatched = new Set(oldItems);
-  for (const isMatch of rules) {
-    for (const next of newItems) {
-      if (matches.has(next)) continue;
-      const old = [...unmatched].find((candidate) => isMatch(candidate, next));
-      if (old === undefined) continue;
-      matches.set(next, old);
-      unmatched.delete(old);
-    }
-  }
-  return matches;
-}
-
 function invocationsIn(nodes: readonly AnyStateNode[]): readonly Invocation[] {
   return nodes.flatMap((node) => node.invoke.map((definition) => ({ node, definition })));
 }
@@ -725,76 +708,6 @@ function alwaysExits(node: AnyStateNode, transitions: AnyStateNode['after']): bo
 function handlesEvent(node: AnyStateNode, type: string): boolean {
   if ([...transitionsByEvent(node).keys()].some((it) => matchesEvent(it, type))) return true;
   return Object.values(node.states).some((child) => handlesEvent(child, type));
-}
-
-/**
- * Maps the active states of the new chart to those of the old chart. States are matched by id, or
- * else by name. A state that the old chart lacks entirely is assumed to be renamed, and matches the
- * old state in the same position. Any other state counts as newly entered. Both lists must be in
- * the order in which the chart defines the states.
- */
-function matchStates(
-  oldNodes: readonly AnyStateNode[],
-  newNodes: readonly AnyStateNode[],
-  isLogged: boolean,
-): ReadonlyMap<AnyStateNode, AnyStateNode> {
-  const matches = new Map<AnyStateNode, AnyStateNode>();
-  const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
-    node.parent !== undefined &&
-    old.parent !== undefined &&
-    matches.get(node.parent) === old.parent;
-  const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
-  /** Returns the counterpart of the nearest ancestor that has one. */
-  const anchorOf = ({ parent }: AnyStateNode): AnyStateNode | undefined =>
-    parent && (matches.get(parent) ?? anchorOf(parent));
-  const isNestedInPlace = (old: AnyStateNode, node: AnyStateNode): boolean => {
-    const neighbours = newNodes.filter((it) => anchorOf(it) === old.parent);
-    return isNew(node) && neighbours.includes(node) && !isAmbiguous(node, neighbours);
-  };
-  const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
-    (old, node) => old.parent === undefined && node.parent === undefined,
-    (old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)),
-    // Match the remaining states by name, in case they were moved or their parent was renamed.
-    (old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes),
-    // A namesake in another region is no rival for a state that has only got new parents.
-    (old, node) =>
-      old.key === node.key && (isSibling(old, node) || (isLogged && isNestedInPlace(old, node))),
-    (old, node) =>
-      isSibling(old, node) &&
-      (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
-  ];
-  return matchByRules(oldNodes, newNodes, rules, matches);
-}
-
-/** Returns the states that only their order has matched: renamed regions, and their parts. */
-function guessedStates(
-  nodes: readonly AnyStateNode[],
-  matches: ActorChange['matches'],
-): ReadonlySet<AnyStateNode> {
-  const guessed = new Set<AnyStateNode>();
-  const hasSeveralOwn = (a: AnyStateNode, b: AnyStateNode): boolean =>
-    a.type === 'parallel' &&
-    Object.keys(a.states).filter((key) => !Object.hasOwn(b.states, key)).length > 1;
-  for (const node of nodes) {
-    const [old, { parent }] = [matches.get(node), node];
-    if (parent === undefined || old?.id === node.id) continue;
-    if (old?.key === node.key && !isAmbiguous(node, nodes)) continue;
-    const oldParent = old?.key === node.key ? undefined : matches.get(parent);
-    const hasRivals =
-      oldParent && (hasSeveralOwn(parent, oldParent) || hasSeveralOwn(oldParent, parent));
-    if (guessed.has(parent) || hasRivals) guessed.add(node);
-  }
-  return guessed;
-}
-
-function hasPath(root: AnyStateNode, path: readonly string[]): boolean {
-  let node: AnyStateNode | undefined = root;
-  for (const key of path) node = node?.states[key];
-  return node !== undefined;
-}
-
-function isAmbiguous(node: AnyStateNode, nodes: readonly AnyStateNode[]): boolean {
-  return nodes.some((other) => other !== node && other.key === node.key);
 }
 
 /** Carries over the order in which XState tries eventless transitions. New states come last. */

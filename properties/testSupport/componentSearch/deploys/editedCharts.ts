@@ -110,6 +110,10 @@ export const chartEdits = {
   nestState: (_, { path }) => path.splice(2, 0, 'nest'),
   renameParent: (_, __, chart) => rename(chart, 1, 'p'),
   renameRegion: (_, __, chart) => rename(chart, 0, 'p'),
+  renameStateAndOtherRegion: (_, { path }, chart) => {
+    path[2] = 'renamed';
+    rename(chart, 0, 'q');
+  },
   renameRegions: (_, __, chart) => rename(chart, 0, 'pq'),
 } satisfies Record<string, Edit>;
 

@@ -96,14 +96,15 @@ class Prediction {
   readonly #context: any;
 
   constructor(deploy: Deploy, stored: Instance) {
-    const [{ old, next, migrates, edit }, root] = [deploy, JSON.parse(stored.text)];
+    const [{ old, next, migrates }, root] = [deploy, JSON.parse(stored.text)];
     const { value, context, history = {} } = old.role === 'root' ? root : root.actors[0].state;
     [this.#deploy, this.#stored, this.#context] = [deploy, stored.failure ?? stored, context];
     const pingMs = this.#dueMsOf('ping.now');
     if (pingMs !== undefined) this.timers['ping.now'] = pingMs;
+    const regions = next.states.map(({ path }) => path[0]);
     this.isUnfit =
       (pingMs !== undefined && next.pingKey === 'other') ||
-      (!migrates && edit.startsWith('renameRegion'));
+      (!migrates && old.states.some((it) => !regions.includes(it.path[0])));
     for (const state of old.states) {
       const kept = counterpartOf(state, next.states);
       const isGone = kept === undefined || stateIdOf(kept) !== stateIdOf(state);
@@ -219,8 +220,9 @@ function checkAdaptation(
       options,
     );
   } catch (error) {
-    const isExpected =
-      (expected.isUnfit || expected.mayBeAmbiguous) && !(error instanceof TypeError);
+    const isExpected = expected.isUnfit
+      ? !(error instanceof TypeError)
+      : expected.mayBeAmbiguous && /`id`|ambiguous/u.test(String(error));
     check(isExpected, `${what} is refused without a reason:`, String(error), deploy);
     return false;
   }

@@ -106,6 +106,7 @@ export function compareWithCache(
       JSON.stringify(cached.seen),
       JSON.stringify(plain.seen),
     );
+    if (base === start.stored) checkEqual('the success of the first step', !!cached.draft, true);
     // The cache may have a state whose speculation was discarded.
     if (event.n % 7 !== 1) base = cached.draft ?? base;
   }
