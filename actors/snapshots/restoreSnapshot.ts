@@ -3,6 +3,7 @@ import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { SnapshotHead } from '../applying/snapshotContent.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';
+import { isOutOfSpace } from '../store/disk.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
 import { tickLimits } from '../tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
@@ -21,6 +22,8 @@ export interface RestoreOptions {
 export type RestoreCallback = (
   error: Error | undefined,
   restored: RestoredSnapshot | undefined,
+  /** Whether the snapshot could not be opened for a lack of resources, so a retry may succeed. */
+  isRetryable?: boolean,
 ) => void;
 
 export interface RestoredSnapshot {
@@ -35,7 +38,7 @@ export interface RestoredSnapshot {
  */
 export function restoreSnapshot(options: RestoreOptions, done: RestoreCallback): void {
   options.store.openSnapshot(options.base, (error, reader) => {
-    if (error !== undefined) return done(error, undefined);
+    if (error !== undefined) return done(error, undefined, isOutOfSpace(error));
     readAll(options, reader, done);
   });
 }

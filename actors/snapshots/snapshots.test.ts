@@ -290,6 +290,18 @@ describe('a follower that has received a snapshot', () => {
     expect([taken(), store.openSnapshots]).toEqual([[], 0]);
   });
 
+  it.each([false, true])('waits for a file descriptor (stopped meanwhile: %s)', (isStopped) => {
+    const { clock, store, snapshots, put, happened: calls, told: events } = startSnapshots();
+    const error = Object.assign(new Error('too many files'), { code: 'EMFILE' });
+    put(baseAt(7), [4, 5]);
+    vi.spyOn(store, 'openSnapshot').mockImplementationOnce((_, done) => done(error, undefined!));
+    snapshots.restore(baseAt(7));
+    expect(events).toEqual([{ type: 'snapshotFailed', during: 'receiving', error }]);
+    if (isStopped) snapshots.stop();
+    else clock.advance(1_000);
+    expect([calls.slice(1), clock.timers]).toEqual([isStopped ? [] : ['restored 7'], 0]);
+  });
+
   it('fails if the stored snapshot is damaged', () => {
     const { clock, store, snapshots, happened: calls } = startSnapshots();
     store.putSnapshot(baseAt(7), [Uint8Array.of(1, 2, 3)], () => clock.settle());

@@ -34,7 +34,7 @@
  *   unless it lacks the memory for both. No entries are applied and no snapshot is started during a
  *   restore.
  * - Failing to take, send or receive a snapshot is reported and retried. Failing to restore the
- *   newest stored snapshot stops the server.
+ *   newest stored snapshot stops the server, but a received one waits for a file descriptor.
  *
  * Limits: snapshots are always full, never incremental, and are not compressed. A server takes one
  * snapshot and receives one at a time. A state machine without `beginRestore` needs the whole state
@@ -53,6 +53,7 @@ import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { LogBudget } from '../applying/stateMachine.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 import { asError, RaftError } from '../raftError.js';
+import { isOutOfSpace } from '../store/disk.js';
 import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { TickLimits } from '../tickLimits.js';
@@ -108,6 +109,8 @@ export class Snapshots {
   #cancelReplacement: (() => void) | undefined;
   /** Cancels the timer, if any, that retries a snapshot that cannot wait for an entry. */
   #cancelRetry: (() => void) | undefined;
+  /** Cancels the timer, if any, for the next attempt to open a received snapshot. */
+  #cancelRestore: (() => void) | undefined;
   /** The applier's `workSteps` when the latest snapshot was started. */
   #workStepsAtStart = 0;
   /** The value of `appliedSinceSnapshot` when the snapshot in progress was started. */
@@ -294,7 +297,7 @@ export class Snapshots {
     if (this.#cancelReplacement === undefined) this.#scheduleReplacement(0);
     const text = `${unreadableSnapshotMessage(base, cause)}. A new snapshot will replace it`;
     const error = new RaftError('RAFT_STORE_DAMAGED', 'notDone', text, { cause });
-    emit({ type: 'snapshotFailed', during: 'sending', error });
+    emit({ type: 'snapshotFailed', during: 'sending', error: isOutOfSpace(cause) ? cause : error });
   }
 
   /**
@@ -405,8 +408,9 @@ export class Snapshots {
 
   #restoreNewest(base: LogBase): void {
     const { onFailed, applier, emit } = this.#options;
-    this.#loadSnapshot(base, (error, restored) => {
+    this.#loadSnapshot(base, (error, restored, isRetryable) => {
       if (this.#isStopped) return;
+      if (isRetryable === true) return this.#retryRestore(error!);
       const newestBase = this.#restoreTarget!;
       const isSuperseded = newestBase.index > base.index;
       // Ignore the error for a superseded snapshot, which the store may already have deleted.
@@ -423,6 +427,13 @@ export class Snapshots {
     });
   }
 
+  #retryRestore(error: Error): void {
+    const { clock, emit } = this.#options;
+    const retry = (): void => this.#restoreNewest(this.#restoreTarget!);
+    this.#cancelRestore = scheduleRetry(clock, 'background', retry);
+    emit({ type: 'snapshotFailed', during: 'receiving', error });
+  }
+
   #loadSnapshot(base: LogBase, done: RestoreCallback): void {
     const { store, stateMachine, clock, turnLimits } = this.#options;
     const options = {
@@ -433,9 +444,9 @@ export class Snapshots {
       defer: (run: () => void) => clock.defer(run),
       isCancelled: () => this.#isStopped,
     };
-    restoreSnapshot(options, (error, restored) => {
+    restoreSnapshot(options, (error, restored, isRetryable) => {
       const isDamaged = error instanceof SnapshotDamaged;
-      done(isDamaged ? storedSnapshotError(base, error) : error, restored);
+      done(isDamaged ? storedSnapshotError(base, error) : error, restored, isRetryable);
     });
   }
 
@@ -443,6 +454,7 @@ export class Snapshots {
     this.#isStopped = true;
     this.#cancelReplacement?.();
     this.#cancelRetry?.();
+    this.#cancelRestore?.();
     this.purge.stop();
     this.#localSnapshots.stop();
     this.#sender.stop();

@@ -203,27 +203,34 @@ it('a read reports an error, and invents no bytes for a file that has shrunk', a
   );
 });
 
+/** Until the test ends, each `open` that `shouldFail` selects gets EMFILE. */
+function exhaustDescriptors(shouldFail: (path: string, flags: unknown) => boolean): void {
+  const { open } = fs;
+  const fake = (path: string, flags: unknown, ...rest: any[]): void => {
+    if (!shouldFail(path, flags)) return Reflect.apply(open, fs, [path, flags, ...rest]);
+    setImmediate(() => rest.at(-1)(Object.assign(new Error('too many files'), { code: 'EMFILE' })));
+  };
+  Object.assign(fs, { open: fake });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    Object.assign(fs, { open });
+    syncBuiltinESMExports();
+  });
+}
+
 it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment', async (verb) => {
   const place = fs.mkdtempSync(join(folder, verb));
   const pathOf = (segment: number) => join(place, segmentName(segment));
   const store = walStore({ disk: nodeDisk(place), segmentBytes: 2_048, segmentRecordsMax: 1 });
   await promisify<Recovered>((done) => store.open(done));
   await promisify((done) => store.found(identity, 1, [], done));
-  const { open } = fs;
+  onTestFinished(() => new Promise<void>((done) => store.close(done)));
   let hasStruck = false;
-  const fake = (path: string, flags: unknown, ...rest: any[]): void => {
-    const isDue =
+  exhaustDescriptors((path, flags) => {
+    if (hasStruck) return false;
+    hasStruck =
       verb === 'creates' ? path === pathOf(3) && flags !== 'wx' : !fs.existsSync(pathOf(1));
-    if (hasStruck || !isDue) return Reflect.apply(open, fs, [path, flags, ...rest]);
-    hasStruck = true;
-    setImmediate(() => rest.at(-1)(Object.assign(new Error('too many files'), { code: 'EMFILE' })));
-  };
-  Object.assign(fs, { open: fake });
-  syncBuiltinESMExports();
-  onTestFinished(async () => {
-    Object.assign(fs, { open });
-    syncBuiltinESMExports();
-    await new Promise<void>((done) => store.close(done));
+    return hasStruck;
   });
   const entries = [1, 2, 3].map((index) => entry(index, 1, Uint8Array.of(1)));
   const failures: Error[] = [];
@@ -245,4 +252,50 @@ it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment',
     expect(!fs.existsSync(pathOf(verb === 'creates' ? 1 : 2)) || failures.length > 0).toBe(true);
   });
   expect([hasStruck, failures]).toEqual([true, []]);
+});
+
+it('a purge deletes a snapshot whose commit has failed after the rename', async () => {
+  const place = fs.mkdtempSync(join(folder, 'purge'));
+  const store = walStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
+  await promisify<Recovered>((done) => store.open(done));
+  await promisify((done) => store.found(identity, 1, [], done));
+  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  const entries = [1, 2, 3].map((index) => entry(index, 1, Uint8Array.of(1)));
+  store.listen({ persisted: () => {}, failed: () => {}, room: () => {} });
+  store.append({ number: 1, currentTerm: 1, votedFor: undefined, isVote: false, entries });
+  const snapshotFiles = () => fs.readdirSync(place).filter((name) => name.endsWith('.snap'));
+  const takeSnapshot = async (n: number) => {
+    const writer = await promisify<SnapshotWriter>((done) =>
+      store.createSnapshot(entries[n]!, done),
+    );
+    await promisify((done) => writer.commit(done));
+  };
+  let isExhausted = true;
+  exhaustDescriptors(() => isExhausted && snapshotFiles().length > 0);
+  await expect(takeSnapshot(0)).rejects.toMatchObject({ code: 'EMFILE' });
+  isExhausted = false;
+  await takeSnapshot(2);
+  expect(snapshotFiles()).toHaveLength(2);
+  const progress = store.purge!(2);
+  await eventually(() => {
+    store.findRoom();
+    expect(progress(3).isDone).toBe(true);
+  });
+  expect(snapshotFiles()).toHaveLength(1);
+});
+
+it('a compaction repeats a failed update of the identity', async () => {
+  const place = fs.mkdtempSync(join(folder, 'identity'));
+  const store = walStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
+  await promisify<Recovered>((done) => store.open(done));
+  await promisify((done) => store.found(identity, 1, [], done));
+  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  let attempts = 0;
+  exhaustDescriptors((path) => path.startsWith(join(place, 'identity')) && ++attempts === 1);
+  store.membersChanged!();
+  await eventually(() => {
+    store.compact(0);
+    expect(fs.readFileSync(join(place, 'identity'), 'utf8')).toContain('"formatVersion":2');
+  });
+  expect(attempts).toBe(2);
 });

@@ -66,6 +66,7 @@ export class IdentityFile {
   readonly #fail: (error: Error) => void;
   #identity: Identity;
   #isWriting = false;
+  #isRequested = false;
   #onIdle: (() => void) | undefined;
 
   constructor(disk: Disk, identity: Identity, fail: (error: Error) => void) {
@@ -74,9 +75,15 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /** Persists the `membersChanged` flag. If the disk is full, the next call retries. */
+  /** Persists the `membersChanged` flag. */
   membersChanged(): void {
-    if (this.#isWriting || this.#identity.membersChanged === true) return;
+    this.#isRequested = true;
+    this.writeIfDue();
+  }
+
+  /** Writes a requested flag that is not yet stored, for example because the disk was full. */
+  writeIfDue(): void {
+    if (!this.#isRequested || this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;
     const updatedIdentity: Identity = { ...this.#identity, membersChanged: true };
     this.#disk.replace(identityName, encodeIdentity(updatedIdentity), (error) => {
@@ -89,6 +96,7 @@ export class IdentityFile {
 
   /** Calls back once no write is in flight. */
   close(done: () => void): void {
+    this.#isRequested = false;
     if (this.#isWriting) this.#onIdle = done;
     else done();
   }

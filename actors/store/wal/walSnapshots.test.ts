@@ -1,6 +1,7 @@
 /** Tests a store that closes, or whose disk fails, in the middle of an operation on a snapshot. */
 import { expect, it, vi } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
+import type { GrowingFile } from '../disk.js';
 import { SnapshotFiles } from './walSnapshots.js';
 
 const baseAt = (index: number) => ({ index, term: 1, stampMs: 0 });
@@ -39,7 +40,7 @@ it('a snapshot that could not be removed stays obsolete', () => {
   disk.remove = (_name, done) => done(new Error('broken'));
   snapshots.remove(snapshots.obsoleteSnapshot!, (error) => errors.push(error?.message));
   expect(errors).toEqual(['broken']);
-  expect([snapshots.obsoleteSnapshot, snapshots.newest]).toEqual([baseAt(1), baseAt(2)]);
+  expect([snapshots.obsoleteSnapshot?.base, snapshots.newest]).toEqual([baseAt(1), baseAt(2)]);
 });
 
 it('a reader closes its file once', () => {
@@ -97,4 +98,26 @@ it('a snapshot that could not be created does not hold up an erasure', () => {
   snapshots.open(baseAt(0), done);
   expect(done.mock.calls.join()).toMatch(/full.*does not exist/u);
   expect([1, 2].map((index) => snapshots.hasFileBefore(index))).toEqual([false, true]);
+});
+
+it('the file of a failed writer is deleted once a newer snapshot exists', () => {
+  const { disk, snapshots, settle } = start();
+  const grow = disk.grow.bind(disk);
+  // A full copy-on-write disk can neither write nor delete.
+  const full: GrowingFile = {
+    write: (_, done) => done(new Error('full')),
+    commit: () => {},
+    abandon: (done) => done(),
+  };
+  vi.spyOn(disk, 'grow').mockImplementationOnce((name, done) =>
+    grow(name, () => done(undefined, full)),
+  );
+  snapshots.create(baseAt(3), (_, writer) => writer.write(Uint8Array.of(1), () => {}));
+  snapshots.create(baseAt(4), (_, writer) => writer.commit(() => {}));
+  settle();
+  while (snapshots.hasFileBefore(4)) snapshots.remove(snapshots.obsoleteSnapshot!, () => {});
+  let files: readonly string[] = [];
+  disk.list((_, names) => (files = names));
+  settle();
+  expect(files).toHaveLength(1);
 });

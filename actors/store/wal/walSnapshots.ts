@@ -10,6 +10,13 @@ interface OpenHandle {
   end(done: () => void): void;
 }
 
+interface SnapshotFile {
+  readonly name: string;
+  readonly base: LogBase;
+}
+
+type WriterOutcome = 'committed' | 'abandoned' | 'writeFailed' | 'commitFailed';
+
 const noWriter = undefined as unknown as SnapshotWriter;
 const noReader = undefined as unknown as SnapshotReader;
 
@@ -18,6 +25,11 @@ export class SnapshotFiles {
   readonly #group: number;
   /** The committed snapshots, newest first. */
   readonly #committedSnapshots: LogBase[];
+  /**
+   * The files that failed writers may have left, by name. The folder's sync can fail after the
+   * rename, and some file systems need space to delete.
+   */
+  readonly #leftovers = new Map<string, LogBase>();
   readonly #handles = new Set<OpenHandle>();
   /** The last index of each snapshot that is being written, by its temporary name. */
   readonly #partIndexes = new Map<string, number>();
@@ -34,15 +46,20 @@ export class SnapshotFiles {
     return this.#committedSnapshots[0];
   }
 
-  /** A snapshot other than the newest, which may be deleted; undefined if there is none. */
-  get obsoleteSnapshot(): LogBase | undefined {
-    return this.#committedSnapshots[1];
+  /** A file that is older than the newest snapshot, and may be deleted, if there is one. */
+  get obsoleteSnapshot(): SnapshotFile | undefined {
+    const [newest, older] = this.#committedSnapshots;
+    if (older !== undefined) return { name: snapshotFileName(older, this.#group), base: older };
+    if (newest === undefined) return undefined;
+    for (const [name, base] of this.#leftovers)
+      if (isNewerSnapshot(newest, base)) return { name, base };
+    return undefined;
   }
 
   /** Whether a complete or partial snapshot ends before `index`. */
   hasFileBefore(index: number): boolean {
-    const committed = this.#committedSnapshots.map((base) => base.index);
-    return [...committed, ...this.#partIndexes.values()].some((last) => last < index);
+    const closed = [...this.#committedSnapshots, ...this.#leftovers.values()].map((it) => it.index);
+    return [...closed, ...this.#partIndexes.values()].some((last) => last < index);
   }
 
   create(base: LogBase, done: Done<SnapshotWriter>): void {
@@ -59,10 +76,12 @@ export class SnapshotFiles {
       if (error !== undefined) return fail(error);
       if (this.#isClosed) return file.abandon(() => fail(this.#closedError()));
       const name = snapshotFileName(base, this.#group);
-      const writer = new WalSnapshotWriter(file, name, (isCommitted) => {
+      const writer = new WalSnapshotWriter(file, name, (outcome) => {
         this.#handles.delete(writer);
         this.#partIndexes.delete(tempName);
-        if (isCommitted) this.#addCommitted(base);
+        if (outcome === 'committed') return this.#addCommitted(base);
+        if (outcome !== 'abandoned') this.#leftovers.set(tempName, base);
+        if (outcome === 'commitFailed') this.#leftovers.set(name, base);
       });
       this.#handles.add(writer);
       endPendingOpen();
@@ -91,14 +110,16 @@ export class SnapshotFiles {
   }
 
   /** Durably deletes a snapshot. */
-  remove(base: LogBase, done: (error: Error | undefined) => void): void {
+  remove({ name, base }: SnapshotFile, done: (error: Error | undefined) => void): void {
     const position = this.#committedSnapshots.indexOf(base);
-    this.#committedSnapshots.splice(position, 1);
-    this.#disk.remove(snapshotFileName(base, this.#group), (error) => {
-      // Ignore ENOENT: this snapshot was committed twice, and its file is already deleted.
+    if (position >= 0) this.#committedSnapshots.splice(position, 1);
+    this.#leftovers.delete(name);
+    this.#disk.remove(name, (error) => {
+      // Ignore ENOENT: a failed writer has left nothing, or this snapshot was committed twice.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
         return done(undefined);
-      this.#addCommitted(base);
+      if (position >= 0) this.#addCommitted(base);
+      else this.#leftovers.set(name, base);
       done(error);
     });
   }
@@ -174,13 +195,13 @@ class WalSnapshotWriter implements SnapshotWriter {
   #file: GrowingFile | undefined;
   readonly #name: string;
   /** Called once, when the file is closed. */
-  readonly #onClosed: (isCommitted: boolean) => void;
+  readonly #onClosed: (outcome: WriterOutcome) => void;
   #isBusy = false;
   #isAbandoned = false;
   #closeCallbacks: (() => void)[] = [];
 
   /** `name` is the final name of the snapshot file. */
-  constructor(file: GrowingFile, name: string, onClosed: (isCommitted: boolean) => void) {
+  constructor(file: GrowingFile, name: string, onClosed: (outcome: WriterOutcome) => void) {
     this.#file = file;
     this.#name = name;
     this.#onClosed = onClosed;
@@ -193,7 +214,8 @@ class WalSnapshotWriter implements SnapshotWriter {
     file.write(bytes, (error) => {
       this.#isBusy = false;
       if (error === undefined && !this.#isAbandoned) return done(undefined);
-      this.#remove(file, () => done(error ?? this.#usageError()));
+      const outcome = error === undefined ? 'abandoned' : 'writeFailed';
+      this.#remove(file, outcome, () => done(error ?? this.#usageError()));
     });
   }
 
@@ -204,7 +226,7 @@ class WalSnapshotWriter implements SnapshotWriter {
     // The rename is atomic, and cannot be abandoned once it has started.
     file.commit(this.#name, (error) => {
       this.#isBusy = false;
-      this.#markClosed(error === undefined);
+      this.#markClosed(error === undefined ? 'committed' : 'commitFailed');
       done(error);
     });
   }
@@ -220,22 +242,22 @@ class WalSnapshotWriter implements SnapshotWriter {
     this.#closeCallbacks.push(done);
     if (this.#isAbandoned) return;
     this.#isAbandoned = true;
-    if (!this.#isBusy) this.#remove(file, () => {});
+    if (!this.#isBusy) this.#remove(file, 'abandoned', () => {});
   }
 
-  #remove(file: GrowingFile, done: () => void): void {
+  #remove(file: GrowingFile, outcome: WriterOutcome, done: () => void): void {
     this.#isAbandoned = true;
     this.#isBusy = true;
     file.abandon(() => {
       this.#isBusy = false;
-      this.#markClosed(false);
+      this.#markClosed(outcome);
       done();
     });
   }
 
-  #markClosed(isCommitted: boolean): void {
+  #markClosed(outcome: WriterOutcome): void {
     this.#file = undefined;
-    this.#onClosed(isCommitted);
+    this.#onClosed(outcome);
     for (const done of this.#closeCallbacks.splice(0)) done();
   }
 

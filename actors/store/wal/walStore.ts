@@ -182,6 +182,7 @@ class WalStore implements LogStore {
 
   compact(index: number): void {
     this.#log?.compaction.compact(index);
+    if (this.#failure === undefined) this.#log?.identity.writeIfDue();
   }
 
   /** It only ends a segment early and compacts, so recovery needs no case of its own. */
@@ -220,7 +221,9 @@ class WalStore implements LogStore {
   }
 
   findRoom(): void {
-    if (this.#failure === undefined && !this.#isClosed) this.#log?.checkSpace();
+    if (this.#failure !== undefined || this.#isClosed) return;
+    this.#log?.identity.writeIfDue();
+    this.#log?.checkSpace();
   }
 
   close(done: () => void): void {
