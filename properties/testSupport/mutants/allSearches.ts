@@ -324,7 +324,10 @@ export const allWorkloads: readonly Workload[] = listedWorkloads.concat(
     name: `${componentsName}/${name}`,
     search: 'layers',
     share: componentsShare / length,
-    create: (): SeedSearch => async (seed) => void (await play(new Dice(seed))),
+    create: (): SeedSearch => async (seed) => {
+      await play(new Dice(seed));
+      return undefined;
+    },
   })),
 );
 

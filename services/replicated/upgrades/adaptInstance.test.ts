@@ -812,6 +812,12 @@ describe('states of one name', () => {
       { left: parent('active'), idle },
     ],
     ['the outer one is nested, and the inner one renamed', { left: parent('open') }, wrapped(long)],
+    ['both are nested', { left: parent('open') }, { left: only('wrap', parent('open')) }],
+    [
+      'their region is renamed, and a delay edited',
+      { left: parent('open') },
+      { l2: only('open', { ...long, after: { 70000: {} }, ...flat.right }) },
+    ],
     ['one goes, and one is nested', flat, { right: only('outer', flat.right) }],
     ['one and the other region are renamed', flat, { left: only('waiting', long), r2: flat.right }],
   ])('keep their own timers and work if %s', (_, before, after) => {

@@ -35,7 +35,7 @@ export function matchStates(
     const work = workOf(node);
     const isAlike = (it: AnyStateNode) => it.key === node.key && workOf(it) === work;
     const isOnly = isAlike(old) && oldNodes.filter(isAlike).length === 1;
-    return work !== '' && isOnly && !isAmbiguous(node, newNodes);
+    return work !== '' && isOnly && newNodes.filter(isAlike).length === 1;
   };
   const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
     (old, node) => old.parent === undefined && node.parent === undefined,
@@ -49,7 +49,7 @@ export function matchStates(
     // A namesake in another region is no rival for a state that has only gained or lost parents.
     (old, node) =>
       old.key === node.key && (isSibling(old, node) || (isLogged && isNestedInPlace(old, node))),
-    // Of several old namesakes, take the only one with the same timers and invocations.
+    // Of several namesakes, take the only one with the same timers and invocations.
     (old, node) => isLogged && old.key === node.key && isNew(node) && hasOwnWork(old, node),
     (old, node) =>
       isSibling(old, node) &&
@@ -85,7 +85,10 @@ export function guessedStates(
     const hasRivals =
       oldParent && (hasSeveralOwn(parent, oldParent) || hasSeveralOwn(oldParent, parent));
     const mayBeInner =
-      old !== undefined && workOf(old) !== workOf(node) && isAmbiguous(old, within(old, oldNodes));
+      old !== undefined &&
+      old.key !== node.key &&
+      workOf(old) !== workOf(node) &&
+      isAmbiguous(old, within(old, oldNodes));
     if (guessed.has(parent) || hasRivals || mayBeInner) guessed.add(node);
   }
   return guessed;

@@ -222,7 +222,7 @@ function checkAdaptation(
   } catch (error) {
     const isExpected = expected.isUnfit
       ? !(error instanceof TypeError)
-      : expected.mayBeAmbiguous && /`id`|ambiguous/u.test(String(error));
+      : expected.mayBeAmbiguous && /`id`|ambiguous|invokes .* while /u.test(String(error));
     check(isExpected, `${what} is refused without a reason:`, String(error), deploy);
     return false;
   }
