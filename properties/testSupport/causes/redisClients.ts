@@ -178,16 +178,27 @@ export function* unexplainedDisconnects(
   }
 }
 
+/** Whether a `CLIENT UNBLOCK` on one of these connections may have ended the operation. */
+function isUnblocked(operation: KvOperation, connections: readonly Connection[]): boolean {
+  const commands = connections
+    .flatMap(({ operations }) => operations)
+    .filter(({ input, output }) => input?.startsWith('CLIENT UNBLOCK') && output !== 0);
+  return within(periodOf(operation), commands.map(periodOf)).length > 0;
+}
+
 export function* unexplainedRefusals(
   causes: Causes,
   history: readonly KvOperation[],
 ): Iterable<string> {
-  for (const connection of connectionsOf(causes, history)) {
+  const connections = connectionsOf(causes, history);
+  for (const connection of connections) {
+    const local = connections.filter((it) => it.incident.process === connection.incident.process);
     for (const operation of connection.operations) {
       const { output, commands } = operation;
       const { timeoutMs = 0 } = blockingOf(commands) ?? {};
       // A timer may fire 1 ms early.
-      if (output === null && (lengthOf(periodOf(operation)) + 1) * connection.drift < timeoutMs)
+      const isEarly = (lengthOf(periodOf(operation)) + 1) * connection.drift < timeoutMs;
+      if (output === null && isEarly && !isUnblocked(operation, local))
         yield `${describe(operation, connection)} timed out early`;
       if (
         isError(output) &&
