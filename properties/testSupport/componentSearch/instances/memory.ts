@@ -48,6 +48,8 @@ class Group {
     }),
     onWait: () => {},
   });
+  /** What the workload has added past the guard, in place of removed instances. */
+  refilledBytes = 0;
   #otherBytes = 0;
 
   get usedBytes(): number {
@@ -212,7 +214,9 @@ function playWorkflows(dice: Dice): void {
       group.store.remove(base);
       flows.splice(flows.indexOf(flow), 1);
       // New instances take the memory that this one had at the start.
-      return group.fill(group.usedBytes + roughBytesOf(base) - path.length * bytes);
+      const startBytes = roughBytesOf(base) - path.length * bytes;
+      group.refilledBytes += startBytes;
+      return group.fill(group.usedBytes + startBytes);
     }
     if (value === undefined || (flow.path.length === 1 && childrenOf(flow).length > 0)) return;
     const text = textOf(flow, value, JSON.parse(base.text).context + 'x'.repeat(bytes));
@@ -220,8 +224,9 @@ function playWorkflows(dice: Dice): void {
       put(group.store, flow.address, { text, value: flow.path.shift() });
     group.guard.reconcile();
     const accountCount = new Set(path.map((to, n) => `${path[n - 1] ?? 'a'}${to}`)).size;
-    const bytesMax =
-      Math.max(1.5, share + 1 / 16) * limitBytes + (accountCount * path.length + 2) * bytes;
+    // The guard may lend again what a removed instance has freed.
+    const lentMax = (share + 1 / 16) * limitBytes + group.refilledBytes;
+    const bytesMax = Math.max(1.5 * limitBytes, lentMax) + (accountCount * path.length + 2) * bytes;
     check(
       hasTrees || group.usedBytes <= bytesMax,
       'accepted work exceeds the reserve',
