@@ -42,3 +42,7 @@ it('moves the leaders away from processes whose steps were interrupted', async (
   for (const seed of [1, 2, 3, 568_951_999])
     expect(await playHandOvers(seed), `seed ${seed}`).toBeUndefined();
 });
+
+it('an interrupted process may lead at once after its restart', async () => {
+  expect(await playHandOvers(688_055_581)).toBeUndefined();
+});

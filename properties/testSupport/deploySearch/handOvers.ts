@@ -69,6 +69,8 @@ export function playHandOvers(seed: number): Promise<string | undefined> {
       const follower = cluster.processes.find((it) => ![...leaders.values()].includes(it))!;
       if (dice.oneIn(4)) {
         if (dice.oneIn(2)) edited ??= follower;
+        // A restart clears the interruption, and the process may lead before `restart` resolves.
+        if (follower !== edited) barred = barred.filter((it) => it !== follower);
         await cluster.restart(follower);
       } else {
         const top = machines.actor(connection, 'top', `${seed} ${round}`);
