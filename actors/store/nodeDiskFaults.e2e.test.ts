@@ -203,6 +203,15 @@ it('a read reports an error, and invents no bytes for a file that has shrunk', a
   );
 });
 
+/** Returns a new store, which is closed when the test ends. */
+async function bootstrapStore(options: Parameters<typeof walStore>[0]) {
+  const store = walStore(options);
+  await promisify<Recovered>((done) => store.open(done));
+  await promisify((done) => store.found(identity, 1, [], done));
+  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  return store;
+}
+
 /** Until the test ends, each `open` that `shouldFail` selects gets EMFILE. */
 function exhaustDescriptors(shouldFail: (path: string, flags: unknown) => boolean): void {
   const { open } = fs;
@@ -221,10 +230,11 @@ function exhaustDescriptors(shouldFail: (path: string, flags: unknown) => boolea
 it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment', async (verb) => {
   const place = fs.mkdtempSync(join(folder, verb));
   const pathOf = (segment: number) => join(place, segmentName(segment));
-  const store = walStore({ disk: nodeDisk(place), segmentBytes: 2_048, segmentRecordsMax: 1 });
-  await promisify<Recovered>((done) => store.open(done));
-  await promisify((done) => store.found(identity, 1, [], done));
-  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  const store = await bootstrapStore({
+    disk: nodeDisk(place),
+    segmentBytes: 2_048,
+    segmentRecordsMax: 1,
+  });
   let hasStruck = false;
   exhaustDescriptors((path, flags) => {
     if (hasStruck) return false;
@@ -256,10 +266,7 @@ it.each(['creates', 'deletes'])('a store survives EMFILE while it %s a segment',
 
 it('a purge deletes a snapshot whose commit has failed after the rename', async () => {
   const place = fs.mkdtempSync(join(folder, 'purge'));
-  const store = walStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
-  await promisify<Recovered>((done) => store.open(done));
-  await promisify((done) => store.found(identity, 1, [], done));
-  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  const store = await bootstrapStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
   const entries = [1, 2, 3].map((index) => entry(index, 1, Uint8Array.of(1)));
   store.listen({ persisted: () => {}, failed: () => {}, room: () => {} });
   store.append({ number: 1, currentTerm: 1, votedFor: undefined, isVote: false, entries });
@@ -286,10 +293,7 @@ it('a purge deletes a snapshot whose commit has failed after the rename', async 
 
 it('a compaction repeats a failed update of the identity', async () => {
   const place = fs.mkdtempSync(join(folder, 'identity'));
-  const store = walStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
-  await promisify<Recovered>((done) => store.open(done));
-  await promisify((done) => store.found(identity, 1, [], done));
-  onTestFinished(() => new Promise<void>((done) => store.close(done)));
+  const store = await bootstrapStore({ disk: nodeDisk(place), segmentBytes: 4_096 });
   let attempts = 0;
   exhaustDescriptors((path) => path.startsWith(join(place, 'identity')) && ++attempts === 1);
   store.membersChanged!();

@@ -1,5 +1,5 @@
 /**
- * Random values, errors and texts must survive every encoding on their way through the log, in the
+ * Random values, errors and texts must survive every encoding as they pass through the log, in the
  * current form and in the earlier ones. A value with one part that is not data must be refused.
  */
 
