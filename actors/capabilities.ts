@@ -90,6 +90,9 @@ export const capabilities = {
   shortBatches: 7,
   /** An instance can invoke another, and a message can refuse to create its receiver. */
   instanceLinks: 7,
+
+  /** Replicated actors: one inbox for each instance, and late outcomes of children are returned. */
+  inboxes: 8,
 } as const;
 
 export type Capability = keyof typeof capabilities;
@@ -101,7 +104,7 @@ export const ownFeatureLevel: number = Object.values(capabilities).reduce<number
 );
 
 /** The version of this package. A test compares it with `package.json`. */
-export const ownRelease = '0.6.0';
+export const ownRelease = '0.7.0';
 
 /** The lowest level that a server can hold. */
 export const holdLevelMin = 5;

@@ -18,7 +18,7 @@ spec:
   containers:
     - name: raftchart
       # Use the image of kubernetes.yaml.
-      image: raftchart:0.6.0
+      image: raftchart:0.7.0
       command: [sleep, infinity]
       securityContext:
         allowPrivilegeEscalation: false

@@ -12,7 +12,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 
-const commits = { '0.4.0': 'fa191271', '0.5.0': '6e51ab7' } as const;
+const commits = { '0.4.0': 'fa191271', '0.5.0': '6e51ab7', '0.6.0': '5f7fcfcc' } as const;
 
 export type Release = keyof typeof commits;
 

@@ -1,4 +1,5 @@
 /** One copy of the instances, real or speculative. It chooses the semantics for each entry. */
+import { supports } from '../../actors/capabilities.js';
 import { Entries } from './applying/entries.js';
 import { EntryContext } from './applying/entryContext.js';
 import { createParts, currentSemantics } from './applying/semantics.js';
@@ -6,6 +7,7 @@ import type { ViewsOptions } from './instanceViews.js';
 import type { DigestChecks } from './legacy/divergenceDetection.js';
 import { LegacyCode } from './legacy/legacyCode.js';
 import { LegacyEntries } from './legacy/legacyEntries.js';
+import { level7Semantics } from './legacy/level7Semantics.js';
 import { MachineCode } from './machineCode.js';
 import { newestRules } from './semanticsVersions.js';
 import type { InstanceStore } from './state/instanceStore.js';
@@ -19,12 +21,14 @@ interface Implementation {
 export class Replica {
   readonly context: EntryContext;
   readonly #current: Implementation;
+  readonly #level7: Implementation;
   readonly #legacy: Implementation;
 
   constructor(options: ViewsOptions, digests?: DigestChecks) {
     const context = (this.context = new EntryContext(options));
-    const entries = new Entries(createParts(currentSemantics, context));
-    this.#current = { code: new MachineCode(context), entries };
+    const code = new MachineCode(context);
+    this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
+    this.#level7 = { code, entries: new Entries(createParts(level7Semantics, context)) };
     this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
     this.chooseSemantics();
   }
@@ -51,6 +55,7 @@ export class Replica {
   }
 
   #implementationFor({ rules }: InstanceStore): Implementation {
-    return rules >= newestRules ? this.#current : this.#legacy;
+    if (rules >= newestRules) return this.#current;
+    return supports(rules, 'rejectionReasons') ? this.#level7 : this.#legacy;
   }
 }

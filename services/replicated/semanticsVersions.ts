@@ -18,6 +18,8 @@
  * 7. The reason of a rejection, and not its text, decides whether an id remembers it. `retry` does
  *    not deliver an event whose sender was told of a timeout. An object without a prototype
  *    stays so.
+ * 8. Paused and failed instances have the same inbox. The output of a child that has missed its
+ *    cancellation reaches the parent as `@undelivered`.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
@@ -32,7 +34,7 @@ import type { InstanceStore } from './state/instanceStore.js';
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemRules: number = capabilities.actorSystems;
 
-export const newestRules: number = capabilities.rejectionReasons;
+export const newestRules: number = capabilities.inboxes;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
 const allRules = [
@@ -41,6 +43,7 @@ const allRules = [
   actorSystemRules,
   capabilities.boundedSteps,
   capabilities.loggedResults,
+  capabilities.rejectionReasons,
   newestRules,
 ];
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildRelease, hasRelease } from '../../harness/release.js';
 
-export const previousRelease = { version: '0.5.0', featureLevel: 6 } as const;
+export const previousRelease = { version: '0.6.0', featureLevel: 7 } as const;
 
 /** A project below the checkout, whose `node_modules` provide the package's dependencies. */
 export interface Installation {

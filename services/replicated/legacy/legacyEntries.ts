@@ -14,7 +14,6 @@ import { createParts } from '../applying/semantics.js';
 import { withBuffers } from '../packing/bufferPaths.js';
 import { currentEncoding, setEncoding } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
-import { newestRules } from '../semanticsVersions.js';
 import { storedKindOf } from '../state/commandCodec.js';
 import { earlierReleaseReason, invalidStartReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -44,7 +43,7 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
  * leader must then seal and reject that command, even if it belongs to another group.
  */
 export function isSealedAsUnknown({ rules, isBounded }: InstanceStore, command: unknown): boolean {
-  if (rules === newestRules || !isBounded) return false;
+  if (supports(rules, 'rejectionReasons') || !isBounded) return false;
   const capability = capabilityByKind[storedKindOf(command) as SystemCommand['kind']];
   return capability !== undefined && !supports(rules, capability);
 }

@@ -1,4 +1,4 @@
-/** How each part of the bookkeeping differs in the entries of earlier releases. */
+/** How each part of the bookkeeping differs below feature level 7. */
 
 import { supports } from '../../../actors/capabilities.js';
 import { asError } from '../../../actors/raftError.js';
@@ -13,19 +13,8 @@ import type {
   SettleCommand,
 } from '../activities/systemCommand.js';
 import type { RecordedStep } from '../admin/historyRecorder.js';
-import { ActivityCommands } from '../applying/activityCommands.js';
-import { ClientEvents } from '../applying/clientEvents.js';
-import { InstanceSteps } from '../applying/instanceSteps.js';
-import { InstanceWriter } from '../applying/instanceWriter.js';
-import { MessageDelivery } from '../applying/messageDelivery.js';
-import {
-  OutgoingMessages,
-  outboxFullReason,
-  type ReturnFields,
-} from '../applying/outgoingMessages.js';
-import { Repairs } from '../applying/repairs.js';
+import { outboxFullReason, type ReturnFields } from '../applying/outgoingMessages.js';
 import type { Semantics } from '../applying/semantics.js';
-import { Timers } from '../applying/timers.js';
 import type { FailureCause } from '../failure.js';
 import type { RepairReply } from '../listing/instanceSummary.js';
 import type { MessageEvent } from '../messages/sendToInstance.js';
@@ -48,9 +37,10 @@ import {
 import { type Message, messageLimits } from '../state/outbox.js';
 import type { Delivery, Draft } from '../stepResult.js';
 import { LegacyUpgrader } from './legacyUpgrader.js';
+import { level7Semantics } from './level7Semantics.js';
 import { reasonOfText } from './rejectionTexts.js';
 
-class LegacyOutgoingMessages extends OutgoingMessages {
+class LegacyOutgoingMessages extends level7Semantics.OutgoingMessages {
   override send(from: string, events: readonly MessageEvent[]): void {
     const { isBounded, outbox } = this.context.store;
     if (!isBounded && outbox.length >= messageLimits.outboxLengthMax)
@@ -70,7 +60,7 @@ class LegacyOutgoingMessages extends OutgoingMessages {
   }
 }
 
-class LegacyWriter extends InstanceWriter {
+class LegacyWriter extends level7Semantics.InstanceWriter {
   override fail(instance: Instance, cause: FailureCause): Instance {
     const canFail = supports(this.context.store.rules, 'failedInstances');
     const { from: _, ...delivery } = cause.delivery;
@@ -82,7 +72,7 @@ class LegacyWriter extends InstanceWriter {
   }
 }
 
-class LegacySteps extends InstanceSteps {
+class LegacySteps extends level7Semantics.InstanceSteps {
   override setCause(trace: unknown, isFromClient?: boolean): void {
     super.setCause(this.context.store.logsResults ? trace : undefined, isFromClient);
   }
@@ -104,7 +94,7 @@ class LegacySteps extends InstanceSteps {
   }
 }
 
-class LegacyTimers extends Timers {
+class LegacyTimers extends level7Semantics.Timers {
   protected override holdMsOf(): number {
     return limits.timerHoldMs;
   }
@@ -115,7 +105,7 @@ class LegacyTimers extends Timers {
   }
 }
 
-class LegacyEvents extends ClientEvents {
+class LegacyEvents extends level7Semantics.ClientEvents {
   override replyOf(draft: Draft, index: number): InstanceResult {
     if (this.parts.context.store.hasActorSystems) return super.replyOf(draft, index);
     return { index, ...this.viewAfter(draft) };
@@ -166,7 +156,7 @@ class LegacyEvents extends ClientEvents {
   }
 }
 
-class LegacyDelivery extends MessageDelivery {
+class LegacyDelivery extends level7Semantics.MessageDelivery {
   protected override get chainLengthMax(): number {
     return this.parts.context.store.isBounded ? super.chainLengthMax : Number.POSITIVE_INFINITY;
   }
@@ -214,7 +204,7 @@ class LegacyDelivery extends MessageDelivery {
   }
 }
 
-class LegacyActivities extends ActivityCommands {
+class LegacyActivities extends level7Semantics.ActivityCommands {
   protected override readonly withClaim: typeof withClaim = (store, pending, entry, wasLost) => {
     const claimed = withClaim(store, pending, entry, wasLost && store.isBounded);
     return store.hasActorSystems ? claimed : { ...pending.activity, claim: claimed.claim! };
@@ -257,7 +247,7 @@ class LegacyActivities extends ActivityCommands {
   }
 }
 
-class LegacyRepairs extends Repairs {
+class LegacyRepairs extends level7Semantics.Repairs {
   override applyCall(command: OperatorCommand, index: number): Partial<InstanceView> {
     if (!supports(this.parts.context.store.rules, 'failedInstances'))
       throw new Error(`${command.kind}: ${earlierReleaseReason}`);
