@@ -26,12 +26,7 @@ import type {
   InstanceStatistics,
   MachineOverview,
 } from '../operations/monitoring/machineOverview.js';
-import type {
-  IncrementalTake,
-  MovePrerequisite,
-  Shardable,
-  ShardPiece,
-} from '../sharding/shardable/shardable.js';
+import type { IncrementalTake, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
 import { type SystemCommand } from './activities/systemCommand.js';
 import { WorkerFeed } from './activities/workerFeed.js';
@@ -72,6 +67,7 @@ import {
   dropShards,
   exportShards,
   importShards,
+  type LevelPrerequisite,
   lastShardThatFits,
   measureShards,
   prerequisiteOf,
@@ -568,7 +564,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     return this.measure(shards).bytes;
   }
 
-  prerequisiteOf(shards: Shards): MovePrerequisite<Stored<SystemCommand>> | undefined {
+  prerequisiteOf(shards: Shards): LevelPrerequisite | undefined {
     return prerequisiteOf(this.#context.store, shards);
   }
 

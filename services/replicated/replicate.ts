@@ -85,7 +85,7 @@ import { activityTextsOf } from './upgrades/outdatedWorkers.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { activitiesByKey, chartSetOf } from './upgrades/skeleton.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
-import { validateMachine } from './validation/validateMachine.js';
+import { linkedMachinesOf, validateMachine } from './validation/validateMachine.js';
 import { validatePayloads } from './validation/validatePayloads.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
@@ -442,6 +442,13 @@ function createRelease<Ms extends MachinesByName>(
     return dryRun(hostedMachine, machine.id, indexes.get(storedName));
   });
   if (findings.length > 0) throw new NotReplicable(findings);
+  for (const [name, machine] of entries) {
+    for (const child of linkedMachinesOf(machine)) {
+      if (hosted.has(storedNames.get(child) ?? child)) continue;
+      const known = Object.keys(machines).join(', ');
+      warnOnce(`${name} has instance('${child}'), but the machines are ${known}`);
+    }
+  }
   const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
   const explicitMachines = explicitMachinesOf(options.create, Object.keys(machines), storedNames);
   const stepOptions = { explicitMachines, migrate, payloads, traps, finalKeptMs, stepTimeoutMs };

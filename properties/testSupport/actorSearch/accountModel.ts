@@ -173,7 +173,7 @@ export class AccountModel {
     if (operation === 'pause') this.#record(key, 'pause');
     if (operation === 'forget') this.accounts.delete(key);
     account.inbox = operation === 'pause' ? [] : undefined;
-    for (const message of [...inbox, ...account.parked.splice(0)]) {
+    for (const message of [...account.parked.splice(0), ...inbox]) {
       if (operation === 'forget' && message.event.type !== '@undelivered')
         this.#bounce(message, 'final');
       else this.#deliver(message);
@@ -196,7 +196,10 @@ export class AccountModel {
       if (verdict === 'unhandled' ? returnUnhandled : verdict !== 'handled')
         this.#bounce(message, verdict);
     } else if (account?.status === 'error') account.parked.push(message);
-    else this.deadLetters.push(to);
+    else {
+      if (account !== undefined) this.#record(to, 'message', event, 'ignored');
+      this.deadLetters.push(to);
+    }
   }
 
   #bounce({ from, to, event }: Message, reason: Verdict): void {

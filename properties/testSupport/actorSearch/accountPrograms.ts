@@ -458,7 +458,7 @@ class AccountTest {
         );
         compare(
           it.messages.map(({ event }) => event),
-          (inbox ?? parked).map(({ event }) => event),
+          [...parked, ...(inbox ?? [])].map(({ event }) => event),
         );
       }
     }

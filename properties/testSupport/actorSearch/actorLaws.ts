@@ -214,7 +214,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
       return `${key} has the deadlines [${actual}], but version ${release} needs [${expected}]`;
     // A resume first fires the timers that were due when a held message arrived, which may have
     // been in a group whose clock is ahead.
-    const heldMs = (previous.pause?.inbox ?? []).map(({ atMs }) => atMs);
+    const heldMs = previous.inbox.map(({ atMs = 0 }) => atMs);
     const reachedMs = maxOf([nowMs, ...heldMs]);
     const earlyMs = isUpgraded || actual !== '' ? 0 : (deadlineOf(previous) ?? 0) - reachedMs;
     return earlyMs > 0 ? `a timer of ${key} fired ${earlyMs} ms early` : undefined;

@@ -3,7 +3,7 @@ import type { HistoryEntry } from '../../../services/operations/admin/actorAdmin
 import { type PackedState, parseState } from '../../../services/replicated/packing/packedState.js';
 import { attachSearch, type Searchable } from '../../../services/replicated/searchHooks.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
-import type { Instance } from '../../../services/replicated/state/instance.js';
+import type { Instance, Message } from '../../../services/replicated/state/instance.js';
 import type { InstanceChanges } from '../../../services/replicated/state/instanceCommand.js';
 import type { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
 import { instanceLine } from '../../../services/replicated/state/instancesSnapshot.js';
@@ -24,6 +24,7 @@ export interface Peer extends Omit<Instance, 'digest'> {
   readonly state: PackedState;
   readonly context: PeerContext;
   readonly history: readonly HistoryEntry[];
+  readonly inbox: readonly Message[];
   /** Whether the peer follows the edition with the longer delays. */
   readonly isEdited: boolean;
 }
@@ -128,11 +129,17 @@ export class PeerObserver {
       const line = instance && instanceLine(instance);
       this.releases.set(group, release);
       this.charts.set(group, charts);
-      if (instance === undefined || `${group} ${line}` === this.#lines.get(key)) return [];
+      if (instance === undefined) return [];
+      const parked = inspect.store().outbox.parkedOf(instance.address);
+      const inbox = [...parked, ...(instance.pause?.inbox ?? [])];
+      if (`${group} ${line}` === this.#lines.get(key)) {
+        this.peers.set(key, { ...this.peers.get(key)!, inbox });
+        return [];
+      }
       const state = parseState(instance.text);
       const context = state.context as unknown as PeerContext;
       const [history, isEdited] = [inspect.historyOf(key), hasEdit(charts?.chartOf(instance))];
-      const peer = { ...instance, key, group, state, context, history, isEdited };
+      const peer = { ...instance, key, group, state, context, history, inbox, isEdited };
       const previous = this.peers.get(key);
       this.#lines.set(key, `${group} ${line}`);
       this.peers.set(key, peer);

@@ -68,15 +68,16 @@ export function repairLaw(observer: PeerObserver): GroupsLaw {
     const last = history.at(-1);
     if (last === undefined ? previous.history.length > 0 : last.value !== peer.state.value)
       return `the history of ${key} ends with ${JSON.stringify(last)}`;
+    if (previous.pause && previous.inbox.length > 0)
+      sometimes['a paused instance held a message']++;
     if (pause === undefined) return undefined;
-    if (pause.inbox.length > 0) sometimes['a paused instance held a message']++;
     if (previous.pause !== undefined && previous.group !== group)
       sometimes['a paused instance moved']++;
     if (previous.activities[0]?.claim !== undefined) sometimes['a pause aborted an attempt']++;
     if (peer.activities[0]?.claim !== undefined) return `${key} runs an activity while paused`;
     // A resume that ends early applies some messages, and an upgrade migrates the state.
     const mayChange =
-      previous.pause?.inbox.length !== 0 ||
+      previous.inbox.length > 0 ||
       peer.release !== previous.release ||
       peer.isEdited !== previous.isEdited;
     const isSamePause =

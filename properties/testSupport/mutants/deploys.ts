@@ -11,7 +11,23 @@ export const deployMutants: readonly Mutant[] = [
     'outcome-skips-failed-parent',
     'The outcome of a child instance is lost while its parent has failed.',
     [linkLaws.outcomes, linkLaws.cancellations],
-    ['applying/linkDelivery.ts', 'instance.failure !== undefined', 'false'],
+    ['applying/messageDelivery.ts', 'return this.hold(message, heldSinceMs);', 'return true;'],
+  ),
+  mutant(
+    'timer-overtakes-inbox',
+    'After a repair, the due timers fire before the messages that have waited longer.',
+    [linkLaws.order],
+    [
+      'applying/messageDelivery.ts',
+      'undefined)!, message.atMs)',
+      'undefined)!, context.logTimeMs)',
+    ],
+  ),
+  mutant(
+    'late-output-dropped',
+    'The output of a child that has crossed its cancellation is dropped.',
+    [linkLaws.lateOutputs],
+    ['applying/messageDelivery.ts', 'message.isAwaited !== true', 'true'],
   ),
   mutant(
     'forgotten-parent-keeps-children',
@@ -99,7 +115,7 @@ export const deployMutants: readonly Mutant[] = [
     'held-message-lost-in-rollback',
     'A message that waits for a paused instance is dropped after a rollback.',
     [messages],
-    ['applying/messageDelivery.ts', 'store, this.withIdentity(message),', 'store, message,'],
+    ['applying/messageDelivery.ts', 'inbox.add(this.withIdentity(message))', 'inbox.add(message)'],
   ),
   mutant(
     'unknown-event-uses-id',

@@ -398,9 +398,9 @@ const interfaceMutants: readonly Mutant[] = [
     'A paused instance keeps its messages in reverse.',
     ['Paused Instances Keep Their Messages'],
     [
-      'admin/pausing.ts',
-      '[...inbox, { ...message, atMs: logTimeMs }]',
-      '[{ ...message, atMs: logTimeMs }, ...inbox]',
+      'applying/messageDelivery.ts',
+      'const messages = inbox.take(instance);',
+      'const messages = inbox.take(instance).toReversed();',
     ],
   ),
   mutant(

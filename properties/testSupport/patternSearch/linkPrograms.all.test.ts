@@ -6,5 +6,6 @@ it('parents and children keep their invariants, and meet every outcome', async (
   for (let seed = 1; seed <= 20; seed++)
     expect(await playLinks(seed, reached), `seed ${seed}`).toBeUndefined();
   const errors = ['INSTANCE_EXISTS', 'INSTANCE_FAILED', 'INSTANCE_FORGOTTEN'];
-  expect(reached).toEqual(new Set([...errors, 'output', 'stopped', 'cancelled', 'none']));
+  const others = ['output', 'stopped', 'expired', 'cancelled', 'none', 'late', 'timely'];
+  expect(reached).toEqual(new Set([...errors, ...others]));
 });

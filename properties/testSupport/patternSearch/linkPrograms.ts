@@ -19,6 +19,10 @@ export const linkLaws = {
   outcomes: 'Children Report Once',
   /** A child is cancelled if, and only if, its parent has stopped it or is gone. */
   cancellations: 'Stopped Children Are Told',
+  /** The output of a child that has missed its cancellation reaches the parent, once. */
+  lateOutputs: 'Late Outputs Return',
+  /** An output that waits in an inbox is not overtaken by a later deadline. */
+  order: 'Inboxes Keep the Order of Time',
   /** A message with `create: false` returns instead of creating its receiver. */
   missing: 'Messages Need Not Create',
 } as const;
@@ -41,6 +45,8 @@ interface Job {
   readonly kind: (typeof jobKinds)[number];
   readonly parent: string;
   readonly ms: number;
+  /** After this time, the parent stops the child. */
+  readonly deadlineMs: number | undefined;
   /** The outcomes that the faults of the run explain. */
   readonly expected: Set<string>;
 }
@@ -97,7 +103,7 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
   };
   const parent = createMachine(
     {
-      context: { jobs: {}, unreturned: 0 },
+      context: { jobs: {}, late: [] as string[], unreturned: 0 },
       on: {
         spawn: {
           actions: enqueueActions(({ context, event: { job: input }, enqueue }: any) => {
@@ -106,9 +112,12 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
               id: input.id,
               input: { ...input, version },
             });
+            if (input.deadlineMs !== undefined)
+              enqueue.raise({ type: 'expire', actorId: input.id }, { delay: input.deadlineMs });
           }),
         },
         stop: { guard: isOpen, ...close(() => 'stopped') },
+        expire: { guard: isOpen, ...close(() => 'expired') },
         finish: {
           guard: isOpen,
           actions: enqueueActions(({ event, enqueue }: any) =>
@@ -132,10 +141,18 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
             ),
           ],
         },
-        '@undelivered': {
-          guard: ({ event }: any) => event.event.type === 'ping' && event.reason === 'missing',
-          actions: assign({ unreturned: ({ context }) => context.unreturned - 1 }),
-        },
+        '@undelivered': [
+          {
+            guard: ({ event }: any) => event.event.type === 'ping' && event.reason === 'missing',
+            actions: assign({ unreturned: ({ context }) => context.unreturned - 1 }),
+          },
+          {
+            guard: ({ event }: any) => event.event.type === '@cancelled',
+            actions: assign({
+              late: ({ context, event }: any) => [...context.late, event.output.id],
+            }),
+          },
+        ],
       },
     },
     { actors },
@@ -167,6 +184,8 @@ class LinkRun {
   readonly #jobs: Job[] = [];
   readonly #pending: Promise<unknown>[] = [];
   readonly #forgottenParents = new Set<string>();
+  /** The jobs whose output has reached the parent's inbox before their deadline. */
+  readonly #timelyJobs = new Set<string>();
   #isBroken = true;
 
   constructor(seed: number, reached: Set<string>) {
@@ -202,6 +221,7 @@ class LinkRun {
       await cluster.until(linkLaws.outcomes, () => this.#finish());
       await cluster.until(linkLaws.cancellations, () => this.#findActiveChild());
       await cluster.until(linkLaws.missing, () => this.#findLostProbe());
+      await cluster.until(linkLaws.lateOutputs, () => this.#findLostOutput());
       this.#check();
     });
   }
@@ -247,11 +267,13 @@ class LinkRun {
       id: `job${this.#jobs.length}`,
       kind: dice.pick(jobKinds),
       ms: dice.pick([1, 100, 800]),
+      deadlineMs: dice.pick([undefined, 100, 300, 1_000]),
       keyForm: dice.pick(['computed', 'generated']),
     };
     const expected = new Set([codes[job.kind] ?? job.id]);
     // It may get `finish`, or the repair, before it fails.
     if (job.kind === 'fails') expected.add(job.id);
+    if (job.deadlineMs !== undefined) expected.add('expired');
     const parent = dice.pick(parentKeys);
     this.#jobs.push({ ...job, parent, expected });
     this.#pending.push(this.#send(parent, { type: 'spawn', job }));
@@ -275,6 +297,7 @@ class LinkRun {
   /** Repairs all instances, and lets the waiting children end. Returns what is still open. */
   async #finish(): Promise<string | undefined> {
     let problem = this.#cluster.unfinishedMove;
+    this.#findTimelyJobs();
     for (const { name, pause, failure } of ['child', 'parent'].flatMap((it) =>
       this.#instancesOf(it),
     )) {
@@ -291,6 +314,36 @@ class LinkRun {
       }
     }
     return problem;
+  }
+
+  #findTimelyJobs(): void {
+    for (const parent of this.#instancesOf('parent')) {
+      const inbox = groupNames.flatMap((it) =>
+        this.#cluster.storeOf(it).outbox.parkedOf(parent.address),
+      );
+      for (const { event, dueMs } of (parent.failure ?? parent).timers) {
+        const id: string = Object(event).actorId;
+        if (inbox.some((it) => JSON.parse(it.event).output?.id === id && it.atMs! < dueMs))
+          this.#timelyJobs.add(id);
+      }
+    }
+  }
+
+  /** A parent that is forgotten takes its record with it. */
+  #findLostOutput(): string | undefined {
+    for (const { name, state } of this.#instancesOf('parent')) {
+      if (this.#forgottenParents.has(name.key)) continue;
+      const { jobs, late } = state.context;
+      for (const id of Object.keys(jobs)) {
+        const child = this.#childOf(id);
+        const count = late.filter((it: string) => it === id).length;
+        const isLate = child?.state.value === 'done' && jobs[id][0] !== id;
+        if (count > 0) this.#reached.add('late');
+        if (child !== undefined && count !== Number(isLate))
+          return `${id} is ${child.state.value} after ${jobs[id]}, and returned ${count} times`;
+      }
+    }
+    return undefined;
   }
 
   #findActiveChild(): string | undefined {
@@ -316,10 +369,19 @@ class LinkRun {
       const outcome: string | undefined = outcomes[id]?.join();
       if (outcome !== undefined && !expected.has(outcome))
         throw new Violated(linkLaws.outcomes, `${id}, which ${kind}, has the outcome ${outcome}`);
+      if (this.#timelyJobs.has(id)) {
+        this.#reached.add('timely');
+        if (outcome === 'expired')
+          throw new Violated(linkLaws.order, `the deadline of ${id} has overtaken its output`);
+      }
       this.#reached.add(outcome === id ? 'output' : (outcome ?? 'none'));
       if (this.#childOf(id)?.state.value !== 'cancelled') continue;
       this.#reached.add('cancelled');
-      if (outcome === undefined ? !this.#forgottenParents.has(parent) : outcome !== 'stopped')
+      if (
+        outcome === undefined
+          ? !this.#forgottenParents.has(parent)
+          : !['stopped', 'expired'].includes(outcome)
+      )
         throw new Violated(
           linkLaws.cancellations,
           `${id} was cancelled, and has the outcome ${outcome}`,

@@ -1,7 +1,7 @@
 /** Messages that cannot be delivered at once: those that return, and those that wait. */
 import { assign, createMachine, enqueueActions, forwardTo } from 'xstate';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
-import { inboxLengthMax } from '../../../services/replicated/admin/pausing.js';
+import { inboxLengthMax } from '../../../services/replicated/applying/inbox.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import { attachSearch } from '../../../services/replicated/searchHooks.js';

@@ -37,7 +37,7 @@ export function healthHooks({ server, memory, service }: HealthQueryOptions): Gr
     const storesPackedIds = level === 0 || supports(level, 'packedIds');
     const wallMs = server().wallMs();
     const health = { wallMs, room, silentServers, storesCollections, storesConsumerGroups };
-    return encodeHealth({ ...health, storesPackedIds, service: service?.() });
+    return encodeHealth({ ...health, storesPackedIds, featureLevel: level, service: service?.() });
   };
   return {
     answerQuery: (query) => (query[0] === reservedOpcodes.health ? answer(query) : undefined),

@@ -16,6 +16,8 @@ export interface GroupHealth extends DestinationReport {
   readonly storesConsumerGroups?: boolean;
   /** The same for the packed ids of the events of replicated actors. */
   readonly storesPackedIds?: boolean;
+  /** The lowest feature level of the group's servers, or 0 if unknown. Absent before 0.7.0. */
+  readonly featureLevel?: number;
   /** What the group's service reports about itself; see `GroupStore.health`. */
   readonly service?: unknown;
 }

@@ -83,6 +83,8 @@ export type SystemCommand =
   | { readonly kind: 'erase'; readonly machine: string; readonly key: string }
   /** Calls `AppliedEntry.purge`, or does nothing without `resultsUntil`. It needs level 7. */
   | { readonly kind: 'purge'; readonly resultsUntil?: number }
+  /** Has no effect. A group whose log is below `level` rejects it as an invalid command. */
+  | { readonly kind: 'requireLevel'; readonly level: number }
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -228,9 +230,12 @@ export function parseSystemCommand(command: unknown): SystemCommand | undefined 
     | ((command: never) => SystemCommand | undefined)
     | undefined;
   const parsed = parse?.(decoded as never);
-  if (parsed === undefined)
-    throw new Rejection('invalid', `invalid system command: ${JSON.stringify(command)}`);
+  if (parsed === undefined) throw invalidCommandError(command);
   return parsed;
+}
+
+export function invalidCommandError(command: unknown): Error {
+  return new Rejection('invalid', `invalid system command: ${JSON.stringify(command)}`);
 }
 
 const parsers: {
@@ -286,6 +291,7 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
+  requireLevel: (command) => (isCount(command.level) ? command : undefined),
   erase: (command) =>
     typeof command.machine === 'string' && typeof command.key === 'string' ? command : undefined,
   purge: (command) =>

@@ -6,7 +6,7 @@
  * each instance, which carries the filter, so the decision is made on the state that it changes.
  *
  * Parts:
- * - `inspectQueries.ts`, `repairs.ts`, `pausing.ts`: the server's side of reads and repairs.
+ * - `inspectQueries.ts`, `../applying/repairs.ts`: the server's side of reads and repairs.
  * - `deployReport.ts`, `readDeployProgress.ts`: the progress of a deploy.
  * - `eraseInstances.ts`, `awaitPurge.ts`: the erasure of forgotten instances from all files.
  * - `historyRecorder.ts`: the recent steps of each instance.
@@ -360,7 +360,9 @@ async function executeRepair(
         return { machine, key, outcome: 'rejected', reason: `${reason}; try again` };
       }
       before = reply.remaining;
-      reply = await execute(unconditional);
+      reply = await execute({ ...unconditional, operation: 'resume' });
+      // The instance may have caught up by itself meanwhile.
+      if (reply.outcome === 'skipped') reply = { outcome: 'done', value: reply.value! };
     }
     const { outcome, reason, value } = reply;
     return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };

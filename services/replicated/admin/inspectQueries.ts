@@ -76,7 +76,11 @@ export function inspect(
   if (query.inspect === 'dump') return { inspected: dump(source, query.page) };
   if (query.inspect === 'messages') {
     const messages = store.outbox.messagesOf(query.address, store.serves, describedMessagesMax);
-    return { inspected: messages.map((message) => describeMessage(message, sentAtMs(message))) };
+    return {
+      inspected: messages.map((message) =>
+        describeMessage(message, message.atMs ?? sentAtMs(message)),
+      ),
+    };
   }
   const instance = store.get(addressOf(query.machine, query.key));
   if (instance === undefined) return { inspected: null };

@@ -23,7 +23,6 @@ import type {
   SettleCommand,
 } from '../activities/systemCommand.js';
 import type { AssignCommand, BeginCommand } from '../activities/workerProtocol.js';
-import { holdDelivery } from '../admin/pausing.js';
 import { noActor, unstorableResult } from '../failure.js';
 import type { Packed } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
@@ -31,6 +30,7 @@ import { seedOf } from '../sandbox/stepContext.js';
 import { type Checkpoint, checkpointOf } from '../state/instance.js';
 import { messageLimits } from '../state/outbox.js';
 import { activityDelivery, type Delivery, madeBy } from '../stepResult.js';
+import { holdDelivery } from './inbox.js';
 import type { CoreParts } from './timers.js';
 
 /** No actor receives it, so its step leaves the state as it is. */

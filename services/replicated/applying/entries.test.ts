@@ -692,7 +692,7 @@ describe('a message', () => {
     deliver([{}]);
     errors.set(inboxEvent.type, new Backpressure('full'));
     expect(deliver([{}, { from: 'm/b' }]).reason).toBe('overloaded');
-    expect(store.get('m/k')!.pause!.inbox).toMatchObject([
+    expect(store.outbox.parkedOf('m/k')).toMatchObject([
       { from: 'm/far', handlers: 'h' },
       { from: 'm/b' },
     ]);
@@ -890,7 +890,8 @@ describe('a child', () => {
     expect(
       deliver(['m/k', 'm/none'].map((to) => ({ to, link: { ...link, kind: 'cancel' } }))),
     ).toEqual({ index: 3 });
-    expect([history(), notes('far')]).toEqual(['start event', undefined]);
+    // The history has the outcome as an ignored message.
+    expect([history(), notes('far')]).toEqual(['start message event', undefined]);
   });
 
   it('waits for a group that lacks its machine, and can be cancelled without that machine', () => {

@@ -10,6 +10,7 @@
 import { type AppliedEntry, CannotApply } from '../../../actors/applying/stateMachine.js';
 import {
   type Decision,
+  invalidCommandError,
   isDecision,
   parseSystemCommand,
   type SystemCommand,
@@ -78,7 +79,11 @@ export class Entries {
 
   /** Returns undefined for a single event. Throws for a command that is not valid. */
   protected parse(request: unknown): SystemCommand | undefined {
-    return parseSystemCommand(request);
+    const command = parseSystemCommand(request);
+    // Releases before 0.7.0 do not know this command, and must get the same result.
+    if (command?.kind === 'requireLevel' && command.level > this.parts.context.store.rules)
+      throw invalidCommandError(request);
+    return command;
   }
 
   protected returnsRejection(request: unknown): boolean {
@@ -154,6 +159,8 @@ export class Entries {
         return observer?.onLinkWait(command);
       case 'delivered':
         return messages.confirm(command.watermarks);
+      case 'requireLevel':
+        return undefined;
       case 'flush':
         return messages.flush();
       case 'expireIds':

@@ -15,18 +15,20 @@ import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { EntryContext } from './entryContext.js';
+import type { Inbox, InboxParts } from './inbox.js';
 import type { OutgoingMessages } from './outgoingMessages.js';
 
-export interface WriterParts {
-  readonly context: EntryContext;
-  readonly outgoing: OutgoingMessages;
+export interface WriterParts extends InboxParts {
+  readonly inbox: Inbox;
 }
 
 export class InstanceWriter {
   protected readonly context: EntryContext;
   readonly #outgoing: OutgoingMessages;
+  readonly #inbox: Inbox;
 
-  constructor({ context, outgoing }: WriterParts) {
+  constructor({ context, outgoing, inbox }: WriterParts) {
+    this.#inbox = inbox;
     this.context = context;
     this.#outgoing = outgoing;
   }
@@ -55,7 +57,7 @@ export class InstanceWriter {
   /** Removes an instance in any state. The next event for its key creates a new one. */
   forget(instance: Instance): void {
     const { store } = this.context;
-    const { address, pause, failure } = instance;
+    const { address } = instance;
     if (!hasEnded(instance)) {
       this.#outgoing.cancelChildren(instance);
       this.#outgoing.reportFailure(instance, {
@@ -64,8 +66,7 @@ export class InstanceWriter {
       });
     }
     store.remove(instance);
-    for (const message of pause?.inbox ?? []) this.#outgoing.returnToSender(message, 'final');
-    if (failure !== undefined) this.#outgoing.unpark(address);
+    this.#inbox.discard(instance);
     this.notify({ address, version: store.version, text: undefined, emitted: [] });
   }
 

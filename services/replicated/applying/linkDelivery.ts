@@ -1,7 +1,6 @@
 /** Applies the messages that begin and end a link; see `../messages/links.ts`. */
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { asError } from '../../../actors/raftError.js';
-import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { type LinkOutcome, linkedActorsOf } from '../messages/links.js';
 import { type Packed, unpack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
@@ -21,8 +20,9 @@ export function startChild(
 ): boolean {
   const { store, logTimeMs } = context;
   const { from, to: address, event, link, release = store.release } = message;
-  const child = { address, parent: { address: from, id: link!.id } };
-  const onRetry = { from, to: address, event, link: link!, release };
+  const senders = message.senders && { senders: message.senders };
+  const child = { address, parent: { address: from, id: link!.id, ...senders } };
+  const onRetry = { from, to: address, event, link: link!, release, ...senders };
   try {
     // The timer that removes an earlier instance may be due.
     if (store.get(address)?.pause === undefined) timers.fireBeforeEvent(address);
@@ -56,21 +56,21 @@ export function startChild(
  * Applies an outcome or a cancellation like the event of a timer: the instance fails if its machine
  * throws. Returns false if the message must wait.
  */
-export function endLink({ context, steps, outgoing }: CoreParts, message: Message): boolean {
-  const { store, logTimeMs } = context;
-  const instance = store.get(message.to);
-  const delivery = instance && deliveryOf(message, instance, store);
-  if (instance === undefined || delivery === undefined) return true;
-  if (instance.failure !== undefined) store.outbox.park(message, logTimeMs);
-  if (statusAndValueOf(instance).status !== 'active') return true;
+export function applyLinkEnd(
+  { context, steps, outgoing }: CoreParts,
+  message: Message,
+  instance: Instance,
+  delivery: Delivery,
+  onAdmitted?: () => void,
+): boolean {
   const recover = (thrown: unknown): boolean =>
     message.isRetried === true && outgoing.retryChild(delivery, thrown);
-  const source = { number: store.version, cause: 'message', recover } as const;
+  const source = { number: context.store.version, cause: 'message', recover, onAdmitted } as const;
   return steps.applyInternalEvent(instance, madeBy(message.release, delivery), source);
 }
 
 /** Returns undefined if the instance is not an end of the message's link. */
-function deliveryOf(
+export function deliveryOf(
   { link, event }: Message,
   instance: Instance,
   store: { work: number },

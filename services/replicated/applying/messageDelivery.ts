@@ -2,8 +2,10 @@
 
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { asError } from '../../../actors/raftError.js';
-import { holdMessage } from '../admin/pausing.js';
-import { isNotice } from '../messages/links.js';
+import { parseBuiltInEvent } from '../../../machines/xstateInternals.js';
+import { statusAndValueOf } from '../listing/instanceSummary.js';
+import { publicAddressOf } from '../machineVersions.js';
+import { cancellation, isNotice, type LinkOutcome } from '../messages/links.js';
 import type { UndeliveredEvent } from '../messages/sendToInstance.js';
 import type { Packed } from '../packing/pack.js';
 import { describeEvent, parseState } from '../packing/packedState.js';
@@ -11,7 +13,7 @@ import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { handlersOf } from '../state/codeIdentity.js';
-import { addressOf, type HeldMessage, type Instance, parseAddress } from '../state/instance.js';
+import { addressOf, type Instance, parseAddress } from '../state/instance.js';
 import { unpackEvent } from '../state/instanceCommand.js';
 import {
   channelOf,
@@ -25,7 +27,7 @@ import {
 import { shardOfAddress } from '../state/shardMapping.js';
 import { type Delivery, type Draft, madeBy } from '../stepResult.js';
 import { inboxEvent } from '../stepRunner.js';
-import { endLink, startChild } from './linkDelivery.js';
+import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
@@ -152,15 +154,18 @@ export class MessageDelivery {
   }
 
   /**
-   * Delivers a message, or returns it to its sender. Returns false if the message must wait.
-   * `heldSinceMs` is given for a message from the inbox of a resumed instance.
+   * Delivers a message, adds it to its receiver's inbox, or returns it to its sender. Returns false
+   * if the message must wait. `heldSinceMs` is given for a message from an inbox.
    */
   deliver(message: Message, heldSinceMs?: number): boolean {
-    const { store, logTimeMs } = this.parts.context;
+    const { store } = this.parts.context;
+    // The wake-up may wait behind this message, so any message has its effect.
+    if (store.get(message.to)?.pause?.isCatchingUp) this.catchUp(message.to);
+    const { pause } = store.get(message.to) ?? {};
+    if (message.isWakeUp) return pause?.isCatchingUp !== true;
     store.work += lengthOf(message);
-    if (store.get(message.to)?.pause !== undefined && message.link?.kind !== 'start') {
-      if (!this.hasMemoryToHold(message)) return false;
-      const isHeld = holdMessage(store, this.withIdentity(message), logTimeMs);
+    if (pause !== undefined && message.link?.kind !== 'start') {
+      const isHeld = this.hold(message, heldSinceMs);
       if (isHeld) this.#deliveredCount++;
       return isHeld;
     }
@@ -184,9 +189,48 @@ export class MessageDelivery {
     }
   }
 
-  /** Delivers a message from the inbox of a resumed instance, whose chart may have changed. */
-  deliverHeld(message: HeldMessage): boolean {
-    return this.deliver(this.admit(message, undefined)!, message.atMs);
+  /**
+   * Ends the pause of an instance, if it has one, and lets it handle its inbox and its due timers
+   * in the order of their times. If the entry's budget ends first, or a step must wait, a later
+   * entry continues.
+   */
+  catchUp(address: string): void {
+    const { context, inbox, timers, steps, upgrader } = this.parts;
+    const { store } = context;
+    if (upgrader.tryAdapt(address) === 'waits') return;
+    const instance = store.get(address);
+    if (instance === undefined) return;
+    const messages = inbox.take(instance);
+    if (instance.pause !== undefined)
+      store.change({ ...instance, pause: undefined, lastNumber: store.lastNumber });
+    let [isBlocked, triedCount] = [false, 0];
+    for (const message of messages) {
+      // If the instance fails again, its notices stay. They must not use up the budget.
+      const stays = isBlocked || (isNotice(message) && store.get(address)?.failure !== undefined);
+      if (!stays) {
+        const hasBudget = triedCount++ === 0 || !store.isOverBudget;
+        isBlocked = !hasBudget || !this.deliver(this.admit(message, undefined)!, message.atMs);
+      }
+      if (stays || isBlocked) inbox.put(message);
+    }
+    if (isBlocked) return inbox.catchUpLater(address, instance.pause?.isCatchingUp);
+    try {
+      // An activity must not start again in a state whose deadline has passed.
+      timers.fireBeforeEvent(address, context.logTimeMs);
+    } catch (thrown) {
+      if (!steps.mustWait(thrown)) throw thrown;
+    }
+  }
+
+  /** Adds a message to the inbox of its receiver. Returns false if the message must wait. */
+  protected hold(message: Message, heldSinceMs: number | undefined): boolean {
+    const { inbox } = this.parts;
+    if (heldSinceMs !== undefined) {
+      inbox.put({ ...message, atMs: heldSinceMs });
+      return true;
+    }
+    const isSignal = isNotice(message) && message.event.length <= limits.signalBytesMax;
+    return (isSignal || this.hasMemoryToHold(message)) && inbox.add(this.withIdentity(message));
   }
 
   /** A message from this group takes the same memory in an inbox as in the outbox. */
@@ -287,9 +331,8 @@ export class MessageDelivery {
    * machine throws. Neither creates an instance, or causes a bounce.
    */
   protected deliverNotice(message: Message, heldSinceMs?: number): boolean {
-    const { context, timers, steps, writer } = this.parts;
-    const { store } = context;
-    const { to: address, senders = [] } = message;
+    const { context, timers, steps } = this.parts;
+    const [{ store }, address] = [context, message.to];
     // The end of a link does not wait, because outcomes may be what fills the outbox.
     const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
     if (isFull && message.link === undefined) return false;
@@ -300,23 +343,55 @@ export class MessageDelivery {
       throw thrown;
     }
     const instance = store.get(address);
-    if (message.link !== undefined) {
-      const needsMemory =
-        instance?.failure !== undefined &&
-        heldSinceMs === undefined &&
-        message.event.length > limits.signalBytesMax;
-      return (!needsMemory || this.hasMemoryToHold(message)) && endLink(this.parts, message);
-    }
-    if (instance?.failure !== undefined) {
-      store.outbox.park(message, context.logTimeMs);
+    if (instance?.failure !== undefined) return this.hold(message, heldSinceMs);
+    if (message.link === undefined) return this.#deliverBounce(message, instance);
+    const delivery = instance && deliveryOf(message, instance, store);
+    if (delivery !== undefined && statusAndValueOf(instance!).status === 'active')
+      return this.endLink(message, instance!, delivery);
+    // If a cancellation is too late, the parent learns that from the child's outcome.
+    return message.link.kind === 'cancel' || this.deliverLateOutcome(message, instance);
+  }
+
+  /** Applies an outcome or a cancellation. Returns false if the message must wait. */
+  protected endLink(message: Message, instance: Instance, delivery: Delivery): boolean {
+    if (message.link!.kind !== 'cancel')
+      return applyLinkEnd(this.parts, message, instance, delivery);
+    const child = { ...instance, parent: { ...instance.parent!, isCancelled: true as const } };
+    // The step may end the child, whose output must then not count as awaited.
+    const onAdmitted = (): void => void this.parts.writer.update(child);
+    return applyLinkEnd(this.parts, message, child, delivery, onAdmitted);
+  }
+
+  /**
+   * Handles the outcome of a child that its parent has stopped. If the child has finished without
+   * receiving `@cancelled`, that event returns with the output. Others enter only the history.
+   */
+  protected deliverLateOutcome(message: Message, parent: Instance | undefined): boolean {
+    const { context, writer } = this.parts;
+    const { type, output, error } = JSON.parse(message.event) as LinkOutcome;
+    if (message.isAwaited !== true) {
+      const event = { type, ...(error === undefined ? { output: output! } : { error }) };
+      if (parent !== undefined)
+        writer.record(parent.address, 'message', { event, isIgnored: true });
       return true;
     }
+    const child = publicAddressOf(context.catalog(), parseBuiltInEvent(type)!.about);
+    const bounce = { type: '@undelivered', ...child, reason: 'final', event: cancellation, output };
+    return this.#deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
+  }
+
+  #deliverBounce(message: Message, instance: Instance | undefined): boolean {
+    const { context, writer } = this.parts;
+    const { to: address, senders = [] } = message;
     const bounce = JSON.parse(message.event) as Record<keyof UndeliveredEvent, string>;
     const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
     const rejection = new Rejection(rejectionReasons[bounce.reason as ReturnReason], problem);
     const report = (): void => writer.reportRejection(address, bounce.event, rejection);
     if (instance === undefined || parseState(instance.text).status !== 'active') {
-      if (instance !== undefined) report();
+      if (instance !== undefined) {
+        report();
+        this.recordDeadLetter(address, bounce);
+      }
       const error = new Error(`${problem}, and its sender ${address} has ended`);
       const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
       context.observer?.onDeadLetter(address, Object.assign(error, fields));
@@ -325,6 +400,10 @@ export class MessageDelivery {
     const [to, ...ancestors] = senders;
     const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
     return this.applyBounce(instance, madeBy(message.release, { event: bounce, ...route }), report);
+  }
+
+  protected recordDeadLetter(address: string, event: Packed): void {
+    this.parts.writer.record(address, 'message', { event, isIgnored: true });
   }
 
   /** The step may wait for memory many times, but watchers must hear of the rejection only once. */

@@ -8,7 +8,7 @@ import { type MessageEvent, type UndeliveredEvent } from '../messages/sendToInst
 import { type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension } from '../packing/packExtensions.js';
 import { parseState } from '../packing/packedState.js';
-import { addressOf, type Instance } from '../state/instance.js';
+import { addressOf, type Instance, type ParentLink } from '../state/instance.js';
 import { createMessage, lengthOf, type Message, messageLimits } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { Backpressure } from '../stepRunner.js';
@@ -85,7 +85,10 @@ export class OutgoingMessages {
   reportEnd(child: Instance): void {
     if (child.parent === undefined) return;
     const state = parseState(child.text);
-    if (state.status === 'done') return this.#report(child, successOf(child.address, state));
+    if (state.status === 'done') {
+      const fields = this.lateOutputFields(child.parent);
+      return this.#report(child, successOf(child.address, state), fields);
+    }
     const problem = `was migrated to the status ${state.status}`;
     this.reportFailure(child, { code: 'INSTANCE_FAILED', problem });
   }
@@ -101,10 +104,10 @@ export class OutgoingMessages {
   }
 
   /** A full outbox takes an outcome too, because a failure or a removal cannot wait. */
-  #report({ address, parent }: Child, outcome: LinkOutcome): void {
+  #report({ address, parent }: Child, outcome: LinkOutcome, fields?: Partial<Message>): void {
     const message = createMessage(address, parent!.address, outcome as unknown as Packed);
     const link = { kind: 'outcome', id: parent!.id } as const;
-    this.#add(this.withRelease({ ...message, link }, this.context.store.release));
+    this.#add(this.withRelease({ ...message, link, ...fields }, this.context.store.release));
   }
 
   /**
@@ -142,10 +145,9 @@ export class OutgoingMessages {
     this.#messages.push({ ...returned, isBounce: true });
   }
 
-  /** Adds the notices that waited for an instance. Call it when the instance stops failing. */
-  unpark(address: string, isRetry = false): void {
-    for (const message of this.context.store.outbox.unpark(address))
-      this.#messages.push(isRetry && message.link ? { ...message, isRetried: true } : message);
+  /** Adds a message as it is. */
+  push(message: Message): void {
+    this.#messages.push(message);
   }
 
   /** Adds the version that has made a message, unless the message names it already. */
@@ -153,15 +155,9 @@ export class OutgoingMessages {
     return message.release !== undefined || !release ? message : { ...message, release };
   }
 
-  /** Gives an instance's version to its waiting messages that name none. */
-  beforeMigration(instance: Instance): void {
-    const { store, logTimeMs } = this.context;
-    const { address, pause, failure, release } = instance;
-    for (const bounce of failure === undefined ? [] : store.outbox.unpark(address))
-      store.outbox.park(this.withRelease(bounce, release), logTimeMs);
-    if (pause === undefined || pause.inbox.every((it) => it.release !== undefined)) return;
-    const inbox = pause.inbox.map((message) => this.withRelease(message, release));
-    store.change({ ...instance, pause: { ...pause, inbox }, lastNumber: store.lastNumber });
+  /** Returns what a parent needs for an output that arrives after it has stopped the child. */
+  protected lateOutputFields({ isCancelled, senders }: ParentLink): Partial<Message> {
+    return isCancelled ? {} : { isAwaited: true, ...(senders && { senders }) };
   }
 
   /** Adds the fields that say when and to which actor a message is returned, and its trace. */

@@ -1,7 +1,6 @@
 /** Applies an operator's commands for one instance: retry, forget, pause, resume and send. */
 import { withoutBackoff } from '../activities/activityClaims.js';
 import type { OperatorCommand, RepairCommand } from '../activities/systemCommand.js';
-import { pauseInstance, resumeInstance } from '../admin/pausing.js';
 import { noActor, restoreFailed } from '../failure.js';
 import {
   matchesFilter,
@@ -18,6 +17,7 @@ import { type InstanceView, resolveAddress } from '../state/instanceCommand.js';
 import type { NextInstance } from '../state/instanceStore.js';
 import type { Draft } from '../stepResult.js';
 import type { ClientEvents } from './clientEvents.js';
+import { pausedError, pauseInstance } from './inbox.js';
 import type { MessageDelivery } from './messageDelivery.js';
 import type { CoreParts } from './timers.js';
 
@@ -73,19 +73,18 @@ export class Repairs {
     const { operation } = command;
     if (operation === 'send' || instance === undefined) return this.#send(command, index);
     const { context, writer, messages } = this.parts;
-    const { store, logTimeMs: atMs } = context;
+    const [{ store, logTimeMs: atMs }, { address }] = [context, instance];
     if (operation === 'forget') writer.forget(instance);
     else if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
     else {
-      writer.record(instance.address, operation);
+      if (operation !== 'resume' || !instance.pause!.isCatchingUp)
+        writer.record(address, operation);
       if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
       else if (operation === 'pause') pauseInstance(store, instance, { atMs, inbox: [] });
-      else {
-        const remaining = resumeInstance(store, instance, (it) => messages.deliverHeld(it));
-        if (remaining > 0) return { outcome: 'done', remaining };
-      }
+      else messages.catchUp(address);
     }
-    return { outcome: 'done' };
+    const remaining = operation === 'pause' ? 0 : this.parts.inbox.remainingFor(address);
+    return remaining > 0 ? { outcome: 'done', remaining } : { outcome: 'done' };
   }
 
   #send(command: RepairCommand, index: number): RepairReply {
@@ -105,16 +104,22 @@ export class Repairs {
    */
   #retry(instance: Instance, index: number): InstanceView {
     const { address, failure, pause } = instance;
-    if (pause !== undefined) throw new Rejection('paused', `${address} is paused: resume it first`);
+    if (pause !== undefined) throw new Rejection('paused', pausedError(address, pause).message);
+    let view: InstanceView;
     try {
-      const view = this.#restore(instance, index);
-      this.parts.outgoing.unpark(address, true);
-      return view;
+      view = this.#restore(instance, index);
     } catch (thrown) {
       if (failure?.event !== undefined)
         this.parts.writer.recordRejection(address, 'retry', failure.event, thrown);
       throw thrown;
     }
+    this.afterRetry(instance);
+    return view;
+  }
+
+  protected afterRetry(instance: Instance): void {
+    this.parts.inbox.markRetried(instance);
+    this.parts.messages.catchUp(instance.address);
   }
 
   #restore(instance: Instance, index: number): InstanceView {
@@ -158,5 +163,9 @@ function skipReasonOf(
   const isMatch =
     matchesFilter(summary, where ?? {}) &&
     (!where?.context || matchesContext(contextOf(instance), where.context));
-  return isMatch ? obstacleOf(operation, summary) : 'it has stopped matching the filter';
+  if (!isMatch) return 'it has stopped matching the filter';
+  // That pause would end by itself.
+  if (operation === 'pause' && instance.pause?.isCatchingUp && summary.status === 'active')
+    return undefined;
+  return obstacleOf(operation, summary);
 }

@@ -4,6 +4,7 @@ import { ActivityCommands } from './activityCommands.js';
 import { ClientEvents } from './clientEvents.js';
 import type { EntriesParts } from './entries.js';
 import type { EntryContext } from './entryContext.js';
+import { Inbox } from './inbox.js';
 import { InstanceSteps } from './instanceSteps.js';
 import { InstanceWriter } from './instanceWriter.js';
 import { MessageDelivery } from './messageDelivery.js';
@@ -14,6 +15,7 @@ import { upgraderHostOf } from './upgradeSteps.js';
 
 export const currentSemantics = {
   OutgoingMessages,
+  Inbox,
   InstanceWriter,
   InstanceSteps,
   Upgrader,
@@ -28,7 +30,8 @@ export type Semantics = typeof currentSemantics;
 
 export function createParts(semantics: Semantics, context: EntryContext): EntriesParts {
   const outgoing = new semantics.OutgoingMessages(context);
-  const base = { context, outgoing, writer: new semantics.InstanceWriter({ context, outgoing }) };
+  const mail = { context, outgoing, inbox: new semantics.Inbox({ context, outgoing }) };
+  const base = { ...mail, writer: new semantics.InstanceWriter(mail) };
   const steps = new semantics.InstanceSteps(base);
   const upgrader = new semantics.Upgrader(upgraderHostOf(base, steps));
   const timers = new semantics.Timers({ ...base, steps, upgrader });

@@ -8,6 +8,7 @@ import { level7MissingPattern } from '../state/instanceCommand.js';
 import { madeBy } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { Upgrader } from '../upgrades/upgrader.js';
+import { pausedError } from './inbox.js';
 import type { InstanceSteps, StepsParts } from './instanceSteps.js';
 import { outboxFullReason } from './outgoingMessages.js';
 
@@ -54,8 +55,7 @@ export class Timers {
     const { store, logTimeMs } = this.parts.context;
     this.parts.upgrader.adapt(address);
     const { timers, pause } = store.get(address) ?? {};
-    if (pause !== undefined)
-      throw new Backpressure(`${address} is paused: resume it first`, 'paused');
+    if (pause !== undefined) throw pausedError(address, pause);
     if (timers === undefined || timers.length === 0) return;
     // A held message has arrived before the end of its instance, and so before the removal.
     const due = timers.filter(({ dueMs, event }) =>

@@ -7,7 +7,7 @@ import type { UpgraderHost } from '../upgrades/upgrader.js';
 import type { InstanceSteps, StepsParts } from './instanceSteps.js';
 
 export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): UpgraderHost {
-  const { context, outgoing, writer } = parts;
+  const { context, outgoing, inbox, writer } = parts;
   return {
     releases: context.releases,
     position: context.sweep,
@@ -17,7 +17,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
     // Use seed 0, so that an upgrade migrates a state exactly as a read of that state does.
     draftOptions: () => context.code.draftOptions(0, context.store.lastNumber),
     store: (draft) => {
-      outgoing.beforeMigration(context.store.get(draft.address)!);
+      inbox.beforeMigration(context.store.get(draft.address)!);
       outgoing.withOutboxLimit(Number.POSITIVE_INFINITY, () => writer.store(draft));
       writer.record(draft.address, 'upgrade');
     },
@@ -42,7 +42,7 @@ function refuse({ context, writer }: StepsParts, instance: Instance, error: Erro
   writer.notifyRejection(instance.address, upgradeEvent, error);
 }
 
-function restoreRefused({ context, writer, outgoing }: StepsParts, failed: Instance): void {
+function restoreRefused({ context, writer, outgoing, inbox }: StepsParts, failed: Instance): void {
   const { instance, lastNumber } = restoreFailed(failed, context.store.lastNumber);
   const isFinished = instance.timers.some(({ event }) => event === undefined);
   const text = isFinished
@@ -51,6 +51,6 @@ function restoreRefused({ context, writer, outgoing }: StepsParts, failed: Insta
   const { address, version } = context.store.change({ ...instance, text, lastNumber });
   writer.record(address, 'upgrade');
   writer.notify({ address, version, text, emitted: [] });
-  outgoing.unpark(address);
+  inbox.catchUpLater(address);
   if (isFinished) outgoing.reportEnd(context.store.get(address)!);
 }

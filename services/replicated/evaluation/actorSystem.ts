@@ -418,7 +418,13 @@ export class ActorSystem implements SystemHost {
         'tooLarge',
       );
     }
-    if (hostedActor.isStopped(target)) return;
+    if (hostedActor.isStopped(target)) {
+      const member = this.#members.get(to)!;
+      if (!isLastStepChild(member)) return;
+      this.#startChild(member);
+      const { link, parent } = member;
+      return link && this.#emit(parent!.number, messageToChild(link, 'event', event));
+    }
     if (this.#expectsOutcome) {
       [this.#expectsOutcome, this.#outcome] = [false, [target, event]];
       return;
@@ -490,30 +496,32 @@ export class ActorSystem implements SystemHost {
   }
 
   #linkStub(member: ActorRecord): AnyActorLogic {
-    const { name, storedNames } = this.#options;
     const send = (event: EventObject): void => this.#emit(member.parent!.number, event);
-    const start = ({ input }: { readonly input: unknown }): void => {
-      const { machine, key } = linkDefinitionOf(member.logic!.original)!;
-      const invocation = {
-        parentAddress: addressOf(name, this.#key),
-        actorNumber: member.number,
-        input,
-      };
-      try {
-        member.link = createLink(
-          { machine: storedNames?.get(machine) ?? machine, key },
-          invocation,
-        );
-        send(messageToChild(member.link, 'start', { type: 'xstate.init', input }));
-      } catch (error) {
-        this.#stepError ??= asError(error);
-      }
-    };
     const stub = this.#stub(
       (event) => member.link && send(messageToChild(member.link, 'event', event)),
       () => member.link && send(cancellationOf(member.link)),
     );
-    return { ...stub, start };
+    return { ...stub, start: () => this.#startChild(member) };
+  }
+
+  /** Starts the instance that an actor stands for, unless it has been started. */
+  #startChild(member: ActorRecord): void {
+    if (member.link !== undefined) return;
+    const { name, storedNames } = this.#options;
+    const { machine, key } = linkDefinitionOf(member.logic!.original)!;
+    const { input } = member.actor.getSnapshot() as { readonly input: unknown };
+    const invocation = {
+      parentAddress: addressOf(name, this.#key),
+      actorNumber: member.number,
+      input,
+    };
+    try {
+      member.link = createLink({ machine: storedNames?.get(machine) ?? machine, key }, invocation);
+      const start = messageToChild(member.link, 'start', { type: 'xstate.init', input });
+      this.#emit(member.parent!.number, start);
+    } catch (error) {
+      this.#stepError ??= asError(error);
+    }
   }
 
   /** Returns logic whose snapshots mirror an activity or a child instance. */
@@ -551,6 +559,8 @@ export class ActorSystem implements SystemHost {
 
   #finish(base: StepBase | undefined, isUpgrade = false): StepResult {
     this.#phase = 'over';
+    for (const member of this.#members.values())
+      if (isLastStepChild(member)) this.#startChild(member);
     if (this.#stepError !== undefined) throw this.#stepError;
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
@@ -578,11 +588,15 @@ export class ActorSystem implements SystemHost {
     };
   }
 
-  /** XState does not stop a child whose id a later spawn has taken, or whose parent has thrown. */
+  /**
+   * Cancels the child instances whose actors have had no `xstate.stop`: those of a last step, those
+   * whose id a later spawn has taken, and those whose parent has thrown.
+   */
   #cancelOrphans(): void {
     for (const member of this.#members.values()) {
       const { actor, link } = member;
-      if (link === undefined || !hostedActor.isRunning(actor) || !isOrphan(member)) continue;
+      if (link === undefined) continue;
+      if (!(hostedActor.isRunning(actor) ? isOrphan(member) : isLastStepChild(member))) continue;
       hostedActor.markStopped(actor);
       hostedActor.setSnapshot(actor, ended(actor.getSnapshot(), { status: 'stopped' }));
       this.#emit(0, cancellationOf(link));
@@ -776,6 +790,17 @@ function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
   }
   const reason = `the logic of child ${actor.id} has no name, so no server could find it again`;
   throw new Rejection('invalid', `${reason}; list it in setup({ actors })`);
+}
+
+/**
+ * Whether an actor stands for a child instance, and was created by the step that has ended its
+ * parent. XState stops such an actor before its start, but leaves it among the parent's children.
+ */
+function isLastStepChild({ logic, previousSnapshot, actor, parent }: ActorRecord): boolean {
+  if (logic?.kind !== 'link' || previousSnapshot !== undefined) return false;
+  if (!hostedActor.isStopped(actor) || actor.getSnapshot().status !== 'active') return false;
+  const { status, children } = parent!.actor.getSnapshot() as AnyMachineSnapshot;
+  return status === 'done' && Object.values(children).includes(actor);
 }
 
 function isOrphan({ parent }: ActorRecord): boolean {

@@ -52,12 +52,14 @@ class LegacyOutgoingMessages extends level7Semantics.OutgoingMessages {
     return message;
   }
 
-  override beforeMigration(): void {}
-
   protected override withReturnFields(message: Message, fields: ReturnFields): Message {
     const isReliable = supports(this.context.store.rules, 'reliableBounces');
     return isReliable ? super.withReturnFields(message, fields) : message;
   }
+}
+
+class LegacyInbox extends level7Semantics.Inbox {
+  override beforeMigration(): void {}
 }
 
 class LegacyWriter extends level7Semantics.InstanceWriter {
@@ -265,6 +267,7 @@ class LegacyRepairs extends level7Semantics.Repairs {
 
 export const legacySemantics: Semantics = {
   OutgoingMessages: LegacyOutgoingMessages,
+  Inbox: LegacyInbox,
   InstanceWriter: LegacyWriter,
   InstanceSteps: LegacySteps,
   Upgrader: LegacyUpgrader,

@@ -79,7 +79,7 @@ export interface RepairReply {
   readonly outcome: 'done' | 'skipped' | 'rejected';
   readonly reason?: string;
   readonly value?: InstanceSummary['value'];
-  /** The number of messages that a `resume` has left to the next one. */
+  /** The number of messages that a `retry` or `resume` has left in the inbox. */
   readonly remaining?: number;
 }
 

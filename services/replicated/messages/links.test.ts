@@ -1,5 +1,15 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { assign, createActor, createMachine, sendTo, spawnChild, toPromise } from 'xstate';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  assign,
+  createActor,
+  createMachine,
+  raise,
+  sendTo,
+  setup,
+  spawnChild,
+  stopChild,
+  toPromise,
+} from 'xstate';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
@@ -15,8 +25,19 @@ import { instance } from './instanceLogic.js';
 import { sendToInstance } from './sendToInstance.js';
 
 const note: any = assign(({ context, event }: any) => ({
-  seen: [...context.seen, event.error ?? event.reason ?? event.output],
+  seen: [
+    ...context.seen,
+    event.error ??
+      (event.reason && event.output
+        ? [event.reason, event.output]
+        : (event.reason ?? event.output)),
+  ],
 }));
+
+beforeEach(() => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  return () => warn.mockRestore();
+});
 
 /** Starts the parent `p`, which invokes the child `c` after the event `go`. */
 async function start(invoke: object = {}, level?: number) {
@@ -28,13 +49,17 @@ async function start(invoke: object = {}, level?: number) {
   const child = createMachine({
     context: ({ input }: any) => ({ input, isValid: check('start') }),
     initial: 'open',
-    on: { '@cancelled': '.cancelled' },
+    on: {
+      '@cancelled': '.cancelled',
+      tell: { actions: sendToInstance('parent', 'p', { type: 'leave' }) },
+      close: { actions: sendToInstance('parent', 'p', { type: 'end' }) },
+    },
     states: {
       open: { on: { finish: 'closing' } },
       closing: {
         after: { 1: { actions: assign({ isValid: () => check('child') }), target: 'closed' } },
       },
-      cancelled: {},
+      cancelled: { on: { finish: 'closed' } },
       closed: { type: 'final' },
     },
     output: ({ context, self }) => (context.input === 'self' ? self : context.input),
@@ -64,7 +89,9 @@ async function start(invoke: object = {}, level?: number) {
       },
     } as never);
   };
-  const machines = replicate({ parent: parentWith(invoke), child });
+  const errors: unknown[] = [];
+  const onActionError = (error: unknown) => void errors.push(error);
+  const machines = replicate({ parent: parentWith(invoke), child }, { onActionError });
   const deployment = new Deployment(level ? atLevel(level, machines) : machines, 1);
   const admin = actorAdmin(deployment.connection);
   const nameOf = (key: string) => ({ machine: key === 'p' ? 'parent' : 'child', key });
@@ -73,6 +100,10 @@ async function start(invoke: object = {}, level?: number) {
   const show = async (key: string) => (await deployment.settle(admin.describe(nameOf(key))))!;
   return {
     broken,
+    errors,
+    /** Returns the last two steps. */
+    history: async (key: string) =>
+      (await deployment.settle(admin.history(nameOf(key))))!.entries.slice(-2),
     deployment,
     show,
     child,
@@ -147,7 +178,9 @@ describe('a child instance', () => {
     await run('retry c');
     const cause = name && { cause: { name, message: 'broken', code: 'BROKEN' } };
     const error = { name: 'Error', message: `child/c ${problem}`, machine: 'child', key: 'c' };
-    expect(await seen()).toEqual([{ ...error, code, ...cause }]);
+    // The repaired child finishes, although its parent has gone on.
+    const late = name === 'child' ? [['final', output]] : [];
+    expect(await seen()).toEqual([{ ...error, code, ...cause }, ...late]);
   });
 
   it('is cancelled if the nested machine that has invoked it throws', async () => {
@@ -178,6 +211,137 @@ describe('a child instance', () => {
     await run('p go', 'forget c');
     expect(await seen()).toEqual([]);
   });
+});
+
+describe('an output that a parent has stopped waiting for', () => {
+  const returned = {
+    type: '@undelivered',
+    machine: 'child',
+    key: 'c',
+    event: { type: '@cancelled' },
+    reason: 'final',
+  };
+
+  it.each([
+    ['the child has ended', ['c finish']],
+    ['the child has been removed', ['c finish', 'forget c']],
+  ])('returns with the cancellation if %s', async (_, steps) => {
+    const { run, seen, show, history } = await start();
+    await run('p go', 'pause p', 'd tell', ...steps, 'resume p');
+    expect([(await show('p')).value, await seen()]).toEqual(['idle', [['final', output]]]);
+    expect(await history('p')).toMatchObject([{ event: { type: 'leave' } }, { event: returned }]);
+  });
+
+  it('returns if the child ends before it gets to the cancellation in its inbox', async () => {
+    const { run, seen, broken } = await start({ onError: undefined });
+    await run('p go', 'pause p', 'd tell');
+    broken.add('child');
+    await run('c finish', 'resume p');
+    broken.clear();
+    await run('retry c');
+    expect(await seen()).toEqual([['final', output]]);
+  });
+
+  it('reaches the nested machine that has invoked the child', async () => {
+    const src = createMachine({
+      initial: 'waiting',
+      states: {
+        waiting: { invoke: { src: instance('child', 'c') }, after: { 250: 'left' } },
+        left: { on: { '@undelivered': 'told' } },
+        told: {},
+      },
+    });
+    const { run, seen, show } = await start({ src });
+    await run('p go', 'pause p', 'd hello', 'c finish', 'resume p');
+    expect([(await show('p')).children[0]!.value, await seen()]).toEqual(['told', []]);
+  });
+
+  it('is in the history of a parent that has ended, and reaches onActionError', async () => {
+    const { run, history, errors } = await start();
+    await run('p go', 'pause p', 'd close', 'c finish', 'resume p');
+    expect((await history('p'))[1]).toMatchObject({ event: returned, isIgnored: true });
+    expect(errors).toMatchObject([
+      { code: 'MESSAGE_UNDELIVERED', undelivered: { ...returned, output } },
+    ]);
+  });
+
+  it('is only in the history if the child has received the cancellation', async () => {
+    const { run, seen, history, errors } = await start({ input: 'undone' });
+    await run('p go', 'p leave', 'c finish');
+    const event = { type: 'xstate.done.actor.child/c', output: 'undone' };
+    expect((await history('p'))[1]).toMatchObject({ event, isIgnored: true });
+    expect([await seen(), errors]).toEqual([[], []]);
+  });
+
+  it('is dropped while the group is at feature level 7', async () => {
+    const { run, seen, history } = await start({}, 7);
+    await run('p go', 'pause p', 'd tell', 'c finish', 'resume p');
+    expect([await seen(), (await history('p'))[1]!.event]).toEqual([[], { type: 'leave' }]);
+  });
+});
+
+describe("the children of a parent's last step", () => {
+  const child = createMachine({
+    context: ({ input }: any) => ({ seen: [input] }),
+    on: {
+      '*': { actions: assign({ seen: ({ context, event }) => [...context.seen, event.type] }) },
+    },
+  });
+  const src = instance('child');
+  const [a, b] = ['a', 'b'].map((id) => spawnChild('src', { id, input: id }));
+  const unnamed = ['a', 'b'].map((input) => spawnChild('src', { input }));
+  const [seenByA, seenByB] = ['a', 'b'].map((input) => [input, '@cancelled']);
+  const ending = (actions: unknown, fields = {}) => ({
+    initial: 'open',
+    states: {
+      open: { on: { end: { target: 'over', actions } } },
+      over: { type: 'final' },
+      ...fields,
+    },
+  });
+  const nested = setup({ actors: { src } }).createMachine({
+    initial: 'over',
+    states: { over: { type: 'final', entry: a as never } },
+  });
+
+  it.each<[string, object, unknown[]]>([
+    ['with ids', ending([a, b]), [seenByA, seenByB]],
+    ['without ids', ending(unnamed), [seenByA, seenByB]],
+    [
+      'in an assigner',
+      ending(assign({ a: ({ spawn }) => spawn('src', { input: 'a' }) })),
+      [seenByA],
+    ],
+    ['with a message', ending([a, sendTo('a', { type: 'hi' })]), [['a', 'hi', '@cancelled']]],
+    ['unless the step stops them', ending([a, b, stopChild('a')]), [seenByB]],
+    [
+      'unless the step leaves their state',
+      ending([a, raise({ type: 'x' })], {
+        over: { invoke: { src: 'src' }, always: 'last' },
+        last: { type: 'final' },
+      }),
+      [seenByA],
+    ],
+    ['if it is also its first', { invoke: { src: nested } }, [seenByA]],
+  ])('start %s', async (_, config, expected) => {
+    const parent = setup({ actors: { src } }).createMachine(config as never);
+    const machines = replicate({ parent, child });
+    const deployment = new Deployment(machines, 1);
+    const { connection } = deployment;
+    await deployment.settle(machines.actor(connection, 'parent', 'p').execute({ type: 'end' }));
+    const { instances } = await deployment.settle(machines.list(connection, { machine: 'child' }));
+    expect(instances.map(({ snapshot }: any) => snapshot.context.seen).sort()).toEqual(expected);
+  });
+});
+
+it('replicate warns of an instance() that names no machine', () => {
+  const nested = createMachine({ on: { go: { actions: spawnChild(instance('shipmnet')) } } });
+  const actors = { nested, current: instance('shipment'), stored: instance('parcel') };
+  const machines = { order: setup({ actors }).createMachine({}), shipment: createMachine({}) };
+  replicate(machines, { storedAs: { shipment: 'parcel' } });
+  expect(vi.mocked(console.warn).mock.calls).toEqual([
+    ["raftchart: order has instance('shipmnet'), but the machines are order, shipment"],
+  ]);
 });
 
 describe('a parent', () => {

@@ -13,7 +13,11 @@
  * | `outcome` | parent | the child ends, fails, is forgotten, or cannot start         |
  *
  * `../applying/linkDelivery.ts` applies them. Invariant: the first outcome that a parent handles
- * ends its actor, and an outcome without a running actor is dropped.
+ * ends its actor.
+ *
+ * A cancellation can cross the child's output. The parent then finds no running actor for that
+ * output, and receives it as the bounce of the cancellation. The child itself could not send that
+ * bounce, because it may have been removed by the time that the cancellation arrives.
  */
 import type { AnyEventObject } from 'xstate';
 import type { LinkDefinition } from '../../../machines/replicatedParts.js';
@@ -82,8 +86,10 @@ export function messageToChild(
   return { type: messageType, ...parseAddress(address), event, link: { kind, id } };
 }
 
+export const cancellation = { type: '@cancelled' } as const;
+
 export function cancellationOf(link: Link): MessageEvent {
-  return messageToChild(link, 'cancel', { type: '@cancelled' });
+  return messageToChild(link, 'cancel', cancellation);
 }
 
 /** Returns the actors that wait for an outcome. */

@@ -81,7 +81,7 @@ describe('a planned move', () => {
   ])('begins or keeps trying, if its destination %s', async (_, failure, health, begins) => {
     const { codec, instances, store, peer, apply } = start();
     const [clock, propose] = [new ManualClock(), vi.fn()];
-    instances.prerequisiteOf = () => ({}) as never;
+    instances.prerequisiteOf = () => ({ level: 7 }) as never;
     apply(
       codec.order({
         order: 'plan',

@@ -7,6 +7,7 @@
 import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { capabilities, ownFeatureLevel } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
@@ -158,11 +159,15 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
   return (destination, done) =>
     host.neighbours.connectionTo(destination).query(encodeHealthQuery(host.group), (outcome) => {
       if (outcome.type !== 'done') return done(undefined);
-      const { room, service, storesPackedIds } = decodeHealth(outcome.value);
+      const { room, service, storesPackedIds, featureLevel } = decodeHealth(outcome.value);
+      const olderLevel = storesPackedIds ? capabilities.packedIds : capabilities.basics;
+      const level = featureLevel === 0 ? ownFeatureLevel : (featureLevel ?? olderLevel);
       const obstacleFor = (shards: Shards): string | undefined => {
         const theirs = service as ChartsInUse | undefined;
-        if (!storesPackedIds && instances.prerequisiteOf(shards))
-          return `${destination} needs feature level 7 for the ids of events; finish the upgrade`;
+        const needed =
+          level < ownFeatureLevel ? instances.prerequisiteOf(shards)?.level : undefined;
+        if (needed !== undefined && level < needed)
+          return `${destination} needs feature level ${needed} for the shards; finish the upgrade`;
         const mismatch = describeMismatch(instances.chartsInUse(), theirs);
         return mismatch && `${destination} has ${mismatch}; finish the deploy or the upgrade`;
       };

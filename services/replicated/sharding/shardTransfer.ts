@@ -23,7 +23,13 @@ import type { ShardArrival } from '../changes/changeRing.js';
 import { isExtended } from '../messages/links.js';
 import { type Stored, toStored } from '../state/commandCodec.js';
 import { Receipts } from '../state/ids/receipts.js';
-import { type Activity, hasCheckpoint, type Instance, type Timer } from '../state/instance.js';
+import {
+  type Activity,
+  hasCheckpoint,
+  type Instance,
+  type Message,
+  type Timer,
+} from '../state/instance.js';
 import { bytesPerCharacter, roughBytesOf } from '../state/instanceBytes.js';
 import { earlierReleaseReason } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -164,19 +170,27 @@ function hasNewerData(store: InstanceStore, { first, last }: Shards): boolean {
   return store.outbox.messages((from) => first <= from && from <= last).some(isExtended);
 }
 
-/** Returns an empty command that a group below feature level 7 rejects. */
+export interface LevelPrerequisite extends MovePrerequisite<Stored<SystemCommand>> {
+  readonly level: number;
+}
+
+/** Returns an empty command that a group rejects if its feature level is too low for the shards. */
 export function prerequisiteOf(
   store: InstanceStore,
   shards: Shards,
-): MovePrerequisite<Stored<SystemCommand>> | undefined {
-  if (!hasNewerData(store, shards)) return undefined;
-  return {
-    command: toStored({ kind: 'expireIds', keptMs: 0, count: 0 }),
-    isUnmet: (error) =>
-      [`expireIds: ${earlierReleaseReason}`, '{"duty":"expireIds"'].some((text) =>
-        String(error).includes(text),
-      ),
-  };
+): LevelPrerequisite | undefined {
+  const { first, last } = shards;
+  const usesInbox = ({ isParked, atMs, isWakeUp }: Message) =>
+    isWakeUp ?? (isParked && atMs !== undefined);
+  const hasInbox = store.outbox.messages((from) => first <= from && from <= last).some(usesInbox);
+  if (!hasInbox && !hasNewerData(store, shards)) return undefined;
+  const level = hasInbox ? capabilities.inboxes : capabilities.packedIds;
+  const command: SystemCommand = hasInbox
+    ? { kind: 'requireLevel', level }
+    : { kind: 'expireIds', keptMs: 0, count: 0 };
+  const texts = [`${command.kind}: ${earlierReleaseReason}`, `{"duty":"${command.kind}"`];
+  const isUnmet = (error: unknown) => texts.some((text) => String(error).includes(text));
+  return { level, command: toStored(command), isUnmet };
 }
 
 /** Returns the highest shard `n` such that the shards from `first` to `n` fit into `bytesMax`. */

@@ -133,8 +133,14 @@ export interface Message {
   readonly link?: { readonly kind: 'start' | 'event' | 'cancel' | 'outcome'; readonly id: string };
   /** Set if the message must be returned if its receiver does not exist. */
   readonly create?: false;
-  /** Set if the message is parked. `from` then equals `to`. */
+  /** Set while the message is in an inbox. Below feature level 8, `from` then equals `to`. */
   readonly isParked?: true;
+  /** The log time at which the message has entered an inbox, in ms. */
+  readonly atMs?: number;
+  /** Set if the message only makes its receiver catch up; see `../applying/inbox.ts`. */
+  readonly isWakeUp?: true;
+  /** Set on the output of a child that has not received `@cancelled`. */
+  readonly isAwaited?: true;
   /** Set if the end of a link was parked until a `retry`, which counts for a failure in it too. */
   readonly isRetried?: true;
   /** The child that sent the original message, and its ancestors. Absent for the root. */
@@ -149,7 +155,7 @@ export interface Message {
   readonly trace?: string;
 }
 
-/** A message that has reached a paused instance at the log time `atMs`. */
+/** A message in an inbox. */
 export interface HeldMessage extends Message {
   readonly atMs: number;
 }
@@ -157,7 +163,15 @@ export interface HeldMessage extends Message {
 export interface Pause {
   /** When the instance was paused, in ms of log time. */
   readonly atMs: number;
+  /** The messages that have arrived below feature level 8. */
   readonly inbox: readonly HeldMessage[];
+  /** Set if the pause ends by itself, once the instance has handled its inbox. */
+  readonly isCatchingUp?: true;
+}
+
+export interface ParentLink extends Link, Pick<Message, 'senders'> {
+  /** Set once the child has received `@cancelled`. */
+  readonly isCancelled?: true;
 }
 
 export interface Instance {
@@ -173,10 +187,10 @@ export interface Instance {
   readonly failure?: InstanceFailure | undefined;
   /** The error that made the instance fail. The digest omits it, as messages vary by JS engine. */
   readonly reason?: Packed | undefined;
-  /** Set while an operator has paused the instance; see `admin/pausing.ts`. */
+  /** Set while the instance is paused; see `../applying/inbox.ts`. */
   readonly pause?: Pause | undefined;
   /** Set if another instance has invoked this one. */
-  readonly parent?: Link | undefined;
+  readonly parent?: ParentLink | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
   /** The layout of the chart that the instance follows; see `storedCharts.ts`. */
@@ -294,7 +308,7 @@ class PlainInstance implements Instance {
   declare readonly release: number;
   declare readonly digest: StateDigest;
   declare readonly layout?: string;
-  declare readonly parent?: Link;
+  declare readonly parent?: ParentLink;
   readonly #textHash: string | undefined;
 
   static textHashOf(instance: Instance): string | undefined {

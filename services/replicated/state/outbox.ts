@@ -10,8 +10,8 @@
  * number that it has applied from each channel, and skips messages up to that number. Waiting
  * messages move with the sender's shard, and the remembered numbers with the receiver's.
  *
- * A bounce or the end of a link is parked if its receiver has failed: it waits outside the
- * channels, in that instance's shard, until the instance is resumed or removed.
+ * A message in the inbox of an instance (`../applying/inbox.ts`) is parked: it waits outside the
+ * channels, in that instance's shard.
  *
  * Invariant: the receiver applies each channel's messages once and in order.
  */
@@ -79,8 +79,10 @@ export class Outbox {
   readonly #watermarks = new Map<number, number>();
   /** The length of the undelivered messages, by the receiver's shard. */
   readonly #lengths: Map<number, number>;
-  /** The parked bounces by address. They do not count towards the length of the outbox. */
+  /** The parked messages by receiver. They do not count towards the length of the outbox. */
   readonly #parked = new Map<string, NumberedMessage[]>();
+  /** Their length by receiver. A view has only the differences. */
+  readonly #parkedLengths = new Map<string, number>();
   /** The length of the undelivered outcomes by their parent. A view has only the differences. */
   readonly #outcomeLengths = new Map<string, number>();
   readonly #base: Outbox | undefined;
@@ -164,23 +166,36 @@ export class Outbox {
     this.restore({ ...message, number: this.lastNumber });
   }
 
-  /** Keeps a bounce until `unpark` is called for its receiver. */
-  park(bounce: Message, logTimeMs: number): void {
-    this.add({ ...bounce, from: bounce.to, isParked: true }, logTimeMs);
+  /** Keeps a message until `unpark` is called for its receiver. */
+  park(message: Message, logTimeMs: number): void {
+    this.add({ ...message, isParked: true }, logTimeMs);
   }
 
-  /** Removes and returns the parked bounces of an instance, oldest first. */
+  /** Removes and returns the parked messages of an instance, oldest first. */
   unpark(address: string): readonly Message[] {
-    const bounces = this.#parkedFor(address);
-    for (const bounce of bounces) this.parkedLength -= lengthOf(bounce);
+    const messages = this.#parkedFor(address);
+    this.#countParked(address, -this.parkedLengthFor(address));
     if (this.#base === undefined) this.#parked.delete(address);
     else this.#parked.set(address, []);
-    return bounces.map(({ isParked: _isParked, number: _number, ...bounce }) => bounce);
+    return messages.map(({ isParked: _isParked, number: _number, ...message }) => message);
   }
 
   /** Returns the parked messages of an instance, oldest first. */
-  parkedOf(address: string): readonly Message[] {
+  parkedOf(address: string): readonly NumberedMessage[] {
     return this.#parkedFor(address);
+  }
+
+  parkedReceivers(): string[] {
+    return [...this.#parked.keys()];
+  }
+
+  parkedLengthFor(address: string): number {
+    return (this.#parkedLengths.get(address) ?? 0) + (this.#base?.parkedLengthFor(address) ?? 0);
+  }
+
+  #countParked(address: string, length: number): void {
+    this.parkedLength += length;
+    addTo(this.#parkedLengths, address, length);
   }
 
   #parkedFor(address: string): NumberedMessage[] {
@@ -190,10 +205,10 @@ export class Outbox {
 
   restore(message: NumberedMessage): void {
     if (message.isParked === true) {
-      const bounces = this.#parkedFor(message.to);
-      bounces.push(message);
-      this.parkedLength += lengthOf(message);
-      this.#parked.set(message.to, bounces);
+      const messages = this.#parkedFor(message.to);
+      messages.push(message);
+      this.#countParked(message.to, lengthOf(message));
+      this.#parked.set(message.to, messages);
       return;
     }
     const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
@@ -259,7 +274,7 @@ export class Outbox {
       [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),
     );
     const parked = [...this.#parked].filter(([address]) => isIncluded(shardOfAddress(address)));
-    return waiting.concat(parked.flatMap(([, bounces]) => bounces));
+    return waiting.concat(parked.flatMap(([, messages]) => messages));
   }
 
   /** Returns the oldest messages to and from an instance, from shards that `isServed` accepts. */

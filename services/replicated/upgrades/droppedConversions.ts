@@ -98,7 +98,7 @@ export interface ParkedEvent {
   readonly from: number;
 }
 
-/** Returns the events of earlier versions that wait for a failed instance. */
+/** Returns the events of earlier versions that wait in the inbox of an instance. */
 export function parkedEventsOf(
   { outbox, release }: InstanceStore,
   address: string,

@@ -70,7 +70,7 @@ export async function findUnfitInstances(
     const { stores, createdMs } = await readBackup(source);
     for (const store of stores) {
       const parked = Object.fromEntries(
-        [...store.failed].map((it) => [it, parkedEventsOf(store, it)]),
+        store.outbox.parkedReceivers().map((it) => [it, parkedEventsOf(store, it)]),
       );
       check.add({ ...store.counters, atMs: createdMs, parked }, store.table.instances());
     }

@@ -17,7 +17,7 @@ import {
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
-import { isMachine } from '../packing/childLogic.js';
+import { childLogicsOf, isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
@@ -35,6 +35,19 @@ export function validateMachine(
   if (!isMachine(Object(machine)))
     throw new TypeError(`${name} is not a machine: pass the result of createMachine`);
   return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
+}
+
+/** Returns the names in the calls of `instance()` by a machine and by its nested machines. */
+export function linkedMachinesOf(root: AnyStateMachine): ReadonlySet<string> {
+  const [machines, names] = [new Set([root]), new Set<string>()];
+  for (const machine of machines) {
+    for (const logic of childLogicsOf(machine).values()) {
+      const link = logic && linkDefinitionOf(logic);
+      if (link) names.add(link.machine);
+      else if (isMachine(logic)) machines.add(logic);
+    }
+  }
+  return names;
 }
 
 /** Whether a machine uses a feature that requires version 4 of the step semantics. */

@@ -115,10 +115,7 @@ function playOutbox(dice: Dice): void {
     const [message, isParked] = [drawMessage(dice), dice.oneIn(4)];
     outbox[isParked ? 'park' : 'add'](message, dice.between(0, all.length));
     check(outbox.lastNumber > (all.at(-1)?.number ?? 0), 'the numbers of messages do not rise');
-    all = [
-      ...all,
-      { ...message, number: outbox.lastNumber, ...(isParked && { isParked, from: message.to }) },
-    ];
+    all = [...all, { ...message, number: outbox.lastNumber, ...(isParked && { isParked }) }];
   };
   const confirm = (): void => {
     const last = dice.pick([...all, numbered()]);

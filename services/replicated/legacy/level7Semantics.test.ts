@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { lengthOf } from '../state/outbox.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
-import { holdMessage, inboxLengthMax } from './pausing.js';
 
 const a = { machine: 'order', key: 'a' };
 
@@ -15,7 +13,7 @@ async function pausedIn(type: string) {
 const tell = (orders: TroubledOrders, event: object) =>
   orders.send('b', 'tell', { to: 'a', event });
 
-describe('a paused instance', () => {
+describe('below feature level 8, a paused instance', () => {
   it('fires no timer and rejects events, also after a restore', async () => {
     const orders = (await pausedIn('reserve')).restarted();
     orders.tick(5_000);
@@ -103,14 +101,4 @@ describe('a paused instance', () => {
 it('an empty context filter is refused, as it would match every instance', async () => {
   const where = { machine: 'order', context: {} };
   await expect(new TroubledOrders().admin.pause({ where })).rejects.toThrow('must not be empty');
-});
-
-it.each([
-  [inboxLengthMax - 1, true],
-  [inboxLengthMax, false],
-])('an inbox of %i characters counts as work, and takes a message: %s', (length, isTaken) => {
-  const message = { from: 'm/a', to: 'm/b', event: '' };
-  const inbox = [{ ...message, event: 'x'.repeat(length - lengthOf(message)) }];
-  const store = { work: 0, get: () => ({ pause: { inbox } }), change() {} };
-  expect([holdMessage(store as never, message, 0), store.work]).toEqual([isTaken, length]);
 });
