@@ -37,6 +37,9 @@ function drawMessage(dice: Dice): Message {
   };
 }
 
+/** Returns the instance whose shard stores a message. */
+const ownerOf = ({ isParked, from, to }: Message): string => (isParked ? to : from);
+
 function checkOutbox(dice: Dice, outbox: Outbox, all: readonly NumberedMessage[]): void {
   const [{ from, to }, waiting] = [drawMessage(dice), all.filter((it) => !it.isParked)];
   const [inbound, length, shard] = [
@@ -49,7 +52,7 @@ function checkOutbox(dice: Dice, outbox: Outbox, all: readonly NumberedMessage[]
     around(dice, length),
   ];
   const { reservedLengthPerShard, batchCountMax, batchLengthMax } = messageLimits;
-  const served = all.filter((it) => it.from !== from && (it.to === to || it.from === to));
+  const served = all.filter((it) => ownerOf(it) !== from && [it.to, ownerOf(it)].includes(to));
   const twin = new Outbox();
   for (const message of all) twin.restore(message);
   checkEqual(
@@ -142,7 +145,7 @@ function playOutbox(dice: Dice): void {
   const drop = (address = dice.pick(addresses)): void => {
     outbox.drop((shard) => shard === shardOfAddress(address));
     [all, received] = [
-      all.filter((it) => it.from !== address),
+      all.filter((it) => ownerOf(it) !== address),
       received.filter((it) => it.to !== address),
     ];
     checkEqual('all messages', outbox.messages().sort(byNumber), all);
