@@ -7,4 +7,12 @@ export const guideFiles: Readonly<Record<string, string>> = Object.fromEntries(
   ),
 );
 
-export const patternFiles = ['order.ts', 'show.ts', 'copy.ts', 'agent.ts', 'job.ts', 'batch.ts'];
+export const patternFiles = [
+  'order.ts',
+  'sale.ts',
+  'show.ts',
+  'copy.ts',
+  'agent.ts',
+  'job.ts',
+  'batch.ts',
+];

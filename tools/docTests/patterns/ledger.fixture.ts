@@ -97,6 +97,7 @@ export async function startLedger(): Promise<Ledger> {
         response.resume().on('end', () => resolve(item + 1))).on('error', reject));
 
     export const recallParcel = call;
+    export const refundCharge = call;
     export const renderPdf = call;
     export const copyPage = async (table, page) => (page < ${streamLength} ? call(table, page) : 0);
     export async function* generate({ chat, skip }) {

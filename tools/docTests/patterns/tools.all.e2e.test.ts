@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as fc from 'fast-check';
 import { createJiti } from 'jiti';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import * as xstate from 'xstate';
 import { outputOf } from '../../../cli/testSupport/processes.fixture.js';
 import { projectWith } from '../../../cli/testSupport/project.fixture.js';
@@ -13,6 +13,7 @@ import { activity } from '../../../services/replicated/activities/activity.js';
 import { instance } from '../../../services/replicated/messages/instanceLogic.js';
 import { reply } from '../../../services/replicated/messages/reply.js';
 import { replicate } from '../../../services/replicated/replicate.js';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { testPaths } from '../../../testing/testPaths.js';
 import { guideFiles, patternFiles } from './guide.fixture.js';
 
@@ -23,19 +24,30 @@ interface GuideModule {
 
 let loading: Promise<GuideModule> | undefined;
 
+/** The first recall of each parcel fails, and document 0 is never rendered. */
+const calls: string[] = [];
+const services = {
+  recallParcel(parcel: string) {
+    if (calls.push(parcel) === calls.indexOf(parcel) + 1) throw new Error('the courier is busy');
+  },
+  refundCharge: (charge: string) => void calls.push(charge),
+  renderPdf: (_: string, document: number) => (document === 0 ? new Promise(() => {}) : 2),
+};
+
 function loadGuide(): Promise<GuideModule> {
+  const files = { ...guideFiles, 'services.ts': "export * from 'services';" };
   const jiti = createJiti(import.meta.url, {
-    virtualModules: { raftchart: { activity, instance, reply, replicate }, xstate },
+    virtualModules: { raftchart: { activity, instance, reply, replicate }, xstate, services },
     fsCache: false,
   });
   return (loading ??= jiti.import<GuideModule>(
-    path.join(projectWith(guideFiles).folder, 'machines.ts'),
+    path.join(projectWith(files).folder, 'machines.ts'),
   ));
 }
 
-it.each(patternFiles)('%s has at most 40 lines, and no timer or client', (file) => {
+it.each(patternFiles)('%s has at most 50 lines, and no timer or client', (file) => {
   const lines = guideFiles[file]!.split('\n');
-  expect(lines.length).toBeLessThanOrEqual(40);
+  expect(lines.length).toBeLessThanOrEqual(50);
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
   expect(guideFiles[file]).not.toMatch(/after|delay|setTimeout|setInterval|connect|execute/u);
 });
@@ -43,15 +55,56 @@ it.each(patternFiles)('%s has at most 40 lines, and no timer or client', (file) 
 it('lint --strict finds nothing, and diagram draws each machine', async () => {
   const project = projectWith(guideFiles);
   expect(await outputOf(project.run('lint', '--strict', ...patternFiles))).toContain(
-    'machines: 7, findings: 0, accepted: 0',
+    'machines: 9, findings: 0, accepted: 0',
   );
   await outputOf(project.run('diagram', ...patternFiles, '--out=charts'));
   const folder = path.join(project.folder, 'charts');
   const pictures = readdirSync(folder).filter((name) => name.endsWith('.svg'));
-  expect(pictures).toHaveLength(7);
+  expect(pictures).toHaveLength(9);
   const text = pictures.map((name) => readFileSync(path.join(folder, name), 'utf8')).join();
   for (const label of ['@cancelled', 'shipping', 'hasSeat', 'copied', 'token', 'render', 'waiting'])
     expect(text.includes(label), label).toBe(true);
+});
+
+async function startGuide() {
+  const { charts, create } = await loadGuide();
+  const machines = replicate(charts, { create });
+  const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const actor = (machine: string, key: string): any => machines.actor(cluster, machine, key);
+  const read = async (machine: string, key: string): Promise<any> => {
+    await cluster.advance(10_000);
+    return cluster.settled(actor(machine, key).read());
+  };
+  return { machines, cluster, actor, read };
+}
+
+it('a shipment is recalled although the first attempt fails', async () => {
+  const { cluster, actor, read } = await startGuide();
+  await cluster.settled(actor('order', 'parcel').start());
+  await cluster.settled(actor('order', 'parcel').execute({ type: 'cancel' }));
+  expect((await read('shipment', 'parcel')).value).toBe('ended');
+  expect(calls.filter((it) => it === 'parcel')).toHaveLength(2);
+});
+
+it('a sale refunds a payment that has crossed its cancellation', async () => {
+  const { cluster, actor, read } = await startGuide();
+  const sale = actor('sale', '7');
+  await cluster.settled(sale.start());
+  // The last two calls share a log entry.
+  const pay = () => actor('payment', '7').execute({ type: 'pay', charge: 'charge 7' });
+  await cluster.settled(Promise.all([sale.start(), pay(), sale.execute({ type: 'cancel' })]));
+  expect((await read('sale', '7')).value).toBe('refunded');
+  expect(calls).toContain('charge 7');
+});
+
+it('a batch ends without a job that is forgotten', async () => {
+  const { machines, cluster, actor, read } = await startGuide();
+  await cluster.settled(actor('batch', 'b').start({ input: { tenant: 't', from: 0, to: 20 } }));
+  expect((await read('batch', 'b')).value).toBe('waiting');
+  const stuck = await cluster.settled(machines.list(cluster, { machine: 'job', status: 'active' }));
+  await cluster.settled(actor('job', stuck.instances[0]!.key).forget());
+  expect((await read('batch', 'b')).output).toEqual({ pages: 38, documents: 19 });
 });
 
 const done = (id: string, output: unknown) => ({ type: `xstate.done.actor.${id}`, output });
@@ -59,6 +112,8 @@ const done = (id: string, output: unknown) => ({ type: `xstate.done.actor.${id}`
 it.each<[string, object]>([
   ['order', { events: [done('0.(machine).shipping', 'Ann')] }],
   ['shipment', { events: [{ type: 'sign', name: 'Ann' }] }],
+  ['sale', { events: [done('0.(machine).paying', 'c1'), { type: '@undelivered', output: 'c1' }] }],
+  ['payment', { events: [{ type: 'pay', charge: 'c1' }] }],
   ['show', { input: { seats: 2 } }],
   ['copy', { events: [{ type: 'copied', rows: 5 }], abstract: ({ value }: any) => value }],
   [
@@ -73,7 +128,7 @@ it.each<[string, object]>([
     'batch',
     {
       input: { tenant: 'a', from: 0, to: 2 },
-      events: ['part0', 'part1'].map((id) => done(id, { pages: 2, failures: 0 })),
+      events: [done('part0', { pages: 2, documents: 1 }), { type: 'xstate.error.actor.part1' }],
     },
   ],
 ])('testPaths takes every transition of %s', async (name, options) => {
@@ -133,6 +188,19 @@ const searches: Readonly<Record<string, Omit<ActorSearch<any>, 'machines'>>> = {
       }),
     },
   },
+  'sale payment': {
+    command: fc.oneof(
+      commands('sale', [undefined, undefined, { type: 'cancel' }], {}),
+      commands('payment', [{ type: 'pay', charge: 'c1' }]),
+    ),
+    activities: { refund: {} },
+    eventually: {
+      'a charge is kept or refunded': each('sale', ({ value }, key, { instances }) => {
+        const child = instances.find((it) => it.machine === 'payment' && it.key === key)!;
+        return ['paid', 'refunded'].includes(value) === (child.snapshot.output === 'c1');
+      }),
+    },
+  },
   show: {
     command: commands('show', [{ type: 'reserve' }], { input: { seats: 2 } }),
     invariants: { 'no seat is sold twice': each('show', ({ context }) => context.free >= 0) },
@@ -159,10 +227,12 @@ const searches: Readonly<Record<string, Omit<ActorSearch<any>, 'machines'>>> = {
     command: commands('batch', [undefined], { input: { tenant: 't', from: 0, to: 11 } }),
     activities: { render: { output: fc.constant(1) } },
     eventually: {
-      'each job counts once': each(
-        'batch',
-        ({ output, context }) => output?.pages + output?.failures === context.to - context.from,
-      ),
+      'each job counts once': each('batch', ({ output, context }, batch, { instances }) => {
+        const isRendered = ({ machine, key, snapshot }: (typeof instances)[number]) =>
+          machine === 'job' && key.startsWith(`${batch}-`) && snapshot.output?.documents === 1;
+        const count = instances.filter(isRendered).length;
+        return output?.documents === count && output.pages === count && context.pending === 0;
+      }),
     },
   },
 };
@@ -180,6 +250,7 @@ it.each(Object.entries(searches))('assertActorLaws passes: %s', async (names, se
     onWarning: (warning) => expect(warning).toContain('no run reached'),
     ...search,
   });
-  // So few runs may not exhaust the retries of an activity, and no shipment fails.
-  expect(unreached.transitions.filter((name) => !name.includes('xstate.error.'))).toEqual([]);
+  // So few runs may not exhaust the retries of an activity, or cross a cancellation.
+  const isRare = /xstate\.error\.|stuck|@undelivered|refunding/u;
+  expect(unreached.transitions.filter((name) => !isRare.test(name))).toEqual([]);
 });

@@ -123,7 +123,7 @@ export async function startBatch(
     ledger.account(tenant).allow();
     expect(await toPromise(createActor(logic).start())).toEqual({
       pages: sumUpTo(size),
-      failures: 0,
+      documents: size,
     });
     expect(ledger.account(tenant).lastCalls()).toHaveLength(size);
   };
