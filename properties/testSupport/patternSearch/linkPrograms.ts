@@ -39,6 +39,7 @@ const jobKinds = [
   'collides',
 ] as const;
 const parentKeys = ['a', 'b', 'c'];
+const earlyParentKey = 'd';
 
 interface Job {
   readonly id: string;
@@ -209,6 +210,9 @@ class LinkRun {
     return cluster.run(linkLaws.outcomes, async () => {
       const input = { kind: 'waits', ms: 0 };
       await this.#code[0]!.actor(this.#connection, 'child', 'taken').start({ input });
+      // This parent fails just before an output and its deadline, which then both wait.
+      this.#spawn({ parent: earlyParentKey, kind: 'ends', ms: 100, deadlineMs: 300 });
+      this.#pending.push(this.#send(earlyParentKey, { type: 'break' }));
       const isDeploy = dice.oneIn(2);
       for (const process of dice.subset(3, 3, [0, 1, 2])) {
         for (let count = dice.between(5, 15); count > 0; count--) await this.#act();
@@ -228,7 +232,7 @@ class LinkRun {
 
   async #act(): Promise<void> {
     const [cluster, dice] = [this.#cluster, this.#dice];
-    if (this.#jobs.length === 0 || dice.oneIn(2)) this.#spawn();
+    if (this.#jobs.length === 1 || dice.oneIn(2)) this.#spawn();
     const [job, group] = [dice.pick(this.#jobs.slice(-4)), dice.pick(groupNames)];
     const [child, parent] = [
       { machine: 'child', key: this.#childOf(job.id)?.name.key ?? job.id },
@@ -261,7 +265,7 @@ class LinkRun {
     await cluster.sleep(dice.pick([0, 10, 100]));
   }
 
-  #spawn(): void {
+  #spawn({ parent = this.#dice.pick(parentKeys), ...fields }: Partial<Job> = {}): void {
     const dice = this.#dice;
     const job = {
       id: `job${this.#jobs.length}`,
@@ -269,12 +273,12 @@ class LinkRun {
       ms: dice.pick([1, 100, 800]),
       deadlineMs: dice.pick([undefined, 100, 300, 1_000]),
       keyForm: dice.pick(['computed', 'generated']),
+      ...fields,
     };
     const expected = new Set([codes[job.kind] ?? job.id]);
     // It may get `finish`, or the repair, before it fails.
     if (job.kind === 'fails') expected.add(job.id);
     if (job.deadlineMs !== undefined) expected.add('expired');
-    const parent = dice.pick(parentKeys);
     this.#jobs.push({ ...job, parent, expected });
     this.#pending.push(this.#send(parent, { type: 'spawn', job }));
   }
@@ -355,7 +359,8 @@ class LinkRun {
 
   #findLostProbe(): string | undefined {
     const parent = this.#instancesOf('parent').find(
-      ({ name, state }) => state.context.unreturned > 0 || !parentKeys.includes(name.key),
+      ({ name, state }) =>
+        state.context.unreturned > 0 || ![...parentKeys, earlyParentKey].includes(name.key),
     );
     return parent && `${parent.address} has ${parent.text}`;
   }
