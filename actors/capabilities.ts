@@ -93,6 +93,8 @@ export const capabilities = {
 
   /** Replicated actors: one inbox for each instance, and late outcomes of children are returned. */
   inboxes: 8,
+  /** The step that invokes an activity stores its idempotency key, which also gives its age. */
+  invocationKeys: 8,
 } as const;
 
 export type Capability = keyof typeof capabilities;

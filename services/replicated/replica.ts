@@ -5,7 +5,7 @@ import { EntryContext } from './applying/entryContext.js';
 import { createParts, currentSemantics } from './applying/semantics.js';
 import type { ViewsOptions } from './instanceViews.js';
 import type { DigestChecks } from './legacy/divergenceDetection.js';
-import { LegacyCode } from './legacy/legacyCode.js';
+import { LegacyCode, Level7Code } from './legacy/legacyCode.js';
 import { LegacyEntries } from './legacy/legacyEntries.js';
 import { level7Semantics } from './legacy/level7Semantics.js';
 import { MachineCode } from './machineCode.js';
@@ -28,7 +28,8 @@ export class Replica {
     const context = (this.context = new EntryContext(options));
     const code = new MachineCode(context);
     this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
-    this.#level7 = { code, entries: new Entries(createParts(level7Semantics, context)) };
+    const level7Entries = new Entries(createParts(level7Semantics, context));
+    this.#level7 = { code: new Level7Code(context), entries: level7Entries };
     this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
     this.chooseSemantics();
   }

@@ -19,7 +19,8 @@
  *    not deliver an event whose sender was told of a timeout. An object without a prototype
  *    stays so.
  * 8. Paused and failed instances have the same inbox. The output of a child that has missed its
- *    cancellation reaches the parent as `@undelivered`.
+ *    cancellation reaches the parent as `@undelivered`. An activity gets its idempotency key when
+ *    it is invoked, and not with its first claim.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.

@@ -141,7 +141,7 @@ export interface ActivityDescription {
   /** The number of attempts that have started, and how many of them failed and were retried. */
   readonly attempt: number;
   readonly failures: number;
-  /** The `id` that each attempt receives. Absent before the first attempt. */
+  /** The `id` of all attempts. Below feature level 8, it is absent before the first one. */
   readonly idempotencyKey?: string;
   readonly lastError?: ErrorDescription;
   readonly nextRetryAtMs?: number;

@@ -227,9 +227,9 @@ export function replaceActivity(
 }
 
 /**
- * Returns an activity's idempotency key, which is derived from the instance's address and the
- * activity's number. An instance never reuses a number, even after a shard move. From feature level
- * 4 on, the key is stored in `uid` and includes a timestamp, so it also differs between clusters.
+ * Returns an activity's idempotency key. Below feature level 8, the invoking step stores none, and
+ * the key derives from the instance's address and the activity's number. From level 4 on, the
+ * first claim stores that key with its log time, so that it differs between clusters.
  */
 export function idempotencyKeyOf(
   { uid, number }: Activity,

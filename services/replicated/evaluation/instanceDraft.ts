@@ -154,7 +154,7 @@ function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): P
               Object.assign(
                 {},
                 activity,
-                { number: nextNumber() },
+                options.semantics.identify(base.address, nextNumber(), options.stepContext.at),
                 options.semantics.digestOf(activity.input),
               ),
           ),

@@ -10,16 +10,20 @@ import { withErrors } from '../packing/packExtensions.js';
 import { type PackedState, unpackError } from '../packing/packedState.js';
 import { enterSandbox } from '../sandbox/sandbox.js';
 import {
+  type Activity,
   largeStateLengthMin,
   markedLengthMin,
   payloadDigestOf,
   type Timer,
   withLargeMark,
 } from '../state/instance.js';
+import { invocationKeyOf } from '../state/invocationKey.js';
 import type { Delivery } from '../stepResult.js';
 import type { HostedMachine } from './hostedMachine.js';
 
 export type MachineRunner = Pick<HostedMachine, 'begin' | 'deliver'>;
+
+type ActivityIdentity = Pick<Activity, 'number' | 'uid'>;
 
 export interface StepSemantics {
   readonly runnerOf: (machine: HostedMachine) => MachineRunner;
@@ -37,6 +41,8 @@ export interface StepSemantics {
   /** Converts a state's JSON to its stored text. */
   readonly mark: (json: string) => string;
   readonly digestOf: (payload: Parameters<typeof payloadDigestOf>[0]) => object | undefined;
+  /** Returns the fields that identify a new activity. */
+  readonly identify: (address: string, number: number, logTimeMs: number) => ActivityIdentity;
   readonly addTimer: (timers: readonly Timer[], timer: Timer) => readonly Timer[];
 }
 
@@ -56,5 +62,6 @@ export const currentSteps: StepSemantics = {
   },
   mark: (json) => withLargeMark(json, markedLengthMin),
   digestOf: payloadDigestOf,
+  identify: (address, number, atMs) => ({ number, uid: invocationKeyOf(address, number, atMs) }),
   addTimer: (timers, timer) => timers.concat(timer),
 };

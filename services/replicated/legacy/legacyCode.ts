@@ -13,7 +13,13 @@ import type { StepResult } from '../stepResult.js';
 import { Backpressure, type MachineStep } from '../stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
-export class LegacyCode extends MachineCode {
+export class Level7Code extends MachineCode {
+  override get semantics(): StepSemantics {
+    return stepSemanticsOf(this.host.store.rules);
+  }
+}
+
+export class LegacyCode extends Level7Code {
   /** Throws `CannotApply` if this server lacks the version. */
   override release(senderVersion = this.host.releases.newest.version): MachineRelease {
     const { store, releases } = this.host;
@@ -22,10 +28,6 @@ export class LegacyCode extends MachineCode {
 
   override get mayEndBatches(): boolean {
     return supports(this.host.store.rules, 'shortBatches');
-  }
-
-  override get semantics(): StepSemantics {
-    return stepSemanticsOf(this.host.store.rules);
   }
 
   override get migratesReads(): boolean {

@@ -26,10 +26,16 @@ import {
 } from './nondeterminismGuards.js';
 import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
 
+/** The steps at feature levels 6 and 7, where the first claim makes the idempotency key. */
+export const level7Steps: StepSemantics = {
+  ...currentSteps,
+  identify: (_, number) => ({ number }),
+};
+
 export function legacySteps(rules: number): StepSemantics {
   const runners = new WeakMap<HostedMachine, MachineRunner>();
   const steps: { -readonly [Part in keyof StepSemantics]: StepSemantics[Part] } = {
-    ...currentSteps,
+    ...level7Steps,
     runnerOf(machine) {
       if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, rules));
       return runners.get(machine)!;

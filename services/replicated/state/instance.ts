@@ -68,8 +68,9 @@ export interface Activity {
   readonly checkpoint?: Checkpoint;
   /** The `traceparent` of the call that has caused the activity; see `../tracing.ts`. */
   readonly trace?: string;
-  /** The activity's idempotency key. Both `uid` and `attempt` are absent until it first runs. */
+  /** The idempotency key (`invocationKey.ts`). Below feature level 8, the first claim adds it. */
   readonly uid?: string;
+  /** Absent until the first claim. */
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */
   readonly failures?: number;
