@@ -627,7 +627,11 @@ const tenantMutants: readonly Mutant[] = [
     'key-forgets-workers',
     'A new leader does not count the attempts of workers towards their keys.',
     [progressLaws.limit],
-    ['activities/lane.ts', 'if (wasActive) this.activate(task);', 'if (wasActive) return;'],
+    [
+      'activities/lane.ts',
+      'this.place(task, place);',
+      "if (place !== 'slot') this.place(task, place);",
+    ],
   ),
   mutant(
     'worker-ignores-leader',
@@ -635,15 +639,22 @@ const tenantMutants: readonly Mutant[] = [
     [progressLaws.limit],
     [
       'activities/activityRunner.ts',
-      'this.workers.add(pending);',
-      'this.workers.add(pending); task.lane.active.forEach((t) => t.run && task.lane.release(t));',
+      "this.#transition(task, 'turnOnWorker');",
+      "this.#transition(task, 'turnOnWorker');" +
+        " task.lane.active.forEach((t) => t.run && task.lane.place(t, 'none'));",
     ],
   ),
   mutant(
     'key-keeps-its-turn',
     'A key keeps its turn until it has no more work.',
     [progressLaws.turns],
-    ['activities/fairQueue.ts', 'endsTurn || queue.size === 0', 'queue.size === 0'],
+    ['activities/fairQueue.ts', 'endsTurn || queue.isEmpty', 'queue.isEmpty'],
+  ),
+  mutant(
+    'interrupted-goes-last',
+    'An interrupted activity queues behind younger ones.',
+    [progressLaws.order],
+    ['activities/fairQueue.ts', 'other.rank === rank ?', 'true ?'],
   ),
 ];
 

@@ -31,6 +31,7 @@ export const progressLaws = {
   exact: 'Streams Resume Exactly',
   limit: 'Keys Keep Their Limit',
   turns: 'Keys Take Turns',
+  order: 'Oldest Activities Start First',
 } as const;
 
 const serverIds = ['s1', 's2', 's3'];
@@ -159,6 +160,17 @@ export function tenantScenario(dice: Dice): ClientScenario {
   const backlog = 14;
   const running = new Set<{ tenant: string; place: unknown; signal: AbortSignal }>();
   const started: string[] = [];
+  /** The attempts of the backlog, in the order of their starts. */
+  const backlogAttempts: Pick<ProgressCall, 'id' | 'token'>[] = [];
+  /** With one slot, an interrupted job is the oldest, so no other may come between its attempts. */
+  const checkOrder = (id: string, token: number): void => {
+    const previous = backlogAttempts.findLast((it) => it.id === id);
+    const since = previous && backlogAttempts.slice(backlogAttempts.indexOf(previous));
+    // A deposed leader or a lost worker may start an attempt late.
+    const passing = since?.find((it) => previous!.token < it.token && it.token < token);
+    if (passing) world.fail(new Violated(progressLaws.order, `${passing.id} has passed ${id}`));
+    backlogAttempts.push({ id, token });
+  };
   let world: World;
   let deployed = 1;
   let leader: { readonly place: object; readonly context: LeaderContext<any> } | undefined;
@@ -176,9 +188,10 @@ export function tenantScenario(dice: Dice): ClientScenario {
       check(tenant !== 'throwing', 'this tenant has no key');
       return tenant;
     };
-    const work = async ({ input, signal }: ProgressCall): Promise<void> => {
+    const work = async ({ input, signal, id, token }: ProgressCall): Promise<void> => {
       const attempt = { tenant: unwrap(version, input), place, signal };
       started.push(attempt.tenant);
+      if (limit === 1 && attempt.tenant === 'big') checkOrder(id, token);
       const all = [...running.add(attempt)].filter(
         (it) => scopeOf(it.place) === scopeOf(place) && !it.signal.aborted,
       );

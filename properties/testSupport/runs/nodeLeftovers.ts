@@ -92,7 +92,7 @@ const ofLastingWork: Readonly<Record<string, FieldsByClass>> = {
     ActivityRunner: '#tasks #isClaiming',
     MemoryThrottle: '#isRetryScheduled',
     Probations: '#byNumber',
-    WorkerDispatcher: '#kinds #waiting #suspects #waitingSinceMs #isBusy',
+    WorkerDispatcher: '#kinds #waiting #suspects #proposed #isReclaiming #waitingSinceMs #isBusy',
   },
   'Outbox.#channels': {
     Outbox: '#lengths',

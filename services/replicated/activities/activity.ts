@@ -81,8 +81,8 @@ export interface ActivityOptions<Concurrency = number> {
   /** Fails an attempt after this many ms, with the code `ACTIVITY_TIMEOUT`. Default: no limit. */
   readonly timeoutMs?: number;
   /**
-   * How many calls a group runs at a time; the others wait in order. The limit is shared by all
-   * machines that invoke this activity. Default: 256 for each machine.
+   * How many calls a group runs at a time; the others start oldest first. The limit is shared by
+   * all machines that invoke this activity. Default: 256 for each machine.
    *
    * With a `key`, a group runs `limit` calls for each key and `total` (default: 256) in all, and
    * the keys take turns. If `key` throws or returns no string, `onError` gets `ACTIVITY_KEY`.

@@ -212,17 +212,53 @@ it.each([null, remote])('the delay of a retry ends when the activity becomes %j'
   expect(clock.timers).toBe(0);
 });
 
-it('claims go one command at a time, and a lost one frees its slot', () => {
+it('claims go one command at a time, and no younger one passes a lost one', () => {
   const { set, end, pending, clock } = lead({ concurrency: 3 });
   for (const number of [1, 2, 3, 4]) set(number);
-  expect([end(false), pending]).toEqual([
-    { kind: 'claim', numbers: [1] },
-    [{ kind: 'claim', numbers: [2, 3, 4] }],
-  ]);
-  for (const number of [2, 3]) set(number, null);
+  expect([end(false), pending]).toEqual([{ kind: 'claim', numbers: [1] }, []]);
+  set(2, null);
+  clock.advance(100);
+  expect(pending).toEqual([{ kind: 'claim', numbers: [1, 3, 4] }]);
+});
+
+it('the claims beyond the budget of an entry are the next ones', () => {
+  const { set, end, store, runner, pending } = lead({ concurrency: 3 });
+  for (const number of [1, 2, 3]) putActivity(store, number);
+  set(4);
+  runner.start(putActivity(store, 1, own));
+  expect([end().numbers, pending]).toEqual([[1, 2, 3], [{ kind: 'claim', numbers: [2, 3] }]]);
+});
+
+it('a claim in the step does not pass an older activity of its key', () => {
+  const { set, attempts, running } = lead({ concurrency: { key: String, limit: 1 } });
+  set(1, { input: 'a' });
+  set(2, { input: 'b' });
+  set(3, { ...own, input: 'b' });
+  expect([attempts.length, running()]).toEqual([0, [1, 2]]);
+});
+
+it('an activity in a moving shard takes no slot, and keeps its age if the shard stays', () => {
+  const { set, store, running } = lead({ concurrency: 1 });
+  store.setServed(allShardsBut('m/1'));
+  for (const number of [1, 2, 3]) set(number);
+  expect(running()).toEqual([2]);
+  store.setServed(() => true);
+  set(2, null);
+  expect(running()).toEqual([1]);
+  store.setServed(allShardsBut('m/3'));
+  set(1, null);
+  store.setServed(() => true);
+  expect(running()).toEqual([3]);
+});
+
+it('an activity does not give way while a worker may yet get it', () => {
+  const { set, runner, end, clock } = lead({ concurrency: 1 });
+  runner.workers.onHeartbeat(heartbeatOf('w'));
+  set(2);
+  set(1);
   end(false);
   clock.advance(100);
-  expect([end().numbers, end().numbers, pending]).toEqual([[1], [4], []]);
+  expect(end().assignments).toMatchObject([{ number: 2 }]);
 });
 
 it('a runner that stops aborts its attempts, and leaves nothing behind', () => {
@@ -496,9 +532,9 @@ it('a key function that returns a rejected promise does not end the process', as
 
 it('a removed task neither waits in its lane nor blocks it, and brings no key from another', () => {
   const lane = new Lane(activity(async () => {}, { concurrency: { key: String, limit: 1 } }));
-  const task = { key: new Error('of other code') };
+  const task = { key: new Error('of other code'), rank: '' };
   lane.add(task);
-  lane.enqueue(task);
+  lane.place(task, 'queue');
   lane.remove(task);
   expect([task.key, lane.waiting.size, lane.hasRoom]).toEqual([undefined, 0, true]);
 });
@@ -514,13 +550,16 @@ it('an attempt that the leader has taken back from the workers is its own', () =
 });
 
 it('keys do not wait for the migration of a shard that is moving away', () => {
-  const { set, server, store, pending } = lead({ concurrency: { key: String, limit: 1 } });
+  const { set, server, store, pending, runner } = lead({ concurrency: { key: String, limit: 1 } });
   const payloads = new Map([['m', { actors: { work: { input: String } } }]]);
   Object.assign(server, { code: { version: 2, payloads } });
   store.upgradedFrom = 1;
   store.setServed(allShardsBut('m/1'));
   set(1);
-  expect(pending).toHaveLength(1);
+  putActivity(store, 2);
+  put(store, 'm/2', { ...store.get('m/2'), release: 2 });
+  runner.reconcile();
+  expect(pending).toEqual([{ kind: 'claim', numbers: [2] }]);
 });
 
 describe('the runner', () => {
@@ -556,13 +595,14 @@ describe('the runner', () => {
     expect(pending).toEqual([]);
   });
 
-  it('claims a due retry at once, and drops its delay if a lost claim applies after all', () => {
-    const { set, clock, end, runner, store } = lead();
+  it('claims a due retry at once, and not again if a lost claim applies after all', () => {
+    const { set, clock, end, runner, store, pending, attempts } = lead();
     clock.advance(50);
     set(1, { notBeforeMs: 50 });
     expect(end(false)).toEqual({ kind: 'claim', numbers: [1] });
     runner.start(putActivity(store, 1, own));
-    expect(clock.timers).toBe(0);
+    clock.advance(100);
+    expect([attempts.length, pending, clock.timers]).toEqual([1, [], 0]);
   });
 
   it('keeps one delay for an activity whose claim a deploy has outdated', () => {
@@ -573,10 +613,10 @@ describe('the runner', () => {
   });
 
   it('claims at most 256 activities of a lane in one command', () => {
-    const { set, store, end } = lead({ concurrency: 1_000 });
+    const { set, store, pending, running } = lead({ concurrency: 1_000 });
     for (let number = 1; number <= 256; number++) putActivity(store, number);
     set(257);
-    expect([end().numbers.length, end().numbers]).toEqual([256, [257]]);
+    expect([pending[0].numbers.length, running().length]).toEqual([256, 257]);
   });
 
   it('passes over a child that awaits its parent, and asks again only later', () => {

@@ -6,16 +6,19 @@
  * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
  * hang therefore delay only their own lane. An activity that a worker should run takes a slot of
  * its lane too, and then goes to `workerDispatcher.ts`.
+ *
+ * A task is the current attempt of an activity. `attemptStates.ts` has its states.
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/time/clock.js';
-import { backoffMs } from '../../../actors/time/retry.js';
+import { backoffMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { Migrations } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { limits } from '../sandbox/limits.js';
-import { type Instance, parseAddress } from '../state/instance.js';
+import { type Activity, type Instance, parseAddress } from '../state/instance.js';
+import { rankOf } from '../state/invocationKey.js';
 import { abortCodeOf } from './abortReason.js';
 import { activityDefinitionOf } from './activity.js';
 import {
@@ -26,6 +29,7 @@ import {
   type PendingActivity,
 } from './activityClaims.js';
 import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
+import { type AttemptEvent, type AttemptState, attemptStates } from './attemptStates.js';
 import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
 import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
@@ -54,15 +58,19 @@ export interface RunnerOptions
 
 interface Task {
   readonly number: number;
+  readonly rank: string;
+  state: AttemptState;
   lane: Lane<Task>;
   key: ConcurrencyKey | undefined;
   /** What the lane and the key derive from. */
   source: string;
   input: Packed | undefined;
+  /** Ends what the current state has started: a timer or a run. */
+  onExit?: Cancel | undefined;
   run?: ActivityRun;
-  /** Set while the activity is left to workers: its attempt's token and start time. */
-  remote?: { startMs: number; token?: number; isReported?: true } | undefined;
-  cancelDelay?: Cancel;
+  /** The latest claim of a worker, for the report of its outcome. */
+  assignment?: { readonly token: number; readonly startMs: number; isReported?: true };
+  /** The events that wait for the run. */
   inbox?: EventObject[];
 }
 
@@ -81,7 +89,9 @@ export class ActivityRunner {
   /** The lanes that pause before they compute further keys. */
   readonly #keyPauses = new Map<Lane<Task>, Cancel>();
   #code: Migrations | undefined;
+  #servedHash: number | undefined;
   #isClaiming = false;
+  #cancelClaimPause: Cancel | undefined;
   #isStopped = false;
 
   constructor(options: RunnerOptions) {
@@ -107,6 +117,7 @@ export class ActivityRunner {
     this.workers = new WorkerDispatcher(options, {
       onWorkersChanged: () => this.#takeBackFromWorkers(),
       keyOf: (number) => this.#tasks.get(number)?.key,
+      giveWayToOlder: (pending) => this.#giveWayToOlder(pending),
       interruptionsMaxOf: (pending) =>
         activityDefinitionOf(options.hasCode() && this.#logicOf(pending))?.interruptionsMax ??
         limits.interruptionsMax,
@@ -118,32 +129,68 @@ export class ActivityRunner {
   /** Aborts unneeded activities, and claims new ones. Called after each applied log entry. */
   reconcile(): void {
     if (!this.#options.hasCode() || this.#isStopped) return;
-    const hasNewCode = this.#followCode();
     const store = this.#options.getStore();
+    const hasNewCode = this.#followCode();
     const changedNumbers = store.activities.takeChanges();
-    if (changedNumbers === undefined && !hasNewCode) return;
+    if (!changedNumbers && !hasNewCode && store.servedHash === this.#servedHash) return;
     const claimed: PendingActivity[] = [];
     for (const number of changedNumbers ?? []) {
-      const pending = findPendingActivity(store, number);
-      const task = this.#tasks.get(number);
-      if (task && pending && isAdapted(task, pending)) this.#changeLane(task, pending);
-      if (pending?.activity.claim?.worker !== undefined) {
-        if (task?.run !== undefined) this.#remove(task);
-        this.#leaveToWorkers(this.#tasks.get(number) ?? this.#add(pending), pending);
-        continue;
-      }
-      if (task !== undefined) {
-        const isClaimCurrent =
-          task.run === undefined || task.run.token === pending?.activity.claim?.token;
-        if (pending !== undefined && isClaimCurrent && !task.remote) continue;
-        this.#remove(task);
-      }
+      const [pending, known] = [findPendingActivity(store, number), this.#tasks.get(number)];
+      if (known && hasEnded(known, pending?.activity)) this.#transition(known, 'end');
       if (pending === undefined) continue;
-      this.#add(pending).lane.expireReservations(store.lastNumber);
-      if (this.#isClaimed(pending)) claimed.push(pending);
+      const task = this.#taskOf(pending);
+      if (pending.activity.claim?.worker !== undefined) this.#followWorker(task, pending);
+      else if (task === known) continue;
+      else if (this.#isClaimed(pending)) claimed.push(pending);
+      else this.#delayUntil(task, pending.activity.notBeforeMs);
+      task.lane.expireReservations(store.lastNumber);
     }
     for (const pending of claimed) this.start(pending);
     this.#proposeClaims();
+  }
+
+  /** Takes a transition of `attemptStates`. Returns false if the task's state ignores the event. */
+  #transition(task: Task, event: AttemptEvent): boolean {
+    const { on, isRemote } = attemptStates[task.state];
+    const target = on[event];
+    if (target === undefined) return false;
+    task.state = target;
+    task.onExit?.();
+    task.onExit = undefined;
+    if (isRemote && !attemptStates[target].isRemote) this.workers.remove(task.number);
+    if (target === 'ended') {
+      this.#tasks.delete(task.number);
+      task.lane.remove(task);
+    } else task.lane.place(task, attemptStates[target].place);
+    return true;
+  }
+
+  /** Returns the task of an activity, in its current lane. A new one is `delayed`. */
+  #taskOf(pending: PendingActivity): Task {
+    const { number, source, input } = pending.activity;
+    let task = this.#tasks.get(number);
+    if (task === undefined) {
+      const [rank, lane] = [rankOf(pending.activity), this.#laneOf(pending)];
+      task = { number, rank, state: 'delayed', lane, key: undefined, source, input };
+      lane.add(task);
+      this.#tasks.set(number, task);
+    } else if (isAdapted(task, pending)) this.#changeLane(task, pending);
+    return task;
+  }
+
+  #delayUntil(task: Task, notBeforeMs = 0): void {
+    const { leaderContext, getLogTimeMs } = this.#options;
+    const delayMs =
+      notBeforeMs && notBeforeMs - Math.max(leaderContext.clock.wallMs(), getLogTimeMs());
+    if (delayMs > 0) this.#delay(task, Math.min(delayMs, 2 ** 31 - 1));
+    else this.#transition(task, 'due');
+  }
+
+  #delay(task: Task, delayMs: number): void {
+    task.onExit = this.#options.leaderContext.clock.schedule(delayMs, () => {
+      this.#transition(task, 'due');
+      this.#proposeClaims();
+    });
   }
 
   /** After a switch of the code, old and new work must share the new lanes. */
@@ -159,18 +206,13 @@ export class ActivityRunner {
     return true;
   }
 
-  /** Only an attempt in progress takes its slot along. Any other task must get a new one. */
   #changeLane(task: Task, pending: PendingActivity): void {
-    const { source, input, claim } = pending.activity;
-    const isDelayed = !task.lane.active.has(task) && !task.lane.waiting.has(task);
+    const { source, input } = pending.activity;
     task.lane.remove(task);
     Object.assign(task, { lane: this.#laneOf(pending), source, input });
     task.lane.add(task);
-    if (task.run !== undefined || claim?.worker !== undefined) return task.lane.activate(task);
-    // An attempt on a worker has just ended, and `reconcile` will replace its task.
-    if (task.remote?.token !== undefined && claim === undefined) return task.lane.activate(task);
-    this.#withdraw(task);
-    if (!isDelayed) task.lane.enqueue(task);
+    if (!this.#transition(task, 'laneChanged'))
+      task.lane.place(task, attemptStates[task.state].place);
   }
 
   /** Computes the missing keys of a lane. It pauses after a timeout, and for a migration. */
@@ -213,7 +255,8 @@ export class ActivityRunner {
     const key = lane.keyFunction && keyOf(lane.keyFunction, invoked.activity);
     if (term !== leaderContext.term || key instanceof Error || this.#throttle.isActive)
       return false;
-    if (this.#options.isDraining() || this.#needsWorker(invoked)) return false;
+    if (this.#options.isDraining() || this.workers.isReclaiming || this.#needsWorker(invoked))
+      return false;
     lane.expireReservations(getStore().lastNumber);
     return lane.reserve(invoked.activity.number, key);
   }
@@ -226,29 +269,44 @@ export class ActivityRunner {
     );
   }
 
+  /** Whether a worker should get a waiting task. The leader keeps those that it has claimed. */
+  #isForWorker({ key }: Task, pending: PendingActivity): boolean {
+    return !this.#isClaimed(pending) && !(key instanceof Error) && this.#needsWorker(pending);
+  }
+
   #leaveToWorkers(task: Task, pending: PendingActivity): void {
-    const token = pending.activity.claim?.token;
-    task.cancelDelay?.();
-    task.lane.activate(task);
-    if (task.remote === undefined || task.remote.token !== token)
-      task.remote = { startMs: this.#options.clock.monotonicMs(), token };
+    this.#transition(task, 'turnOnWorker');
     this.workers.add(pending);
   }
 
-  #withdraw(task: Task): void {
-    if (task.remote) this.workers.remove(task.number);
-    task.remote = undefined;
+  #followWorker(task: Task, pending: PendingActivity): void {
+    const { token } = pending.activity.claim!;
+    this.#transition(task, 'workerClaimed');
+    if (task.assignment?.token !== token)
+      task.assignment = { token, startMs: this.#options.clock.monotonicMs() };
+    this.workers.add(pending);
+  }
+
+  /** While a task has waited for a worker, an older one may have returned to the lane's queue. */
+  #giveWayToOlder(pending: PendingActivity): PendingActivity {
+    const [task, store] = [this.#tasks.get(pending.activity.number), this.#options.getStore()];
+    if (task?.state !== 'unassigned' || this.#throttle.isActive) return pending;
+    const older = task.lane.waiting.firstBefore(task.key, task.rank);
+    const next = older && findPendingActivity(store, older.number);
+    if (!next || !store.isServed(next.instance.address) || !this.#isForWorker(older, next))
+      return pending;
+    this.#leaveToWorkers(older, next);
+    this.#transition(task, 'turnLost');
+    return next;
   }
 
   /** Queues the activities again that have waited in vain for a worker. */
   #takeBackFromWorkers(): void {
     if (!this.#options.hasCode()) return;
     for (const task of this.#tasks.values()) {
-      const pending = task.remote && findPendingActivity(this.#options.getStore(), task.number);
-      if (!pending || pending.activity.claim?.worker !== undefined || this.#needsWorker(pending))
-        continue;
-      this.#remove(task);
-      this.#add(pending);
+      if (task.state !== 'unassigned') continue;
+      const pending = findPendingActivity(this.#options.getStore(), task.number);
+      if (pending && !this.#needsWorker(pending)) this.#transition(task, 'turnLost');
     }
     this.#proposeClaims();
   }
@@ -256,17 +314,17 @@ export class ActivityRunner {
   /** Counts and logs a worker's attempt like one of this server. Call it before the outcome. */
   onOutcome(outcome: SettleCommand): void {
     const { getStore, onAttemptEnded, clock } = this.#options;
-    const remote = this.#tasks.get(outcome.number)?.remote;
-    const pending = remote && findClaimedActivity(getStore(), outcome);
-    if (!pending || remote.isReported) return;
-    remote.isReported = true;
+    const { state, assignment } = this.#tasks.get(outcome.number) ?? {};
+    const pending = state === 'assigned' && findClaimedActivity(getStore(), outcome);
+    if (!pending || assignment!.isReported) return;
+    assignment!.isReported = true;
     const { retryInMs, error = outcome.lastError } = outcome;
     const thrown: unknown = Object(error).$error ?? error;
     onAttemptEnded({
       address: pending.instance.address,
       activity: pending.activity.source,
       attempt: pending.activity.attempt ?? 1,
-      durationMs: clock.monotonicMs() - remote.startMs,
+      durationMs: clock.monotonicMs() - assignment!.startMs,
       failure:
         error === undefined
           ? undefined
@@ -277,7 +335,8 @@ export class ActivityRunner {
   /** Whether this server runs an attempt that will end by itself. */
   get isBusy(): boolean {
     return [...this.#lanes.values()].some(
-      ({ isPromise, active }) => isPromise && [...active].some(({ remote }) => !remote),
+      ({ isPromise, active }) =>
+        isPromise && [...active].some(({ state }) => !attemptStates[state].isRemote),
     );
   }
 
@@ -288,33 +347,31 @@ export class ActivityRunner {
 
   /** Starts an activity once this leader's claim on it has been applied, and it has a slot. */
   start(pending: PendingActivity): void {
-    const task = this.#tasks.get(pending.activity.number) ?? this.#add(pending);
-    if (task.run !== undefined || this.#isStopped) return;
-    if (isAdapted(task, pending)) this.#changeLane(task, pending);
-    const { lane } = task;
-    task.cancelDelay?.();
-    this.#withdraw(task);
-    this.#computeKeys(lane);
-    if (!lane.active.has(task) && !lane.hasRoomFor(task)) return lane.enqueue(task);
-    lane.activate(task);
-    if (isClaimOutdated(this.#options.getStore(), pending)) return this.#claimAgain(task, pending);
+    if (this.#isStopped) return;
+    const { getStore, leaderContext } = this.#options;
+    const [task, { number, claim }] = [this.#taskOf(pending), pending.activity];
+    this.#computeKeys(task.lane);
+    if (!task.lane.admits(task)) this.#transition(task, 'due');
+    else if (!isClaimOutdated(getStore(), pending)) {
+      if (this.#transition(task, 'claimed')) this.#run(task, pending);
+    } else if (this.#transition(task, 'claimOutdated')) {
+      const assignments = [{ number, replaces: claim!.token }];
+      leaderContext.propose({ kind: 'assign', assignments }, () => {
+        if (this.#transition(task, 'claimReleased')) this.#delay(task, backoffMs('proposal'));
+      });
+    }
+  }
+
+  #run(task: Task, pending: PendingActivity): void {
     const refusal = task.key instanceof Error ? task.key : undefined;
-    task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending), refusal);
-    for (const event of task.inbox?.splice(0) ?? []) task.run.send(event);
-  }
-
-  /** Releases this leader's claim, which is no interruption, and queues the activity again. */
-  #claimAgain(task: Task, { activity: { number, claim } }: PendingActivity): void {
-    const assignments = [{ number, replaces: claim!.token }];
-    this.#options.leaderContext.propose({ kind: 'assign', assignments }, () => this.#retry(task));
-  }
-
-  /** Queues a task again after a delay, unless it has started or ended. */
-  #retry(task: Task): void {
-    if (task.run !== undefined || task.remote || this.#tasks.get(task.number) !== task) return;
-    task.cancelDelay?.();
-    task.lane.release(task);
-    this.#enqueueAfter(task, backoffMs('proposal'));
+    const run = new ActivityRun(this.#options, pending, this.#logicOf(pending), refusal);
+    task.run = run;
+    task.onExit = () => {
+      const { instance, activity } = run.invoked;
+      if (this.#isStopped) run.stop('ACTIVITY_REASSIGNED', 'this server lost leadership');
+      else run.stop(abortCodeOf(this.#options.getStore(), instance.address, activity));
+    };
+    for (const event of task.inbox?.splice(0) ?? []) run.send(event);
   }
 
   /** Passes an event to an activity, at most once. Call `reconcile` first. */
@@ -338,43 +395,15 @@ export class ActivityRunner {
     this.#outcomes.clear();
     this.workers.stop();
     this.#options.getStore().activities.stopTracking();
+    // The lanes are dropped as a whole, which is faster than a transition for each task.
     for (const task of this.#tasks.values()) {
-      task.cancelDelay?.();
-      task.run?.stop('ACTIVITY_REASSIGNED', 'this server lost leadership');
+      task.state = 'ended';
+      task.onExit?.();
     }
     for (const cancel of this.#keyPauses.values()) cancel();
+    this.#cancelClaimPause?.();
     this.#tasks.clear();
     this.#lanes.clear();
-  }
-
-  #add(pending: PendingActivity): Task {
-    const { number, source, input, notBeforeMs = 0 } = pending.activity;
-    const task: Task = { number, lane: this.#laneOf(pending), key: undefined, source, input };
-    task.lane.add(task);
-    this.#tasks.set(number, task);
-    const { leaderContext, getLogTimeMs } = this.#options;
-    const delayMs = notBeforeMs - Math.max(leaderContext.clock.wallMs(), getLogTimeMs());
-    if (notBeforeMs > 0 && delayMs > 0) this.#enqueueAfter(task, Math.min(delayMs, 2 ** 31 - 1));
-    else task.lane.enqueue(task);
-    return task;
-  }
-
-  #enqueueAfter(task: Task, delayMs: number): void {
-    task.cancelDelay = this.#options.leaderContext.clock.schedule(delayMs, () => {
-      if (!task.lane.active.has(task)) task.lane.enqueue(task);
-      this.#proposeClaims();
-    });
-  }
-
-  #remove(task: Task): void {
-    this.#tasks.delete(task.number);
-    task.lane.remove(task);
-    task.cancelDelay?.();
-    if (task.run !== undefined) {
-      const { instance, activity } = task.run.invoked;
-      task.run.stop(abortCodeOf(this.#options.getStore(), instance.address, activity));
-    }
-    if (task.remote) this.workers.remove(task.number);
   }
 
   #logicOf({ instance, activity }: InvokedActivity): AnyActorLogic | undefined {
@@ -394,7 +423,12 @@ export class ActivityRunner {
 
   /** Proposes claims for waiting activities in batches, with one command in flight at a time. */
   #proposeClaims(): void {
-    if (this.#isClaiming || this.#isStopped) return;
+    if (this.#isClaiming || this.#isStopped || this.workers.isReclaiming) return;
+    const { getStore, leaderContext, isDraining } = this.#options;
+    const store = getStore();
+    if (store.servedHash !== this.#servedHash)
+      for (const task of this.#tasks.values()) this.#transition(task, 'shardsChanged');
+    this.#servedHash = store.servedHash;
     const tasks: Task[] = [];
     for (const lane of this.#lanes.values()) {
       const { waiting, active, isPromise } = lane;
@@ -403,30 +437,41 @@ export class ActivityRunner {
       const activeMax = active.size + claimsPerCommandMax;
       for (const task of isPromise ? this.#throttle.startable(waiting) : waiting.values()) {
         if (active.size >= activeMax || !lane.hasRoom) break;
-        const pending = findPendingActivity(this.#options.getStore(), task.number);
-        const isOwn = !pending || this.#isClaimed(pending) || task.key instanceof Error;
-        if (!isOwn && this.#needsWorker(pending)) {
-          this.#leaveToWorkers(task, pending);
-          continue;
+        const pending = findPendingActivity(store, task.number);
+        if (pending === undefined) this.#transition(task, 'end');
+        else if (!store.isServed(pending.instance.address)) this.#transition(task, 'shardClosed');
+        else if (this.#isForWorker(task, pending)) this.#leaveToWorkers(task, pending);
+        else if (isDraining()) break;
+        else {
+          this.#transition(task, 'turnOnLeader');
+          if (this.#isClaimed(pending)) this.start(pending);
+          else tasks.push(task);
         }
-        if (this.#options.isDraining()) break;
-        lane.activate(task);
-        if (pending !== undefined && this.#isClaimed(pending)) this.start(pending);
-        else tasks.push(task);
       }
     }
     if (tasks.length === 0) return;
     this.#isClaiming = true;
     const numbers = tasks.map(({ number }) => number);
-    const { leaderContext } = this.#options;
     const transfer = leaderContext.isTransferred === true && ({ isTransferred: true } as const);
-    leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
+    const next = (): void => {
       this.#isClaiming = false;
-      // A claim is not applied if the proposal was lost, or the activity's shard is moving.
-      for (const task of tasks) this.#retry(task);
       this.#proposeClaims();
+    };
+    leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
+      // The proposal may be lost. An entry also skips moving shards, and stops at its budget.
+      const lost = tasks.filter((task) => this.#transition(task, 'claimLost'));
+      // All claims pause, so that no younger task passes these.
+      if (lost.length < tasks.length) next();
+      else this.#cancelClaimPause = scheduleRetry(leaderContext.clock, 'proposal', next);
     });
   }
+}
+
+/** Whether the log has ended an attempt. Its activity may remain, and need another. */
+function hasEnded({ state, run }: Task, activity: Activity | undefined): boolean {
+  if (activity === undefined) return true;
+  if (state === 'running') return run!.token !== activity.claim?.token;
+  return attemptStates[state].isRemote === true && activity.claim?.worker === undefined;
 }
 
 /** Whether a version above that of the instance converts the input of one of its activities. */

@@ -118,9 +118,20 @@ it('steps reserve slots within both limits', () => {
 
 it.each([true, false])('a queue yields in turns; while items are taken: %s', (takes) => {
   const queue = new FairQueue<string>((name) => name === 'x');
-  for (const item of ['a1', 'a2', 'a3', 'x1', 'b1', 'c1', 'c2']) queue.add(item, key(item));
+  for (const item of ['a1', 'a2', 'a3', 'x1', 'b1', 'c1', 'c2']) queue.add(item, key(item), item);
   const order = Array.from(queue.values(), (item) => (!takes || queue.delete(item, true)) && item);
   expect([order.join(' '), queue.hasReady]).toEqual(['a1 b1 c1 a2 c2 a3', !takes]);
+});
+
+it('a queue yields the items of a key by rank, in whatever order they come and go', () => {
+  const queue = new FairQueue<number>();
+  const scattered = Array.from({ length: 2_000 }, (_, n) => (n * 739) % 2_000);
+  // Pairs of items share a rank.
+  for (const n of scattered) queue.add(n, 'a', `${1_000 + (n >> 1)}`);
+  const isKept = (n: number): boolean => n % 2 === 0 && (n < 500 || n > 1_500);
+  for (const n of scattered) if (!isKept(n)) queue.delete(n);
+  expect([...queue.values()]).toEqual(scattered.filter(isKept).sort((a, b) => a - b));
+  expect([queue.firstBefore('a', '1000'), queue.firstBefore('a', '1001')]).toEqual([undefined, 0]);
 });
 
 it.each([
@@ -141,5 +152,5 @@ it('an asynchronous key function causes no unhandled rejection', () => {
 });
 
 it('a key without items takes no memory', () => {
-  expect(mapEntriesLeftBy(() => new FairQueue().add(1, 'a').delete(1))).toBe(0);
+  expect(mapEntriesLeftBy(() => new FairQueue().add(1, 'a', '').delete(1))).toBe(0);
 });

@@ -1,13 +1,15 @@
 /**
- * A queue in which keys take turns (round robin), and the items of one key keep their order. Each
- * operation takes constant time, and a key without items takes no memory.
+ * The order in which waiting activities start, on the leader and on workers: keys take turns (round
+ * robin), and the items of one key go by rank, whenever they were added. A key without items takes
+ * no memory.
  */
 export class FairQueue<T> {
-  readonly #keys = new Map<T, unknown>();
-  readonly #queues = new Map<unknown, LinkedSet<T>>();
+  readonly #entries = new Map<T, Entry<T>>();
+  readonly #queues = new Map<unknown, SortedList<T>>();
   /** The queues of the keys that are not blocked, in the order of their turns. */
-  readonly #turns = new LinkedSet<LinkedSet<T>>();
+  readonly #turns = new SortedList<SortedList<T>>();
   readonly #isBlocked: (key: unknown) => boolean;
+  #serial = 0;
 
   /** Call `update` whenever the result of `isBlocked` changes for a key. */
   constructor(isBlocked: (key: unknown) => boolean = () => false) {
@@ -15,111 +17,156 @@ export class FairQueue<T> {
   }
 
   get size(): number {
-    return this.#keys.size;
+    return this.#entries.size;
   }
 
   /** Whether the key of some item is not blocked. */
   get hasReady(): boolean {
-    return this.#turns.size > 0;
+    return !this.#turns.isEmpty;
   }
 
   has(item: T): boolean {
-    return this.#keys.has(item);
+    return this.#entries.has(item);
   }
 
   isReady(item: T): boolean {
-    return this.has(item) && !this.#isBlocked(this.#keys.get(item));
+    return this.has(item) && !this.#isBlocked(this.#entries.get(item)!.key);
   }
 
-  add(item: T, key: unknown): this {
-    if (this.has(item) && this.#keys.get(item) !== key) this.delete(item);
-    this.#keys.set(item, key);
-    if (!this.#queues.has(key)) this.#queues.set(key, new LinkedSet());
-    this.#queues.get(key)!.add(item);
+  /** Returns the first item of a key, if its rank is below `rank`. */
+  firstBefore(key: unknown, rank: string): T | undefined {
+    const first = this.#queues.get(key)?.after(undefined);
+    return first !== undefined && first.rank < rank ? first.item : undefined;
+  }
+
+  /** The lowest rank goes first. The rank of an item must not change while it is in the queue. */
+  add(item: T, key: unknown, rank: string): this {
+    if (this.has(item) && this.#entries.get(item)!.key === key) return this;
+    this.delete(item);
+    const entry: Entry<T> = { item, key, rank, serial: ++this.#serial };
+    this.#entries.set(item, entry);
+    if (!this.#queues.has(key)) this.#queues.set(key, new SortedList());
+    this.#queues.get(key)!.add(entry);
     this.update(key);
     return this;
   }
 
   /** Removes an item. With `endsTurn`, its key goes behind all others. */
   delete(item: T, endsTurn = false): boolean {
-    const key = this.#keys.get(item);
-    if (!this.#keys.delete(item)) return false;
-    const queue = this.#queues.get(key)!;
-    queue.delete(item);
-    if (endsTurn || queue.size === 0) this.#turns.delete(queue);
-    if (queue.size === 0) this.#queues.delete(key);
-    else this.update(key);
+    const entry = this.#entries.get(item);
+    if (entry === undefined) return false;
+    const queue = this.#queues.get(entry.key)!;
+    this.#entries.delete(item);
+    queue.delete(entry);
+    if (endsTurn || queue.isEmpty) this.#leaveTurns(queue);
+    if (queue.isEmpty) this.#queues.delete(entry.key);
+    else this.update(entry.key);
     return true;
   }
 
   update(key: unknown): void {
     const queue = this.#queues.get(key);
     if (queue === undefined) return;
-    if (this.#isBlocked(key)) this.#turns.delete(queue);
-    else this.#turns.add(queue);
+    if (this.#isBlocked(key)) this.#leaveTurns(queue);
+    else if (queue.turn === undefined)
+      this.#turns.add((queue.turn = { item: queue, key, rank: '', serial: ++this.#serial }));
   }
 
   /** Yields each item once, unless its key is blocked. The caller may remove items meanwhile. */
   *values(): Generator<T, undefined> {
-    const cursors = new Map<LinkedSet<T>, Iterator<T>>();
-    let round: Iterable<LinkedSet<T>> = this.#turns.values();
+    const cursors = new Map<SortedList<T>, Entry<T>>();
+    let round: Iterable<SortedList<T>> = this.#turns.values();
     do {
-      const unfinished = new Set<LinkedSet<T>>();
+      const unfinished = new Set<SortedList<T>>();
       for (const queue of round) {
-        if (!cursors.has(queue)) cursors.set(queue, queue.values());
-        const next = cursors.get(queue)!.next();
-        if (next.done || !this.#turns.has(queue)) continue;
+        const next = queue.turn && queue.after(cursors.get(queue));
+        if (next === undefined) continue;
+        cursors.set(queue, next);
         unfinished.add(queue);
-        yield next.value;
+        yield next.item;
       }
       if (unfinished.size === 0) return;
       round = unfinished;
     } while (this.hasReady);
   }
+
+  #leaveTurns(queue: SortedList<T>): void {
+    if (queue.turn !== undefined) this.#turns.delete(queue.turn);
+    queue.turn = undefined;
+  }
 }
 
-interface Link<T> {
+interface Entry<T> {
   readonly item: T;
-  previous: Link<T> | undefined;
-  next: Link<T> | undefined;
+  readonly key: unknown;
+  readonly rank: string;
+  /** Orders the entries of one rank. */
+  readonly serial: number;
 }
 
-/** Like a `Set`, whose first item V8 finds only by passing over those that were deleted. */
-class LinkedSet<T> {
-  readonly #links = new Map<T, Link<T>>();
-  readonly #head: Link<T> = { item: undefined as T, previous: undefined, next: undefined };
-  #tail = this.#head;
+const chunkLengthMax = 256;
 
-  get size(): number {
-    return this.#links.size;
+/** Entries in order. They are kept in short arrays, so that a change moves only a few of them. */
+class SortedList<T> {
+  /** For the list of a key that is not blocked: its entry among the turns. */
+  turn: Entry<SortedList<T>> | undefined;
+  /** No chunk is empty. */
+  readonly #chunks: Entry<T>[][] = [];
+
+  get isEmpty(): boolean {
+    return this.#chunks.length === 0;
   }
 
-  has(item: T): boolean {
-    return this.#links.has(item);
+  add(entry: Entry<T>): void {
+    if (this.isEmpty) return void this.#chunks.push([entry]);
+    const index = this.#chunkIndexOf(entry);
+    const chunk = this.#chunks[index]!;
+    chunk.splice(countUpTo(entry, chunk, itself), 0, entry);
+    if (chunk.length > chunkLengthMax)
+      this.#chunks.splice(index + 1, 0, chunk.splice(chunkLengthMax / 2));
   }
 
-  add(item: T): void {
-    if (this.has(item)) return;
-    const link: Link<T> = { item, previous: this.#tail, next: undefined };
-    this.#tail.next = link;
-    this.#tail = link;
-    this.#links.set(item, link);
+  /** The entry must be in the list. */
+  delete(entry: Entry<T>): void {
+    const index = this.#chunkIndexOf(entry);
+    const chunk = this.#chunks[index]!;
+    if (chunk.length === 1) this.#chunks.splice(index, 1);
+    else chunk.splice(chunk.indexOf(entry), 1);
   }
 
-  delete(item: T): void {
-    const link = this.#links.get(item);
-    if (link === undefined) return;
-    this.#links.delete(item);
-    link.previous!.next = link.next;
-    if (link.next === undefined) this.#tail = link.previous!;
-    else link.next.previous = link.previous;
+  /** Returns the first entry, or the one that follows `entry`, even if that has been deleted. */
+  after(entry: Entry<T> | undefined): Entry<T> | undefined {
+    if (entry === undefined || this.isEmpty) return this.#chunks[0]?.[0];
+    const index = this.#chunkIndexOf(entry);
+    const chunk = this.#chunks[index]!;
+    return chunk[countUpTo(entry, chunk, itself)] ?? this.#chunks[index + 1]?.[0];
   }
 
   *values(): Generator<T> {
-    for (let link = this.#head.next; link !== undefined; link = link.next) {
-      yield link.item;
-      // A deleted link still leads back into the list.
-      while (link !== this.#head && this.#links.get(link.item) !== link) link = link.previous!;
-    }
+    for (let entry = this.after(undefined); entry; entry = this.after(entry)) yield entry.item;
   }
+
+  #chunkIndexOf(entry: Entry<T>): number {
+    return Math.max(0, countUpTo(entry, this.#chunks, firstOf) - 1);
+  }
+}
+
+const itself = (entry: Entry<unknown>): Entry<unknown> => entry;
+const firstOf = (chunk: readonly Entry<unknown>[]): Entry<unknown> => chunk[0]!;
+
+/** Binary search: returns the number of sorted elements that do not come after `entry`. */
+function countUpTo<E>(
+  { rank, serial }: Entry<unknown>,
+  elements: readonly E[],
+  entryOf: (element: E) => Entry<unknown>,
+): number {
+  let [low, high] = [0, elements.length];
+  for (let step = 0; low < high; step++) {
+    // Most entries join at the end and leave at the front, so the search tries those first.
+    const probe = step === 0 ? high - 1 : step < 3 ? low : (low + high) >> 1;
+    const other = entryOf(elements[probe]!);
+    if (other.rank === rank ? other.serial <= serial : other.rank < rank) low = probe + 1;
+    else high = probe;
+  }
+  return low;
 }

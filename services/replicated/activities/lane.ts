@@ -10,15 +10,16 @@ import type { AnyActorLogic } from 'xstate';
 import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { activityDefinitionOf } from './activity.js';
+import type { LanePlace } from './attemptStates.js';
 import type { ConcurrencyKey, KeyFunction } from './concurrencyKeys.js';
 import { FairQueue } from './fairQueue.js';
 
-export class Lane<Task extends { key: ConcurrencyKey | undefined }> {
+export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank: string }> {
   readonly hasLogic: boolean;
   /** Whether the logic is a promise, which ends by itself and needs no events from its parent. */
   readonly isPromise: boolean;
   readonly keyFunction: KeyFunction | undefined;
-  /** The tasks that wait for a slot, and those that have one. A delayed task is in neither. */
+  /** The tasks that wait for a slot, and those that have one. Only `place` changes them. */
   readonly waiting = new FairQueue<Task>((key) => this.#activeCounts.of(key) + 1 > this.#keyLimit);
   readonly active = new Set<Task>();
   /** The tasks that need `setKey`. */
@@ -47,8 +48,11 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined }> {
     return this.unkeyed.size === 0 && this.active.size + 1 <= this.#totalLimit;
   }
 
-  hasRoomFor({ key }: Task): boolean {
-    return this.hasRoom && this.#activeCounts.of(key) + 1 <= this.#keyLimit;
+  /** Whether a task has a slot, or may take one without passing an older task of its key. */
+  admits(task: Task): boolean {
+    if (this.active.has(task)) return true;
+    const hasRoom = this.hasRoom && this.#activeCounts.of(task.key) + 1 <= this.#keyLimit;
+    return hasRoom && this.waiting.firstBefore(task.key, task.rank) === undefined;
   }
 
   /** Takes a task, which then neither waits nor has a slot. */
@@ -58,37 +62,26 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined }> {
   }
 
   setKey(task: Task, key: ConcurrencyKey): void {
-    const wasActive = this.release(task);
-    this.unkeyed.delete(task);
+    const place = this.active.has(task) ? 'slot' : this.waiting.has(task) ? 'queue' : 'none';
+    this.remove(task);
     task.key = key;
-    if (wasActive) this.activate(task);
-    else if (this.waiting.has(task)) this.enqueue(task);
+    this.place(task, place);
   }
 
-  enqueue(task: Task): void {
-    this.waiting.add(task, task.key);
-  }
-
-  /** Gives a task a slot, even beyond the limits, as a worker may be running it already. */
-  activate(task: Task): void {
-    if (this.active.has(task)) return;
-    this.active.add(task);
-    this.#activeCounts.add(task.key, 1);
-    this.waiting.delete(task, true);
+  /** A task gets a slot even beyond the limits, as a worker may be running it already. */
+  place(task: Task, place: LanePlace): void {
+    const hasSlot = place === 'slot';
+    if (place === 'queue') this.waiting.add(task, task.key, task.rank);
+    else this.waiting.delete(task, hasSlot);
+    if (hasSlot === this.active.has(task)) return;
+    if (hasSlot) this.active.add(task);
+    else this.active.delete(task);
+    this.#activeCounts.add(task.key, hasSlot ? 1 : -1);
     this.waiting.update(task.key);
-  }
-
-  /** Frees the slot of a task. Returns whether it had one. */
-  release(task: Task): boolean {
-    if (!this.active.delete(task)) return false;
-    this.#activeCounts.add(task.key, -1);
-    this.waiting.update(task.key);
-    return true;
   }
 
   remove(task: Task): void {
-    this.release(task);
-    this.waiting.delete(task);
+    this.place(task, 'none');
     this.unkeyed.delete(task);
   }
 

@@ -5,6 +5,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { Activity } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { rankOf } from '../state/invocationKey.js';
 import {
   findPendingActivity,
   type InvokedActivity,
@@ -34,6 +35,8 @@ export interface DispatcherHost {
   interruptionsMaxOf(pending: PendingActivity): number;
   /** Returns the key by which an activity takes turns with others of its kind. */
   keyOf?(number: number): unknown;
+  /** Lets an older activity of the same key replace a waiting one. Returns the one to start. */
+  giveWayToOlder?(pending: PendingActivity): PendingActivity;
 }
 
 interface Candidate {
@@ -58,8 +61,11 @@ export class WorkerDispatcher {
   readonly #waitingSinceMs = new Map<number, number>();
   /** For each kind, the value of `#turnCount` at its latest assignment. */
   readonly #lastTurns = new Map<string, number>();
+  /** The activities of the commands whose outcome is unknown. A worker may yet get each. */
+  readonly #proposed = new Set<number>();
   #turnCount = 0;
   #charts: InstanceStore['charts'];
+  #isReclaiming = false;
   #isBusy = false;
   #isStopped = false;
 
@@ -111,8 +117,14 @@ export class WorkerDispatcher {
     this.#dequeue(number);
     this.#kinds.delete(number);
     this.#waitingSinceMs.delete(number);
+    this.#proposed.delete(number);
     this.#probations.remove(number);
     this.#dispatchSoon();
+  }
+
+  /** Whether the claims of a worker that is gone may have to be released before the next start. */
+  get isReclaiming(): boolean {
+    return this.#isReclaiming;
   }
 
   get waitingCount(): number {
@@ -146,7 +158,7 @@ export class WorkerDispatcher {
       this.#suspects.add(number);
     } else {
       const queue = this.#waiting.get(kind) ?? new FairQueue<number>();
-      this.#waiting.set(kind, queue.add(number, this.#host.keyOf?.(number)));
+      this.#waiting.set(kind, queue.add(number, this.#host.keyOf?.(number), rankOf(activity)));
     }
   }
 
@@ -175,8 +187,10 @@ export class WorkerDispatcher {
 
   /** A leader without the machines' code adds no activity, but still reclaims those of workers. */
   #reclaim(id: string): void {
-    for (const pending of this.#heldBy(id)) this.add(pending);
-    this.#host.onWorkersChanged();
+    const held = this.#heldBy(id);
+    for (const pending of held) this.add(pending);
+    if (held.length === 0) this.#host.onWorkersChanged();
+    else this.#isReclaiming = true;
     this.#dispatchSoon();
   }
 
@@ -188,7 +202,8 @@ export class WorkerDispatcher {
 
   /** Proposes assignments in batches, with one command in flight at a time. */
   #dispatchSoon(): void {
-    if (this.#isBusy || this.#isStopped || this.#waiting.size + this.#suspects.size === 0) return;
+    const hasWork = this.#isReclaiming || this.#waiting.size + this.#suspects.size > 0;
+    if (this.#isBusy || this.#isStopped || !hasWork) return;
     const { leaderContext } = this.#options;
     const next = (): void => {
       this.#isBusy = false;
@@ -200,6 +215,8 @@ export class WorkerDispatcher {
       this.#isBusy = assignments.length > 0;
       if (!this.#isBusy) return;
       leaderContext.propose({ kind: 'assign', assignments }, (isApplied) => {
+        if (isApplied) this.#proposed.clear();
+        else for (const { number } of assignments) this.#proposed.add(number);
         if (isApplied || this.#isStopped) next();
         else scheduleRetry(leaderContext.clock, 'proposal', next);
       });
@@ -207,20 +224,28 @@ export class WorkerDispatcher {
   }
 
   #plan(): readonly Assignment[] {
-    const store = this.#options.getStore();
-    const assignments = new Map(this.#planReleases().map((it) => [it.number, it]));
-    const candidates = this.#candidates();
+    // Releases go first, so that no younger activity passes theirs, on a worker or on the leader.
+    const releases = this.#planReleases();
+    if (releases.length > 0) return releases.slice(0, workerLimits.assignmentsMax);
+    if (this.#isReclaiming) {
+      this.#isReclaiming = false;
+      this.#host.onWorkersChanged();
+    }
+    const [store, candidates] = [this.#options.getStore(), this.#candidates()];
+    const assignments = new Map<number, Assignment>();
     for (const number of this.#inOrder(candidates)) {
       if (assignments.size >= workerLimits.assignmentsMax) break;
       const pending = findPendingActivity(store, number);
       if (pending === undefined) this.remove(number);
       else if (this.#isHeld(pending.activity)) this.#requeue(pending.activity);
       else if (store.isServed(pending.instance.address) && !assignments.has(number)) {
-        const assignment = this.#assign(pending, candidates);
-        if (assignment !== undefined) assignments.set(number, assignment);
+        const mayGiveWay = !this.#suspects.has(number) && !this.#proposed.has(number);
+        const oldest = (mayGiveWay && this.#host.giveWayToOlder?.(pending)) || pending;
+        const assignment = this.#assign(oldest, candidates);
+        if (assignment !== undefined) assignments.set(assignment.number, assignment);
       }
     }
-    return [...assignments.values()].slice(0, workerLimits.assignmentsMax);
+    return [...assignments.values()];
   }
 
   /** Releases the claims of workers that have left, and some claims of those that are lost. */

@@ -3,7 +3,8 @@
  * and report progress, while jobs are cancelled or paused, and leaders and workers come and go.
  *
  * A model of each job predicts its attempts, checkpoints, abort codes and outcome. Limits always
- * hold. Unless proposals are lost, no job waits while there is room for it.
+ * hold. Unless proposals are lost, no job waits while there is room for it. The jobs of a key
+ * start oldest first.
  */
 
 import { assign, createMachine } from 'xstate';
@@ -55,10 +56,18 @@ class Job {
   losses = 0;
   notBeforeMs = 0;
   isPaused = false;
+  /** The end of the delay of a retry that has not begun yet. */
+  retryAtMs: number | undefined;
   readonly key: string;
+  readonly invokedMs: number;
 
-  constructor(key: string) {
+  constructor(key: string, invokedMs: number) {
     this.key = key;
+    this.invokedMs = invokedMs;
+  }
+
+  get waitsSinceMs(): number {
+    return this.retryAtMs ?? this.invokedMs;
   }
 }
 
@@ -119,7 +128,8 @@ class Attempts {
   /** The checks that must hold once the current action has taken effect. */
   readonly #dueChecks: (() => void)[] = [];
   readonly #isLossy: boolean;
-
+  /** Until then a dead worker may hold claims, and get offers. */
+  #deadLeaseEndMs = 0;
   #count = 0;
 
   constructor(dice: Dice, interruptionsMax: number) {
@@ -190,9 +200,30 @@ class Attempts {
     };
     for (const [rule, holds] of Object.entries(rules))
       this.#dueChecks.push(() => check(holds, `it is not true that an attempt ${rule}:`, job.key));
+    this.#checkOrder(job, worker !== undefined);
     job.running = { call, done, worker, startMs: this.#group.clock.monotonicMs() };
-    [job.latest, job.orphanedBy] = [call, undefined];
+    [job.latest, job.orphanedBy, job.retryAtMs] = [call, undefined, undefined];
     return true;
+  }
+
+  /** Attempts that get their slots together begin in any order, but within the same action. */
+  #checkOrder(job: Job, isOnWorker: boolean): void {
+    // Suspects have their own order, and the job of a dead worker keeps its slot.
+    if (job.losses > 1 || job.orphanedBy === 'worker') return;
+    if (this.#group.clock.monotonicMs() < this.#deadLeaseEndMs) return;
+    for (const other of this.#jobs) {
+      // If the proposal of a failure is lost, its delay begins later.
+      if (this.#isLossy && other.retryAtMs !== undefined) continue;
+      const { key, latest, waitsSinceMs } = other;
+      const sharesKey = this.#options.limit === Infinity || key[0] === job.key[0];
+      const isTied = waitsSinceMs === job.waitsSinceMs && !(other.retryAtMs ?? job.retryAtMs);
+      const isOlder = isTied
+        ? this.#jobs.indexOf(other) < this.#jobs.indexOf(job)
+        : waitsSinceMs < job.waitsSinceMs;
+      const mayStart = other.losses < 2 && (isOnWorker || other.orphanedBy !== 'worker');
+      if (sharesKey && isOlder && mayStart && this.#isRunnable(other))
+        this.#dueChecks.push(() => check(other.latest !== latest, `${job.key} has passed`, key));
+    }
   }
 
   #abort(job: Job, code: AbortCode): void {
@@ -238,7 +269,7 @@ class Attempts {
     const retryAfterMs = this.#dice.pick([undefined, undefined, 0, 70]);
     const waitMs = retryAfterMs ?? Math.min(delayMs * factor ** job.failures, delayMsMax);
     job.running = undefined;
-    job.notBeforeMs = this.#group.clock.monotonicMs() + waitMs;
+    job.notBeforeMs = job.retryAtMs = this.#group.clock.monotonicMs() + waitMs;
     if (message !== 'passing' || ++job.failures >= attempts) job.outcome = message;
     done(
       message === 'ok' ? { output: message } : { error: { message, code: message, retryAfterMs } },
@@ -256,7 +287,7 @@ class Attempts {
   readonly actions: Readonly<Record<string, () => unknown>> = {
     start: () => {
       for (const prefix of this.#dice.list(1, 4, () => this.#dice.pick('aaaabbbc!'.split('')))) {
-        const job = new Job(`${prefix}${++this.#count}`);
+        const job = new Job(`${prefix}${++this.#count}`, this.#group.clock.monotonicMs());
         if (prefix === '!' && this.#options.limit < Infinity) job.outcome = 'ACTIVITY_KEY';
         this.#jobs.push(job);
         this.#group.append({ machine: 'm', key: job.key, event: { type: 'none' } });
@@ -297,6 +328,7 @@ class Attempts {
       else this.#restart();
       // Workers must watch their claims again, and a dead one with claims gets a new lease.
       const hasOrphans = this.#jobs.some(({ orphanedBy }) => orphanedBy === 'worker');
+      if (hasOrphans) this.#deadLeaseEndMs = this.#group.clock.monotonicMs() + leaseMs;
       return this.#group.clock.pass(hasOrphans ? leaseMs : 100);
     },
     upgrade: () => this.#group.append(toStored({ kind: 'upgrade', release: 2 })),
@@ -330,6 +362,7 @@ class Attempts {
       }
       if (!isKilled) return worker.runner.leave(() => {});
       worker.runner.stop();
+      this.#deadLeaseEndMs = this.#group.clock.monotonicMs() + leaseMs;
       if (!this.#dice.oneIn(4)) this.actions['addWorker']!();
       if (this.#dice.oneIn(2)) this.actions['start']!();
       await this.#group.clock.pass(leaseMs);

@@ -1,0 +1,85 @@
+/**
+ * The life of an attempt on the leader, as a table of states. `activityRunner.ts` sends the events,
+ * and an event without a transition is ignored. The next attempt of an activity starts afresh.
+ *
+ * On the leader: delayed → queued → claiming → running → ended.
+ * On a worker:   delayed → queued → unassigned → assigned → ended.
+ */
+
+export type AttemptState =
+  | 'delayed'
+  | 'queued'
+  | 'moving'
+  | 'claiming'
+  | 'releasing'
+  | 'running'
+  | 'unassigned'
+  | 'assigned'
+  | 'ended';
+
+export type AttemptEvent =
+  | 'due' //            no delay is left
+  | 'turnOnLeader' //   the lane gives the attempt a slot, and the leader runs it
+  | 'turnOnWorker' //   the same, but a worker must run it
+  | 'turnLost' //       those workers are gone, or an older attempt takes the slot
+  | 'shardClosed' //    its shard is moving away
+  | 'shardsChanged' //  the group serves other shards
+  | 'laneChanged' //    a deploy has changed its code or its input
+  | 'claimed' //        the log has this leader's claim
+  | 'claimOutdated' //  that claim is for other code than the active one
+  | 'claimReleased' //  the leader has given it back
+  | 'claimLost' //      the proposal of a claim has had no effect
+  | 'workerClaimed' //  the log has an offer to a worker, or its claim
+  | 'end'; //           the activity has ended, or the claim of this attempt has
+
+/** What an attempt holds in its lane. */
+export type LanePlace = 'queue' | 'slot' | 'none';
+
+interface StateConfig {
+  readonly place: LanePlace;
+  /** Set while `workerDispatcher.ts` knows the attempt. */
+  readonly isRemote?: true;
+  readonly on: Readonly<Partial<Record<AttemptEvent, AttemptState>>>;
+}
+
+/** The log decides. A claim whose proposal seemed lost may take effect later. */
+const followLog = {
+  claimed: 'running',
+  claimOutdated: 'releasing',
+  workerClaimed: 'assigned',
+  end: 'ended',
+} as const;
+
+export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
+  /** The initial state. It lasts for the delay before a retry. */
+  delayed: { place: 'none', on: { ...followLog, due: 'queued' } },
+  queued: {
+    place: 'queue',
+    on: {
+      ...followLog,
+      turnOnLeader: 'claiming',
+      turnOnWorker: 'unassigned',
+      shardClosed: 'moving',
+    },
+  },
+  /** Nothing can be claimed in a moving shard, but the move may be cancelled. */
+  moving: { place: 'none', on: { ...followLog, shardsChanged: 'queued' } },
+  /** The leader has proposed its claim. */
+  claiming: { place: 'slot', on: { ...followLog, claimLost: 'queued', laneChanged: 'queued' } },
+  /** The leader gives an outdated claim back, which does not count as an interruption. */
+  releasing: {
+    place: 'slot',
+    on: { ...followLog, claimReleased: 'delayed', laneChanged: 'queued' },
+  },
+  /** The leader runs the function, and then proposes its outcome (`activityRun.ts`). */
+  running: { place: 'slot', on: { end: 'ended' } },
+  /** The attempt waits for a worker with a free slot. */
+  unassigned: {
+    place: 'slot',
+    isRemote: true,
+    on: { ...followLog, turnLost: 'queued', laneChanged: 'queued' },
+  },
+  /** A worker has the claim. If that worker is lost, the claim passes to another. */
+  assigned: { place: 'slot', isRemote: true, on: followLog },
+  ended: { place: 'none', on: {} },
+};
