@@ -324,7 +324,7 @@ describe("the children of a parent's last step", () => {
     ],
     ['if it is also its first', { invoke: { src: nested } }, [seenByA]],
   ])('start %s', async (_, config, expected) => {
-    const parent = setup({ actors: { src } }).createMachine(config as never);
+    const parent: any = setup({ actors: { src } }).createMachine(config as never);
     const machines = replicate({ parent, child });
     const deployment = new Deployment(machines, 1);
     const { connection } = deployment;
