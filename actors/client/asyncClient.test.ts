@@ -103,10 +103,12 @@ describe('AsyncClient', () => {
     expect(await byDefault).toMatchObject({ ...error, message: 'no answer within 5000 ms' });
   });
 
-  it('rejects when its session has expired', async () => {
-    const { calls, client } = createTestClient();
+  it('rejects when its session has expired after a lost response', async () => {
+    const { calls, client, clock } = createTestClient();
     const error = rejectionOf(client.execute(1));
-    calls[0]!.done({ type: 'expired', reason: 'session 7 has expired' });
+    calls[0]!.done({ type: 'unknown', reason: 'the connection ended' });
+    clock.advance(20);
+    calls[1]!.done({ type: 'expired', reason: 'session 7 has expired' });
     expect(await error).toMatchObject({
       code: 'RAFT_SESSION_EXPIRED',
       outcome: 'unknown',

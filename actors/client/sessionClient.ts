@@ -17,8 +17,9 @@ import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 
 /**
  * Delivers requests to the current leader, in call order. The port calls `done` at most once per
- * request, synchronously or later, and never throws. It may report `notDone` only if that attempt
- * can never take effect. After any other failure it reports `unknown`, or never calls `done`.
+ * request, synchronously or later, and never throws. It may report `notDone` or `expired` only if
+ * that attempt can never take effect. After any other failure it reports `unknown`, or never calls
+ * `done`.
  */
 export interface RequestPort {
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void;

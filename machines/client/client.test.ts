@@ -67,6 +67,15 @@ describe('a client’s session', () => {
     expect([stepper.state, sent()]).toEqual(['opening', ['openSession']]);
   });
 
+  it('counts as idle while the client only reads', () => {
+    const { command, query, answer, advance, sent } = harnessWithSession({ sessionUnusedMs: 100 });
+    advance(101);
+    query();
+    answer(0, done(12));
+    command();
+    expect(sent()).toEqual(['query', 'openSession']);
+  });
+
   it('is not replaced while a command is in flight', () => {
     const { command, answer, advance, sent } = harnessWithSession({ sessionUnusedMs: 100 });
     command(9_999);
@@ -79,33 +88,58 @@ describe('a client’s session', () => {
 });
 
 describe('an expired session', () => {
-  it('ends its in-flight commands as unknown, and never resends them', () => {
-    const { stepper, command, answer, outcomes, advance, sent } = harnessWithSession();
-    command();
-    command();
+  it('is replaced once all its commands are rejected, and they keep their order', () => {
+    const { command, answer, outcomes, sends, stepper } = harnessWithSession();
+    const numbers = [command(), command()];
+    answer(1, refused('expired'));
+    numbers.push(command());
+    expect([stepper.state, sends.length]).toEqual(['draining', 2]);
     answer(0, refused('expired'));
-    expect(outcomes).toEqual(['2 unknown sessionExpired', '3 unknown sessionExpired']);
-    answer(1, done(12));
-    advance(10_000);
-    expect(outcomes).toHaveLength(2);
-    expect([stepper.state, sent()]).toEqual([
-      'idle',
-      ['command 10/2 from 2', 'command 10/3 from 2'],
-    ]);
+    answer(2, done(20));
+    const resent = sends.slice(3).map(({ number, call }) => [number, call.sessionId]);
+    expect(resent).toEqual(numbers.map((number) => [number, 20]));
+    expect(outcomes).toEqual([]);
+  });
+
+  it('moves a retried command once each attempt is rejected', () => {
+    const { command, answer, advance, outcomes, sent } = harnessWithSession({ patienceMs: 100 });
+    command();
+    advance(100);
+    answer(0, refused('expired'));
+    advance(99);
+    answer(1, refused('expired'));
+    answer(2, done(20));
+    expect([sent().slice(2), outcomes]).toEqual([['openSession', 'command 20/1 from 1'], []]);
+  });
+
+  it('ends the commands that lost a response as unknown, and never resends them', () => {
+    const { stepper, command, answer, outcomes, advance, sent } = harnessWithSession({
+      patienceMs: 100,
+    });
+    for (let count = 0; count < 4; count++) command();
+    answer(0, refused('unknown'));
+    answer(3, refused('expired'));
+    answer(2, done(12));
+    advance(99);
+    expect(outcomes).toEqual(['4 done']);
+    advance(1);
+    expect(outcomes).toEqual(['4 done', '2 unknown sessionExpired', '3 unknown sessionExpired']);
+    expect(stepper.context.waiting.map(({ number }) => number)).toEqual([5]);
+    expect(sent().slice(4)).toEqual(['openSession']);
   });
 
   it('is replaced, and queued or rejected commands move to the new session', () => {
     const { stepper, command, answer, sent, outcomes } = harnessWithSession({
       requestsInFlightMax: 2,
     });
-    const [, rejected, waiting] = [command(), command(), command()];
+    const [expired, rejected] = [command(), command(), command()];
     answer(1, refused('notDone'));
     answer(0, refused('expired'));
     expect(stepper.state).toBe('opening');
     answer(-1, done(20));
     expect(sent().slice(2)).toEqual(['openSession', 'command 20/1 from 1', 'command 20/2 from 1']);
-    expect(stepper.context.inFlight.map(({ number }) => number)).toEqual([rejected, waiting]);
-    expect(outcomes).toEqual(['2 unknown sessionExpired']);
+    expect(stepper.context.inFlight.map(({ number }) => number)).toEqual([expired, rejected]);
+    expect(outcomes).toEqual([]);
   });
 
   it('does not affect queries', () => {
@@ -114,7 +148,7 @@ describe('an expired session', () => {
     query();
     answer(0, refused('expired'));
     answer(1, done(12));
-    expect(outcomes).toEqual(['2 unknown sessionExpired', '3 done']);
+    expect(outcomes).toEqual(['3 done']);
   });
 });
 

@@ -4,8 +4,11 @@
  *
  * The client opens a session for its first command and gives each command a sequence number. It
  * retries a command with the same session and sequence until it gets a response; the servers'
- * session table deduplicates the retries. When the session expires, the commands in flight end as
- * unknown, and the next command opens a new session.
+ * session table deduplicates the retries.
+ *
+ * The servers may drop a session at any time. The response `expired` proves that its own attempt
+ * had no effect. So a command whose attempts were all rejected moves to a new session, and only a
+ * command that has lost a response ends as unknown.
  *
  * The states model the session. Requests are plain data in the context.
  */
@@ -49,6 +52,8 @@ const clientSetup = setup({
     isOpened: guardFor<'answered'>(sessions.isOpened),
     isUnused: guardFor<'ask'>(sessions.isUnused),
     isExpired: guardFor<'answered'>(sessions.isExpired),
+    isDrained: ({ context }) => sessions.isDrained(context),
+    isDrainOverdue: guardFor<'wake'>(sessions.isDrainOverdue),
     isLate: guardFor<'answered'>(calling.isLate),
     isFinal: guardFor<'answered'>(calling.isFinal),
     isRefused: guardFor<'answered'>(calling.isRefused),
@@ -65,6 +70,7 @@ const clientSetup = setup({
     openSession: rule(sessions.openSession),
     adoptSession: rule(sessions.adoptSession),
     leaveSession: rule(sessions.leaveSession),
+    drainSession: rule(sessions.drainSession),
     loseSession: rule(sessions.loseSession),
     closeSession: rule(sessions.closeSession),
 
@@ -125,8 +131,17 @@ export const clientMachine = clientSetup.createMachine({
           { guard: 'isUnused', target: 'opening', actions: 'leaveSession' },
           { guard: 'maySend', actions: 'sendCommand' },
         ],
-        answered: { guard: 'isExpired', target: 'idle', actions: 'loseSession' },
+        answered: { guard: 'isExpired', target: 'draining', actions: 'drainSession' },
         stop: { target: 'closing', actions: 'settleAll' },
+      },
+    },
+    /** The session has expired. Waits for the responses to its attempts, and sends no command. */
+    draining: {
+      always: { guard: 'isDrained', target: 'idle', actions: 'loseSession' },
+      on: {
+        answered: { guard: 'isExpired', actions: 'drainSession' },
+        wake: { guard: 'isDrainOverdue', target: 'idle', actions: ['loseSession', 'keepTime'] },
+        stop: { target: 'stopped', actions: 'settleAll' },
       },
     },
     /** Asks the servers to free the session before it expires. The request is not retried. */

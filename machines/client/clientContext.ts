@@ -43,8 +43,8 @@ export interface ClientSettings {
   /** Maximum backoff, in ms (default 320). */
   readonly retryMaxMs: number;
   /**
-   * Idle time after which the client replaces its session, in ms (default 30 minutes). Keep it well
-   * below the servers' session expiry.
+   * Time without a command after which the client replaces its session, in ms (default 30 minutes).
+   * Keep it well below the servers' session expiry.
    */
   readonly sessionUnusedMs: number;
 }
@@ -86,7 +86,7 @@ export interface ClientContext {
   /** The id of the open session, or 0 for none. */
   readonly sessionId: number;
   readonly nextSequence: number;
-  /** When the client last sent a command or received a result in this session, in ms. */
+  /** When the client opened this session or last sent a new command in it, in ms. */
   readonly usedMs: number;
   /** Commands queued to be sent, in submission order. */
   readonly waiting: readonly ClientRequest[];

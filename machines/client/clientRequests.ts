@@ -133,13 +133,12 @@ export function withNewAttempt(
   request: ClientRequest,
   atMs: number,
 ): ClientRequest {
-  const { state, attempts, openAttempts } = request;
   return {
     ...request,
     state: 'sent',
-    attempts: attempts + 1,
+    attempts: request.attempts + 1,
     dueMs: atMs + client.settings.patienceMs,
-    openAttempts: state === 'sent' ? [...(openAttempts ?? []), attempts] : openAttempts,
+    openAttempts: request.state === 'sent' ? unansweredAttempts(request) : request.openAttempts,
   };
 }
 
@@ -160,6 +159,12 @@ export function sendEffects(
     { type: 'send', number: requestId, attempt: attempts, call },
     { type: 'wakeBy', atMs: Math.min(dueMs, deadlineMs) },
   ];
+}
+
+/** Returns the attempts that have had no response. */
+export function unansweredAttempts(request: ClientRequest): readonly number[] {
+  const { state, attempts, openAttempts = [] } = request;
+  return state === 'sent' ? [...openAttempts, attempts] : openAttempts;
 }
 
 /** Whether the request may take effect: it is in flight, or an attempt had an unknown outcome. */

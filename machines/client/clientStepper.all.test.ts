@@ -66,6 +66,7 @@ const respondActions = fc
       'notDone',
       'unknown',
       'expired',
+      'expired',
       'overloaded',
     ),
   )
@@ -126,7 +127,14 @@ describe('the client chart under random events', () => {
       checkSends(stage.sends);
     };
     fc.assert(fc.property(actionSequences, check), { seed: 1, numRuns: 200 });
-    expect([...states].sort()).toEqual(['closing', 'idle', 'open', 'opening', 'stopped']);
+    expect([...states].sort()).toEqual([
+      'closing',
+      'draining',
+      'idle',
+      'open',
+      'opening',
+      'stopped',
+    ]);
     const notTaken = listTransitions(clientMachine.root).filter(
       (transition) => !taken.has(transition),
     );

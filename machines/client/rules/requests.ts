@@ -96,8 +96,7 @@ export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>):
 export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientRuleResult {
   const outcome = event.answer as CallOutcome;
   const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
-  const recentlyUsedClient = { ...remaining, usedMs: event.atMs };
-  return sendQueuedCommands(recentlyUsedClient, event.atMs, [settleEffect(event.number, outcome)]);
+  return sendQueuedCommands(remaining, event.atMs, [settleEffect(event.number, outcome)]);
 }
 
 /** Ends a refused command without a retry, which would add to the overload. */

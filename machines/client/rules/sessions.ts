@@ -1,8 +1,10 @@
 /** Client rules that open, replace and close the session (thesis §6.3). */
 import type {
   CallOutcome,
+  CallResponse,
   ClientContext,
   ClientEventOf,
+  ClientRequest,
   ClientRuleResult,
 } from '../clientContext.js';
 import {
@@ -10,7 +12,6 @@ import {
   closeRequestId,
   findInFlight,
   internalRequest,
-  isForCurrentAttempt,
   keepWaiting,
   mayHaveEffect,
   notDoneOutcome,
@@ -18,6 +19,7 @@ import {
   sendQueuedCommands,
   sendRequests,
   settleEffect,
+  unansweredAttempts,
   withoutRequests,
 } from '../clientRequests.js';
 
@@ -27,9 +29,20 @@ export function isOpened(_: ClientContext, { number, answer }: ClientEventOf<'an
   return number === openRequestId && answer.type === 'done';
 }
 
+/** Whether the response says that the session has expired, and belongs to a pending command. */
 export function isExpired(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
-  const isCommand = findInFlight(client, event.number)?.kind === 'command';
-  return isCommand && event.answer.type === 'expired' && isForCurrentAttempt(client, event);
+  if (event.answer.type !== 'expired') return false;
+  const request = findInFlight(client, event.number);
+  return request?.kind === 'command' && unansweredAttempts(request).includes(event.attempt);
+}
+
+/** Whether every attempt of a command has had its response. */
+export function isDrained({ inFlight }: ClientContext): boolean {
+  return inFlight.every((it) => it.kind !== 'command' || unansweredAttempts(it).length === 0);
+}
+
+export function isDrainOverdue(client: ClientContext, { atMs }: ClientEventOf<'wake'>): boolean {
+  return client.inFlight.some(({ kind, dueMs }) => kind === 'command' && dueMs <= atMs);
 }
 
 /** Whether the session has been idle for longer than `sessionUnusedMs`. */
@@ -66,14 +79,30 @@ export function adoptSession(
 }
 
 /**
- * Handles an expired session. Commands that may have been applied end as `unknown`, since a retry
- * in another session would not be deduplicated. The remaining commands are queued for the next
- * session.
+ * Records that one attempt found the session expired. The commands in flight are not retried in
+ * it. Their other responses get `patienceMs` to arrive.
  */
-export function loseSession(
+export function drainSession(
   client: ClientContext,
-  { answer }: ClientEventOf<'answered'>,
+  { number, attempt, answer, atMs }: ClientEventOf<'answered'>,
 ): ClientRuleResult {
+  const dueMs = atMs + client.settings.patienceMs;
+  const { reason } = answer as Extract<CallResponse, { type: 'expired' }>;
+  const inFlight = client.inFlight.map((request): ClientRequest => {
+    if (request.kind !== 'command') return request;
+    const openAttempts = unansweredAttempts(request).filter(
+      (other) => request.number !== number || other !== attempt,
+    );
+    return { ...request, state: 'resting', dueMs, openAttempts, reason };
+  });
+  return { patch: { sessionId: 0, inFlight }, effects: [{ type: 'wakeBy', atMs: dueMs }] };
+}
+
+/**
+ * Ends a drained session. Commands that may have been applied end as `unknown`, since a retry in
+ * another session would not be deduplicated. The others are queued for the next session, in order.
+ */
+export function loseSession(client: ClientContext): ClientRuleResult {
   const commands = client.inFlight.filter(({ kind }) => kind === 'command');
   const uncertainCommands = commands.filter(mayHaveEffect);
   const notApplied = commands.filter((request) => !mayHaveEffect(request));
@@ -83,23 +112,22 @@ export function loseSession(
     state: 'waiting' as const,
     sequence: 0,
   }));
-  const reason = 'reason' in answer ? answer.reason : '';
-  const outcome = { type: 'unknown', cause: 'sessionExpired', reason } as const;
   return {
     patch: {
       ...remaining,
-      sessionId: 0,
       waiting: [...requeued, ...client.waiting],
       inFlight: remaining.inFlight.filter(({ kind }) => kind !== 'command'),
     },
-    effects: uncertainCommands.map(({ number }) => settleEffect(number, outcome)),
+    effects: uncertainCommands.map(({ number, reason }) =>
+      settleEffect(number, { type: 'unknown', cause: 'sessionExpired', reason }),
+    ),
   };
 }
 
 /**
- * Abandons an idle session and queues the command for a new one. If the command were sent in a
- * session that has expired, its outcome would be `unknown`. The servers expire the abandoned
- * session on their own.
+ * Abandons an idle session and queues the command for a new one. An idle connection may have
+ * died unnoticed, and a lost attempt in an expired session would end as `unknown`. The servers
+ * expire the abandoned session on their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);
