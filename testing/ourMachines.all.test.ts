@@ -201,7 +201,7 @@ describe('the installation of a snapshot', () => {
 });
 
 describe('a client', () => {
-  const settings = { requestsInFlightMax: 1, unansweredMax: 2, sessionUnusedMs: 1_000 };
+  const settings = { requestsInFlightMax: 2, unansweredMax: 2, sessionUnusedMs: 1_000 };
   const bytes = new Uint8Array(1);
 
   function clientSut(): Sut<typeof clientMachine> {

@@ -2,7 +2,8 @@
  * Routes requests to the leader: directly if this server leads, otherwise over a forwarding stream.
  *
  * Requests are sent in order. One that is rejected as `notDone` is retried in its original order,
- * unless the leader is overloaded (`../overload/admissionQueue.ts`).
+ * unless the leader is overloaded (`../overload/admissionQueue.ts`). The order of a session's
+ * commands is that of their sequence numbers, since a client's retry arrives after later commands.
  *
  * While a known obstacle such as a full disk keeps a command here, it is rejected just before its
  * caller's timeout. The caller then knows the cause, and that the command has had no effect.
@@ -241,7 +242,7 @@ export class Router {
     this.#route ??= this.#findRoute();
     const route = this.#route;
     if (route === undefined || route.isDraining) return false;
-    const requests = this.#queue;
+    const requests = inSessionOrder(this.#queue);
     this.#queue = [];
     let sentCount = 0;
     const newDeadlineMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs;
@@ -249,7 +250,7 @@ export class Router {
       const request = requests[sentCount++]!;
       this.#send(route, request, newDeadlineMs - request.deadlineMs);
     }
-    if (sentCount < requests.length) this.#queue = [...requests.slice(sentCount), ...this.#queue];
+    if (sentCount < requests.length) this.#requeue(requests.slice(sentCount));
     return this.#queue.length > 0;
   }
 
@@ -260,8 +261,12 @@ export class Router {
   }
 
   #requeueRejected({ rejectedRequests }: Route): void {
-    if (rejectedRequests.length === 0) return;
-    this.#queue = [...rejectedRequests.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
+    if (rejectedRequests.length > 0) this.#requeue(rejectedRequests.splice(0));
+  }
+
+  /** Keeps the queue in order of arrival, which is also that of the deadlines. */
+  #requeue(requests: readonly RoutedRequest[]): void {
+    this.#queue = [...requests, ...this.#queue].sort((a, b) => a.id - b.id);
   }
 
   #rejectQueued(): void {
@@ -416,6 +421,21 @@ export class Router {
         ? undefined
         : clock.schedule(nextDeadlineMs - clock.monotonicMs(), () => this.#failExpired());
   }
+}
+
+/** Sorts the commands of each session by sequence number. Other requests keep their positions. */
+function inSessionOrder(requests: readonly RoutedRequest[]): readonly RoutedRequest[] {
+  const hasSequence = ({ payload }: RoutedRequest) => payload.sessionId !== 0 && isCommand(payload);
+  const sorted = requests.filter(hasSequence);
+  sorted.sort((a, b) => a.payload.sequence - b.payload.sequence);
+  const bySession = new Map<number, RoutedRequest[]>();
+  for (const request of sorted.reverse()) {
+    const { sessionId } = request.payload;
+    const commands = bySession.get(sessionId) ?? [];
+    bySession.set(sessionId, commands);
+    commands.push(request);
+  }
+  return requests.map((it) => (hasSequence(it) ? bySession.get(it.payload.sessionId)!.pop()! : it));
 }
 
 /** Allows one retry in each term, in case the command itself is what ends the connection. */

@@ -57,6 +57,22 @@ describe('a command of a session that loses its response', () => {
   });
 });
 
+it('the commands of a session reach the next leader in sequence order', () => {
+  const { router, follow, clock, names, sent } = startRouter();
+  const send = (name: number, sessionId: number, sequence: number) =>
+    router.request({ ...requested('command', name), sessionId, sequence }, () => {});
+  follow('b');
+  send(12, 1, 2);
+  send(21, 2, 1);
+  // The client has retried its first command, whose earlier attempt has left the router.
+  send(11, 1, 1);
+  send(13, 1, 3);
+  for (const request of sent.slice()) request.answer(refused);
+  follow('c');
+  clock.advance(20);
+  expect(names('c')).toEqual(['11', '21', '12', '13']);
+});
+
 describe.each([1_000, 5_000, 12_000])('with full disks, a call of %i ms', (callMs) => {
   it.each([
     { leader: undefined, hasSession: true },

@@ -252,4 +252,11 @@ export const clientMutants: readonly Mutant[] = [
     ),
     searchSpace: 'sessions',
   },
+  {
+    id: 'retry-goes-last',
+    bug: 'After a transfer, a router sends a retried command behind later ones.',
+    breaks: ['Commands Keep Their Order'],
+    text: replaceIn('actors/routing/router.ts', 'inSessionOrder(this.#queue)', 'this.#queue'),
+    searchSpace: 'sessions',
+  },
 ];

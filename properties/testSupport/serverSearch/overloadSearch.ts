@@ -2,7 +2,8 @@
  * The workload of the search `sessions` that overloads replicated actors. Steps take virtual time,
  * and calls arrive at a multiple of the capacity or in one burst. Every server and client has its
  * own clock. Throughput and waits are checked without faults. An election, or more than a few
- * unknown outcomes, need a fault near them. A seed determines a run.
+ * unknown outcomes, need a fault near them. A run without faults ends with a transfer of leadership
+ * under a backlog. A seed determines a run.
  */
 
 import { assign, createMachine } from 'xstate';
@@ -117,7 +118,7 @@ class OverloadRun {
   readonly #network: ReturnType<typeof inMemory>;
   readonly #machines: Replicated<any>;
   readonly #servers: Server<any, any, any, any>[] = [];
-  readonly #callers: ((key: string, id: number) => Promise<string>)[] = [];
+  readonly #callers: ((key: string, id: number, timeoutMs?: number) => Promise<string>)[] = [];
   /** The outcome of each call, by its id. */
   readonly #outcomes: string[] = [];
   readonly #faults = new FaultTimes(() => this.#clock.monotonicMs());
@@ -163,6 +164,7 @@ class OverloadRun {
     if (!hasFaults && startsCheap) await this.#overtakeQueue(this.#dice.between(2, 4));
     stopWatching();
     check(this.#unexplained.elections === 0, 'Overload Is Shed', 'an election has no cause');
+    if (!hasFaults) await this.#transferUnderBacklog();
     await this.#checkLedger();
     await assertNothingLingers(this.#clock, () => this.#servers.map(internalsOf));
     await Promise.all(this.#servers.map((server) => server.stop()));
@@ -225,7 +227,7 @@ class OverloadRun {
   }
 
   #addCaller(losesResponses: boolean): void {
-    const { caller, timeoutMs } = this.#options;
+    const { caller } = this.#options;
     const [server, clock] = [this.#dice.pick(this.#servers), this.#drawClock()];
     const port: RequestPort = {
       request: (request, done) => {
@@ -238,7 +240,7 @@ class OverloadRun {
     const client = Object.assign(new AsyncClient<any, any, any, any>({ port, clock }), { clock });
     const groups = { names: () => ['main'], connectionTo: () => client };
     const connection = caller === 'routed' ? shardedConnection(groups, clock) : client;
-    this.#callers.push((key, id) => {
+    this.#callers.push((key, id, timeoutMs = this.#options.timeoutMs) => {
       const event = { type: 'add', id };
       if (caller === 'sessionless') return sendOnce(server, { machine: 'ledger', key, event });
       return this.#machines
@@ -321,6 +323,18 @@ class OverloadRun {
     await Promise.all(calls);
   }
 
+  /** The backlog outlasts a client's patience and its window, so retries mix with new commands. */
+  async #transferUnderBacklog(): Promise<void> {
+    const calls = Array.from({ length: 400 }, async (_, n) => {
+      const id = this.#outcomes.push('pending') - 1;
+      const caller = n % 8 === 7 ? this.#callers.length - 1 : 0;
+      this.#outcomes[id] = await this.#callers[caller]!(`ordered ${caller}`, id, 30_000);
+    });
+    await sleep(this.#clock, this.#dice.between(0, 400 * this.#options.stepMs));
+    const leader = this.#servers.find((server) => server.status().role === 'leader')!;
+    await Promise.all([...calls, leader.transferLeadership().catch(() => {})]);
+  }
+
   async #injectFaults(): Promise<void> {
     for (let count = 0; count < 2; count++) {
       await sleep(this.#clock, this.#dice.between(0, loadMs / 2));
@@ -344,8 +358,13 @@ class OverloadRun {
       timeoutMs: 30_000,
     });
     const counts = this.#outcomes.map(() => 0);
-    for (const { snapshot } of instances)
-      for (const id of snapshot.context.ids.split(' ').slice(1)) counts[Number(id)]!++;
+    for (const { key, snapshot } of instances) {
+      const applied: number[] = snapshot.context.ids.split(' ').slice(1).map(Number);
+      for (const id of applied) counts[id]!++;
+      const late = applied.find((id, n) => id < applied[n - 1]!);
+      const isOrdered = late === undefined || !key.startsWith('ordered');
+      check(isOrdered, 'Commands Keep Their Order', `call ${late} was overtaken`);
+    }
     for (const [id, outcome] of this.#outcomes.entries()) {
       const count = counts[id]!;
       const isTrue = outcome === 'unknown' ? count <= 1 : count === Number(outcome === 'done');
