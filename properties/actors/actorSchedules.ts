@@ -1,6 +1,7 @@
 /** Generates the schedules of a search of replicated actors. */
 
 import * as fc from 'fast-check';
+import { sessionLimits } from '../../actors/applying/sessions.js';
 import { type MachineRelease, storedNameOf } from '../../services/replicated/machineVersions.js';
 import { pack } from '../../services/replicated/packing/pack.js';
 import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
@@ -40,6 +41,8 @@ export interface ActorScheduleOptions {
 }
 
 const clientCount = 5;
+/** The idle time of a run, in ms. It outlasts the servers' sessions. */
+const idleMs = 2 * sessionLimits.sessionExpiryMs;
 /** The longest fault of an activity, in ms. It outlasts three attempts at the default backoff. */
 const activityFaultMsMax = 4_000;
 
@@ -75,16 +78,31 @@ export function actorSchedules(
     busyShards: samples.map(({ machine, key }) => machines.shardOf(machine, key)),
     mayRecover: false,
   });
-  const request = fc.record({ time: draftTime(), client: fc.nat(clientCount - 1), command });
-  const requests = fc.array(request, { minLength: 5, maxLength: 50, size: 'max' });
-  const outages = activityFaults(options.activityNames, [30, 100, 400, activityFaultMsMax]);
-  return fc.tuple(cluster, requests, outages).map(([drawnFaults, drawnRequests, faultsAt]) => {
+  const request = fc.record({
+    time: draftTime(),
+    client: fc.nat(clientCount - 1),
+    command,
+    burstRank: fc.noBias(fc.nat(9)),
+  });
+  const draft = fc.record({
+    drawnFaults: cluster,
+    requests: fc.array(request, { minLength: 5, maxLength: 50, size: 'max' }),
+    faultsAt: activityFaults(options.activityNames, [30, 100, 400, activityFaultMsMax]),
+    // Of ten requests, this many are made in the same tick as the one before, by the same client.
+    burstShare: fc.noBias(fc.constantFrom(0, 5, 8)),
+    afterIdle: fc.option(fc.array(request, { minLength: 1, maxLength: 8 }), { freq: 2 }),
+  });
+  return draft.map(({ drawnFaults, requests, faultsAt, burstShare, afterIdle }) => {
     const { schedule, timeOf } = drawnFaults;
-    const events = drawnRequests.map(({ time, client, command: drawn }) => ({
-      at: timeOf(time),
-      client,
-      command: [encodeCommand(drawn, release)],
-    }));
+    const loadOf = (drawn: typeof requests, atOf: typeof timeOf) => {
+      let first = drawn[0]!;
+      return drawn.map((item) => {
+        if (item.burstRank >= burstShare) first = item;
+        const { time, client } = first;
+        return { at: atOf(time), client, command: [encodeCommand(item.command, release)] };
+      });
+    };
+    const events = loadOf(requests, timeOf);
     return {
       ...schedule,
       quietMs: activityFaultMsMax + settleMs,
@@ -93,6 +111,8 @@ export function actorSchedules(
       clockSkewsMs: [],
       activityFaults: faultsAt(timeOf),
       load: [...operatorLoad(drawnFaults), ...events].sort((a, b) => a.at - b.at),
+      usesConnect: true,
+      ...(afterIdle && { idle: { ms: idleMs, load: loadOf(afterIdle, ({ ms }) => ms) } }),
     };
   });
 }

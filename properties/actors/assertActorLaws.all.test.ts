@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { activity } from '../../services/replicated/activities/activity.js';
+import { instance } from '../../services/replicated/messages/instanceLogic.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { assertLaws, LawBroken } from '../search/assertLaws.js';
 import { assertShardLaws } from '../shards/assertShardLaws.js';
@@ -180,6 +181,61 @@ describe('the search of replicated actors', () => {
     const eventually = { never: () => false };
     const options = { groups: 2, settleMs: 1_000, faults: [], runs: 1, shrinkRunsMax: 0 };
     expect(searchActors({ ...search, ...options, eventually }).found?.violation.law).toBe('never');
+  });
+
+  it('finds what only calls that share an entry can cause in one group', () => {
+    const payment = createMachine({
+      initial: 'open',
+      states: { open: { on: { confirm: 'paid' } }, paid: { type: 'final' } },
+    });
+    const pay = instance('payment', ({ parentKey }) => parentKey);
+    const sale = setup({ actors: { pay } }).createMachine({
+      initial: 'paying',
+      states: {
+        paying: { invoke: { src: 'pay', onDone: 'paid' }, on: { cancel: 'cancelled' } },
+        paid: {},
+        cancelled: {},
+      },
+    });
+    const calls = [...'abcdef'].flatMap((key) => [
+      { machine: 'sale', key, start: {} },
+      { machine: 'sale', key, event: { type: 'cancel' } },
+      { machine: 'payment', key, event: { type: 'confirm' } },
+    ]);
+    const { found } = searchActors<any>({
+      machines: replicate({ sale, payment }, { create: { sale: false, payment: false } }),
+      command: fc.constantFrom<any>(...calls),
+      invariants: {
+        uncrossed: ({ instances }) => {
+          const keysIn = (value: string) =>
+            instances.filter(({ snapshot }) => snapshot.value === value).map(({ key }) => key);
+          return !keysIn('cancelled').some((key) => keysIn('paid').includes(key));
+        },
+      },
+      servers: 1,
+      faults: [],
+      runs: 30,
+    });
+    const { load } = found!.case.schedule;
+    expect(load).toHaveLength(3);
+    expect(load[2]).toMatchObject({ at: load[1]!.at, client: load[1]!.client });
+  });
+
+  it('lets idle hours pass, and replays them', () => {
+    const offer = createMachine({
+      initial: 'open',
+      states: { open: { on: { pay: {} }, after: { 3_600_000: 'expired' } }, expired: {} },
+    });
+    const offers: ActorSearch<{ order: typeof offer }> = {
+      machines: replicate({ order: offer }),
+      command,
+      invariants: { open: ({ instances }) => instances.every((it) => it.snapshot.matches('open')) },
+      servers: 1,
+      faults: [],
+    };
+    const { case: saved, violation } = searchActors(offers).found!;
+    expect(saved.schedule).toMatchObject({ load: [{}], idle: { load: [{}] } });
+    expect(playActors(offers, JSON.parse(JSON.stringify(saved))).violations).toEqual([violation]);
   });
 
   it('finds an error without a handler', () => {

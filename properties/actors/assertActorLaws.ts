@@ -1,7 +1,8 @@
 /**
  * Property-based testing of a user's replicated actors. Clients send generated events to a
  * simulated cluster under faults, activities run in virtual time, and the user's invariants are
- * checked after every log entry.
+ * checked after every log entry. The clients are the router, batcher and sessions of `connect`,
+ * without its promises and sockets. Some runs end with idle hours and further events.
  *
  * Parts:
  * - `actorSchedules.ts`: the events, and the faults of servers and activities.
@@ -15,6 +16,7 @@
  */
 import * as fc from 'fast-check';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
+import { actorRouting } from '../../services/replicated/client/shardedConnection.js';
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
 import { publicNameOf } from '../../services/replicated/machineVersions.js';
 import type {
@@ -333,10 +335,9 @@ function runCase<T>(
           startWorkers({ machines, count, seed, faultsEndMs, intercept }, context),
         );
       }
-      const workload = new MachineWorkload(
-        { machine, model: undefined, batching: seed % 4 < 2 },
-        context,
-      );
+      // A saved schedule without the field must replay as it was found.
+      const routing = schedule.usesConnect === true ? actorRouting : { batching: seed % 4 < 2 };
+      const workload = new MachineWorkload({ machine, model: undefined, routing }, context);
       observer.readReplies = replyReader(workload.history, release);
       return workload;
     },

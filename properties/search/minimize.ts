@@ -79,6 +79,11 @@ export function minimize<C>(
       if (groupFieldsOf(smallestFailing)[name] === undefined) continue;
       tryCandidate({ ...smallestFailing, [name]: undefined });
     }
+    const idle = () => groupFieldsOf(smallestFailing).idle;
+    removeElements(
+      () => idle()?.load ?? [],
+      (load) => tryCandidate({ ...smallestFailing, idle: { ...idle(), load } } as Schedule<C>),
+    );
     splitPipelines(() => smallestFailing, tryCandidate);
     simplifications(smallestFailing).forEach((candidate) =>
       tryCandidate({ ...smallestFailing, ...candidate }),
@@ -96,7 +101,7 @@ export function minimize<C>(
 /** The options of a schedule of several groups that can be left out. */
 const groupOptions = [
   ...(['clockSkewsMs', 'bufferBytes', 'sliceKeys', 'tinyStructures'] as const),
-  ...(['dataBytes', 'clientBytes', 'oldPeers', 'holdLevel'] as const),
+  ...(['dataBytes', 'clientBytes', 'oldPeers', 'holdLevel', 'idle'] as const),
 ];
 
 /** Returns the fields that only a schedule of several groups has. */

@@ -170,7 +170,8 @@ function simulationOf(
       if (model !== undefined) workload.applied.observe(instance);
       return sharded(instance, { group, isFirst, neighbours: { execute } });
     },
-    workload: (context) => (workload = new MachineWorkload({ machine, model, batching }, context)),
+    workload: (context) =>
+      (workload = new MachineWorkload({ machine, model, routing: { batching } }, context)),
     laws: [...perGroupLaws, snapshotSituations],
     groupsLaws: [...moveLaws(view), clusterSituations(view, schedule), ...laws],
   };

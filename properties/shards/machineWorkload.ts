@@ -5,11 +5,13 @@
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { RaftError } from '../../actors/raftError.js';
+import type { Clock } from '../../actors/time/clock.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { parseRedirect, type Shardable } from '../../services/sharding/shardable/shardable.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import {
   MachineRouter,
+  type MachineRouterOptions,
   TransactionRefused,
 } from '../../services/sharding/shards/routing/machineRouter.js';
 import { OwnerLoader } from '../../services/sharding/shards/routing/ownerLoader.js';
@@ -48,11 +50,14 @@ export function operatorLoad({ schedule, planEvents }: ClusterFaults) {
 const [requestTimeoutMs, callTimeoutMs] = [1_000, 2_000];
 const retryDelayMs = 50;
 
+type RouterOptions = MachineRouterOptions<any, any, any>;
+
 export interface MachineWorkloadOptions {
   readonly machine: Shardable<unknown, unknown, unknown, unknown>;
   /** The sequential specification for checking results, or undefined to skip that check. */
   readonly model: Model<any, MachineRequest, readonly unknown[]> | undefined;
-  readonly batching: boolean;
+  /** The options of each client's router. By default, its timeout suits a short run. */
+  readonly routing: Pick<RouterOptions, 'batching'> & Partial<RouterOptions>;
 }
 
 type MachineOperation = Operation<MachineRequest, readonly unknown[]>;
@@ -72,6 +77,11 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   readonly #states: NewestShardStatuses;
   readonly #clients = new Map<number, Client>();
   #operator: GroupClient | undefined;
+  /** The clock of the clients. It includes the idle time. */
+  readonly #clock: Clock;
+  #idleMs = 0;
+  /** Describes the first call that its session's expiry has ended after the idle time. */
+  #idleFailure: string | undefined;
   #batchCount = 0;
   #isUndecided = false;
   /** For each shard whose data may have been lost with its group, the time of the loss. */
@@ -80,11 +90,18 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   constructor(options: MachineWorkloadOptions, context: WorkloadContext) {
     this.#options = options;
     this.#context = context;
+    const monotonicMs = (): number => context.clock.nowMs + this.#idleMs;
+    this.#clock = { ...exactClock(context.clock), monotonicMs };
     this.applied = new AppliedCommands(options.machine, context.clock);
     this.#states = new NewestShardStatuses(statusView(options.machine.shardCount));
     this.laws = [
       this.#serializabilityLaw(),
       undecidedLaw(() => (this.#isUndecided ? 'the check gave up' : undefined)),
+      {
+        name: 'Idle Time Is Harmless',
+        sentence: 'No call fails because its client has been idle.',
+        watch: () => ({ sometimes: {}, ended: () => this.#idleFailure }),
+      },
     ];
   }
 
@@ -115,6 +132,12 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
       if ('value' in settled) operation.output = settled.value;
       tracer.settled(index, operation);
     });
+  }
+
+  /** Each client reads, as one of `connect` does while it follows the plan. */
+  onIdle(ms: number): void {
+    this.#idleMs += ms;
+    for (const { owners } of this.#clients.values()) owners.reload();
   }
 
   /** Checks the history so far for linearizability. Returns undefined if there is no model. */
@@ -155,8 +178,8 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   #clientOf(number: number): Client {
     const existing = this.#clients.get(number);
     if (existing !== undefined) return existing;
-    const { machine, batching } = this.#options;
-    const [clock, groupClient] = [exactClock(this.#context.clock), this.#connect(number)];
+    const { machine, routing } = this.#options;
+    const [clock, groupClient] = [this.#clock, this.#connect(number)];
     const codec = jsonShardCodec as ShardCodec<unknown, unknown>;
     const owners = new OwnerLoader({
       groups: () => [...this.#context.groups.keys()],
@@ -176,11 +199,13 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
       routingTable: owners.routingTable,
       clock,
       timeoutMs: callTimeoutMs,
-      batching,
+      ...routing,
       send: (group, kind, request, done) => {
         if (this.#isBatch(request)) this.#batchCount++;
         groupClient.send(group, kind === 'execute' ? 'command' : 'query', request, (outcome) => {
           if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
+          if (this.#idleMs > 0 && 'cause' in outcome && outcome.cause === 'sessionExpired')
+            this.#idleFailure ??= `a call of client ${number} failed: ${outcome.reason}`;
           done(toSettled(outcome));
         });
       },
@@ -201,13 +226,13 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   }
 
   #connect(client: number): GroupClient {
-    const { clock, groups } = this.#context;
+    const { groups } = this.#context;
     const colocatedWith = groups.values().next().value!.servers.length;
     return new GroupClient({
       client,
       groups,
       colocatedWith,
-      clock: exactClock(clock),
+      clock: this.#clock,
       timeoutMs: requestTimeoutMs,
     });
   }

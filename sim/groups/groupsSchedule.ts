@@ -40,6 +40,13 @@ export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly stallMs?: number;
 }
 
+/** Hours without requests, which pass in one step, and the requests that follow them. */
+export interface IdlePeriod<C = unknown> {
+  readonly ms: number;
+  /** Each `at` counts from the end of the period. */
+  readonly load: readonly GroupLoadItem<C>[];
+}
+
 /** A single-cluster schedule, extended to several groups. Its settings apply to every group. */
 export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   /** The group names. The first group initially owns all shards. */
@@ -52,6 +59,10 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly losses?: readonly GroupLoss[];
   /** Applies only in the search of replicated actors. */
   readonly activityFaults?: readonly ActivityFault[];
+  /** Whether clients route and batch as `connect` does. Applies only in that search. */
+  readonly usesConnect?: boolean;
+  /** Follows the quiet period. It moves the wall clocks, but not the virtual time of the run. */
+  readonly idle?: IdlePeriod<C>;
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];
   /**

@@ -31,7 +31,7 @@ import { type Directions, GroupClients } from './groupClients.js';
 import { GroupLinks } from './groupLinks.js';
 import { Sites, sitesOf } from './groupPlacement.js';
 import type { GroupsLaw, GroupsWatch } from './groupsLaw.js';
-import type { GroupLoss, GroupsSchedule } from './groupsSchedule.js';
+import type { GroupLoss, GroupsSchedule, IdlePeriod } from './groupsSchedule.js';
 import type { SyncPromise } from './syncPromise.js';
 import type { Workload, WorkloadContext } from './workload.js';
 
@@ -267,9 +267,10 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   #finish(): void {
-    const { forMs, quietMs = 0 } = this.#options.schedule;
+    const { forMs, quietMs = 0, idle } = this.#options.schedule;
     this.runUntil(forMs);
     if (quietMs > 0) this.#runWithoutFaults(quietMs);
+    if (quietMs > 0 && idle !== undefined && !this.isBroken) this.#runIdlePeriod(idle);
     for (const group of this.#groups.values()) if (this.violation === undefined) group.end();
     this.#checkInvariants((watch) => watch.ended?.(this.#history));
   }
@@ -395,15 +396,31 @@ export class SimulatedGroups<C = any, R = any> {
     }
     for (const group of groups) if (this.violation === undefined) group.leaveAlone(quietMs);
     for (const { watch } of this.#watches) watch.faultsEnded?.();
-    const untilMs = this.nowMs + Math.max(quietMs, drainTimeoutMs);
+    this.#drain(Math.max(quietMs, drainTimeoutMs));
+    if ([...this.#groups.keys()].every((group) => this.#isRecoveredOrExempt(group)))
+      this.#checkInvariants((watch) => watch.allLeftAlone?.());
+  }
+
+  /** Moves the wall clocks, because hours of heartbeats would cost more than a whole search. */
+  #runIdlePeriod({ ms, load }: IdlePeriod<C>): void {
+    for (const group of this.#groups.values())
+      for (const { time } of group.surroundings.hosts) time.jump(ms, () => {});
+    this.#workload?.onIdle?.(ms);
+    const clients = this.#workload ?? this.#clients!;
+    for (const item of load) this.#clock.schedule(item.at, () => clients.request(item));
+    this.runUntil(this.nowMs + maxOf([0, ...load.map(({ at }) => at)]));
+    this.#drain(drainTimeoutMs);
+  }
+
+  /** Runs until no request or other work is pending, for at most `ms`. */
+  #drain(ms: number): void {
+    const untilMs = this.nowMs + ms;
     const isWaiting = () =>
       (this.#clients?.unsettled.length ?? 0) > 0 ||
       this.#watches.some(({ watch }) => watch.isWaiting?.());
     while (this.violation === undefined && this.nowMs < untilMs && isWaiting()) {
       this.runUntil(this.nowMs + pollMs);
     }
-    if ([...this.#groups.keys()].every((group) => this.#isRecoveredOrExempt(group)))
-      this.#checkInvariants((watch) => watch.allLeftAlone?.());
   }
 
   /** Whether a group made progress after the faults ended, or is exempt from that requirement. */

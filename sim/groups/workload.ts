@@ -14,6 +14,8 @@ export interface Workload<C = any> {
   /** The invariants that need the state of this workload. They are checked first. */
   readonly laws: readonly GroupsLaw[];
   request(item: GroupLoadItem<C>): void;
+  /** Called when the schedule's idle period of `ms` has passed, before its requests. */
+  onIdle?(ms: number): void;
   /** Starts the program of a process, which creates the servers. Used instead of `stateMachine`. */
   launch?(process: SiteProcess): void;
   /** Calls `run`, which advances the simulation, with the global settings that the run needs. */

@@ -7,13 +7,15 @@ import { shardsOfRequest } from '../sharding/shardsOfRequest.js';
 
 export type ShardedConnection = RoutedConnection<any, any, any, any>;
 
+/** How calls are routed and batched. `assertActorLaws` gives its clients the same options. */
+export const actorRouting = {
+  machine: { shardsOf: shardsOfRequest },
+  codec: jsonShardCodec,
+  timeoutMs: defaultTimeoutMs,
+  idleTimeoutMs: defaultTimeoutMs,
+  batching: true,
+} as const;
+
 export function shardedConnection(groups: Groups, clock: Clock): ShardedConnection {
-  return new RoutedConnection(groups, {
-    machine: { shardsOf: shardsOfRequest },
-    codec: jsonShardCodec,
-    clock,
-    timeoutMs: defaultTimeoutMs,
-    idleTimeoutMs: defaultTimeoutMs,
-    batching: true,
-  });
+  return new RoutedConnection(groups, { ...actorRouting, clock });
 }
