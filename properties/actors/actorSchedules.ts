@@ -41,6 +41,17 @@ export interface ActorScheduleOptions {
 }
 
 const clientCount = 5;
+/**
+ * How requests form bursts, which one client sends in one tick. Of ten requests, `share` join the
+ * latest burst, or the latest one with their key.
+ */
+const burstPatterns = [
+  { share: 0, isByKey: false, clientCount },
+  { share: 5, isByKey: false, clientCount },
+  { share: 8, isByKey: false, clientCount: 1 },
+  { share: 6, isByKey: true, clientCount: 2 },
+  { share: 8, isByKey: true, clientCount: 1 },
+] as const;
 /** The idle time of a run, in ms. It outlasts the servers' sessions. */
 const idleMs = 2 * sessionLimits.sessionExpiryMs;
 /** The longest fault of an activity, in ms. It outlasts three attempts at the default backoff. */
@@ -88,18 +99,21 @@ export function actorSchedules(
     drawnFaults: cluster,
     requests: fc.array(request, { minLength: 5, maxLength: 50, size: 'max' }),
     faultsAt: activityFaults(options.activityNames, [30, 100, 400, activityFaultMsMax]),
-    // Of ten requests, this many are made in the same tick as the one before, by the same client.
-    burstShare: fc.noBias(fc.constantFrom(0, 5, 8)),
+    bursts: fc.noBias(fc.constantFrom(...burstPatterns)),
+    isDirect: fc.noBias(fc.boolean()),
     afterIdle: fc.option(fc.array(request, { minLength: 1, maxLength: 8 }), { freq: 2 }),
   });
-  return draft.map(({ drawnFaults, requests, faultsAt, burstShare, afterIdle }) => {
+  return draft.map(({ drawnFaults, requests, faultsAt, bursts, isDirect, afterIdle }) => {
     const { schedule, timeOf } = drawnFaults;
     const loadOf = (drawn: typeof requests, atOf: typeof timeOf) => {
-      let first = drawn[0]!;
+      const firstOfBursts = new Map<string, (typeof requests)[number]>();
       return drawn.map((item) => {
-        if (item.burstRank >= burstShare) first = item;
-        const { time, client } = first;
-        return { at: atOf(time), client, command: [encodeCommand(item.command, release)] };
+        const name = bursts.isByKey ? item.command.key : '';
+        if (item.burstRank >= bursts.share || !firstOfBursts.has(name))
+          firstOfBursts.set(name, item);
+        const { time, client } = firstOfBursts.get(name)!;
+        const encoded = encodeCommand(item.command, release);
+        return { at: atOf(time), client: client % bursts.clientCount, command: [encoded] };
       });
     };
     const events = loadOf(requests, timeOf);
@@ -111,7 +125,7 @@ export function actorSchedules(
       clockSkewsMs: [],
       activityFaults: faultsAt(timeOf),
       load: [...operatorLoad(drawnFaults), ...events].sort((a, b) => a.at - b.at),
-      usesConnect: true,
+      connection: isDirect && groupCount === 1 ? 'direct' : 'routed',
       ...(afterIdle && { idle: { ms: idleMs, load: loadOf(afterIdle, ({ ms }) => ms) } }),
     };
   });

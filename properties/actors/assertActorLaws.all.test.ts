@@ -186,7 +186,11 @@ describe('the search of replicated actors', () => {
   it('finds what only calls that share an entry can cause in one group', () => {
     const payment = createMachine({
       initial: 'open',
-      states: { open: { on: { confirm: 'paid' } }, paid: { type: 'final' } },
+      states: {
+        open: { on: { confirm: 'paid', '@cancelled': 'voided' } },
+        paid: { type: 'final' },
+        voided: { type: 'final' },
+      },
     });
     const pay = instance('payment', ({ parentKey }) => parentKey);
     const sale = setup({ actors: { pay } }).createMachine({
@@ -214,11 +218,12 @@ describe('the search of replicated actors', () => {
       },
       servers: 1,
       faults: [],
-      runs: 30,
+      runs: 60,
     });
     const { load } = found!.case.schedule;
-    expect(load).toHaveLength(3);
-    expect(load[2]).toMatchObject({ at: load[1]!.at, client: load[1]!.client });
+    const { at, client } = load.at(-1)!;
+    expect(found!.case.schedule).toMatchObject({ connection: 'direct' });
+    expect(load.at(-2)).toMatchObject({ at, client });
   });
 
   it('lets idle hours pass, and replays them', () => {

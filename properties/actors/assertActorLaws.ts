@@ -1,7 +1,7 @@
 /**
  * Property-based testing of a user's replicated actors. Clients send generated events to a
  * simulated cluster under faults, activities run in virtual time, and the user's invariants are
- * checked after every log entry. The clients are the router, batcher and sessions of `connect`,
+ * checked after every log entry. The clients are the router, batchers and sessions of `connect`,
  * without its promises and sockets. Some runs end with idle hours and further events.
  *
  * Parts:
@@ -16,6 +16,7 @@
  */
 import * as fc from 'fast-check';
 import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
+import { DirectBatcher } from '../../services/replicated/client/directConnection.js';
 import { actorRouting } from '../../services/replicated/client/shardedConnection.js';
 import type { InstanceViews } from '../../services/replicated/instanceViews.js';
 import { publicNameOf } from '../../services/replicated/machineVersions.js';
@@ -43,7 +44,7 @@ import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
-import { MachineWorkload } from '../shards/machineWorkload.js';
+import { MachineWorkload, type MachineWorkloadOptions } from '../shards/machineWorkload.js';
 import { type OptionNames, unreachedWarnings, Warnings } from '../warnings.js';
 import { type ActivityModel, ActivitySimulator } from './activitySimulator.js';
 import { actorSchedules, type CallFields, type StartCommand } from './actorSchedules.js';
@@ -277,6 +278,19 @@ export function playActors<Ms extends MachinesByName>(
   return runCase(search, { schedule, seed: testCase.seed }, simulateGroups);
 }
 
+function clientOptionsOf(
+  { connection }: GroupsSchedule<Requests>,
+  seed: number,
+): Pick<MachineWorkloadOptions, 'routing' | 'createBatcher'> {
+  if (connection === 'routed') return { routing: actorRouting };
+  // A saved schedule without the field must replay as it was found.
+  if (connection === undefined) return { routing: { batching: seed % 4 < 2 } };
+  return {
+    routing: { batching: false },
+    createBatcher: (execute, clock) => new DirectBatcher(execute, clock),
+  };
+}
+
 function runCase<T>(
   search: PlayedSearch<any>,
   { schedule: anySchedule, seed }: Case<Requests>,
@@ -335,9 +349,8 @@ function runCase<T>(
           startWorkers({ machines, count, seed, faultsEndMs, intercept }, context),
         );
       }
-      // A saved schedule without the field must replay as it was found.
-      const routing = schedule.usesConnect === true ? actorRouting : { batching: seed % 4 < 2 };
-      const workload = new MachineWorkload({ machine, model: undefined, routing }, context);
+      const clients = clientOptionsOf(schedule, seed);
+      const workload = new MachineWorkload({ machine, model: undefined, ...clients }, context);
       observer.readReplies = replyReader(workload.history, release);
       return workload;
     },

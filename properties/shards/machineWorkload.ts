@@ -52,18 +52,23 @@ const retryDelayMs = 50;
 
 type RouterOptions = MachineRouterOptions<any, any, any>;
 
+type Executor = Pick<MachineRouter<any, unknown>, 'execute'>;
+
 export interface MachineWorkloadOptions {
   readonly machine: Shardable<unknown, unknown, unknown, unknown>;
   /** The sequential specification for checking results, or undefined to skip that check. */
   readonly model: Model<any, MachineRequest, readonly unknown[]> | undefined;
   /** The options of each client's router. By default, its timeout suits a short run. */
   readonly routing: Pick<RouterOptions, 'batching'> & Partial<RouterOptions>;
+  /** Puts a batcher in front of each client's router, for single commands. */
+  readonly createBatcher?: (execute: Executor['execute'], clock: Clock) => Executor;
 }
 
 type MachineOperation = Operation<MachineRequest, readonly unknown[]>;
 
 interface Client {
   readonly owners: OwnerLoader;
+  readonly executor: Executor;
   readonly router: MachineRouter<unknown, unknown, unknown, unknown>;
 }
 
@@ -164,11 +169,11 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     { commands, queries }: MachineRequest,
     done: (settled: Settled<readonly unknown[]>) => void,
   ): void {
-    const { owners, router } = this.#clientOf(client);
+    const { owners, router, executor } = this.#clientOf(client);
     const onSingleResult = (settled: Settled) =>
       done('value' in settled ? { value: [settled.value] } : settled);
     owners.whenLoaded(() => {
-      if (commands?.length === 1) router.execute(commands[0], onSingleResult);
+      if (commands?.length === 1) executor.execute(commands[0], onSingleResult);
       else if (commands !== undefined) router.transaction(commands, done);
       else if (queries!.length === 1) router.query(queries![0], onSingleResult);
       else router.read(queries!, done);
@@ -178,7 +183,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   #clientOf(number: number): Client {
     const existing = this.#clients.get(number);
     if (existing !== undefined) return existing;
-    const { machine, routing } = this.#options;
+    const { machine, routing, createBatcher } = this.#options;
     const [clock, groupClient] = [this.#clock, this.#connect(number)];
     const codec = jsonShardCodec as ShardCodec<unknown, unknown>;
     const owners = new OwnerLoader({
@@ -210,8 +215,9 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
         });
       },
     });
-    this.#clients.set(number, { owners, router });
-    return { owners, router };
+    const executor = createBatcher?.(router.execute.bind(router), clock) ?? router;
+    this.#clients.set(number, { owners, router, executor });
+    return { owners, router, executor };
   }
 
   /** Whether a request is a batch of commands that the router sent as one one-phase transaction. */

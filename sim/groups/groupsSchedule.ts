@@ -59,9 +59,12 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly losses?: readonly GroupLoss[];
   /** Applies only in the search of replicated actors. */
   readonly activityFaults?: readonly ActivityFault[];
-  /** Whether clients route and batch as `connect` does. Applies only in that search. */
-  readonly usesConnect?: boolean;
-  /** Follows the quiet period. It moves the wall clocks, but not the virtual time of the run. */
+  /**
+   * The clients of that search batch as `connect` does with servers that have shards (`routed`), or
+   * with one group that has none (`direct`).
+   */
+  readonly connection?: 'routed' | 'direct';
+  /** Follows the quiet period. It moves the hosts' clocks, but not the virtual time of the run. */
   readonly idle?: IdlePeriod<C>;
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];

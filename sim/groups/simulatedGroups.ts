@@ -401,10 +401,10 @@ export class SimulatedGroups<C = any, R = any> {
       this.#checkInvariants((watch) => watch.allLeftAlone?.());
   }
 
-  /** Moves the wall clocks, because hours of heartbeats would cost more than a whole search. */
+  /** Moves the hosts' clocks, because hours of heartbeats would cost more than a whole search. */
   #runIdlePeriod({ ms, load }: IdlePeriod<C>): void {
     for (const group of this.#groups.values())
-      for (const { time } of group.surroundings.hosts) time.jump(ms, () => {});
+      for (const { time } of group.surroundings.hosts) time.skip(ms);
     this.#workload?.onIdle?.(ms);
     const clients = this.#workload ?? this.#clients!;
     for (const item of load) this.#clock.schedule(item.at, () => clients.request(item));

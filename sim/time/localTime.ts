@@ -76,6 +76,11 @@ export class LocalTime {
     return this.#addJump({ amount: () => ms, mattered: onEffect });
   }
 
+  /** Moves both clocks forward for good. Timers keep their virtual times. */
+  skip(ms: number): void {
+    this.#rateChangeLocalMs += ms;
+  }
+
   /** Alternately shifts the wall clock by `ms` and back, every `everyMs`. */
   strobe(ms: number, everyMs: number, onEffect: () => void): () => void {
     const startMs = this.#clock.nowMs;

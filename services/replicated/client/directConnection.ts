@@ -9,11 +9,10 @@
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../actors/client/deadline.js';
 import type { RaftError } from '../../../actors/raftError.js';
-import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { overloadError } from '../../sharding/shards/routing/callAdmission.js';
-import type { Settled } from '../../sharding/shards/routing/routedCall.js';
+import { promiseOf, type Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
 import type { ActorConnection } from '../changes/followChanges.js';
 import type { Path } from '../packing/bufferPaths.js';
@@ -32,6 +31,8 @@ type Command = (InstanceCommand | Stored<SendCommand>) & {
 
 export type BatchingConnection = Pick<ActorConnection, 'execute' | 'query'>;
 
+type Execute = (command: Command, done: (outcome: Settled) => void, options?: CallOptions) => void;
+
 interface Call {
   readonly command: Command;
   readonly timeoutMs: number | undefined;
@@ -49,15 +50,36 @@ const callsMax = 64;
  */
 const workShare = 0.4;
 
-const directConnections = new WeakMap<ActorConnection, DirectConnection>();
+const directConnections = new WeakMap<ActorConnection, BatchingConnection>();
 
 /** Returns the connection through which actor logic sends. It does not copy its commands. */
 export function withBatching(connection: ActorConnection, clock: Clock): BatchingConnection {
   // A router batches by itself, and a custom connection may inspect commands to authorize them.
   if (connection.isDirect !== true) return connection;
   if (!directConnections.has(connection))
-    directConnections.set(connection, new DirectConnection(connection, clock));
+    directConnections.set(connection, directConnection(connection, clock));
   return directConnections.get(connection)!;
+}
+
+function directConnection(connection: ActorConnection, clock: Clock): BatchingConnection {
+  const batcher = new DirectBatcher((command, done, options) => {
+    try {
+      connection.execute(command as never, options).then(
+        (value) => done({ value }),
+        (error: unknown) => done({ error }),
+      );
+    } catch (error) {
+      done({ error });
+    }
+  }, clock);
+  return {
+    execute: (command, options) =>
+      promiseOf((done) => batcher.execute(command as Command, done, options)),
+    query(query, options) {
+      batcher.flush();
+      return connection.query(query, options);
+    },
+  };
 }
 
 const batchFormat: Batching<Call, Settled> = {
@@ -91,9 +113,10 @@ const batchFormat: Batching<Call, Settled> = {
   },
 };
 
-class DirectConnection implements BatchingConnection {
+/** Decides which commands share an entry. It uses callbacks, so it also runs in the simulator. */
+export class DirectBatcher {
   readonly #clock: Clock;
-  readonly #connection: ActorConnection;
+  readonly #execute: Execute;
   readonly #batcher: ShardSequencer<Call, Settled>;
   /** Whether the cluster is known to support batches, which require feature level 4. */
   #supportsBatches = false;
@@ -103,17 +126,11 @@ class DirectConnection implements BatchingConnection {
   /** Whether the latest response was that of a batch, whose callers may all send again. */
   #expectsCalls = false;
 
-  constructor(connection: ActorConnection, clock: Clock) {
-    this.#connection = connection;
+  constructor(execute: Execute, clock: Clock) {
+    this.#execute = execute;
     this.#clock = clock;
     this.#batcher = new ShardSequencer({
-      router: {
-        route: ({ message, done }) =>
-          void this.#sendQueued(message).then(
-            (value) => done({ value }),
-            (error: unknown) => done({ error }),
-          ),
-      },
+      router: { route: ({ message, done }) => this.#sendQueued(message, done) },
       groupOf: () => '',
       shardCount: 0,
       batching: batchFormat,
@@ -121,23 +138,19 @@ class DirectConnection implements BatchingConnection {
     });
   }
 
-  execute(command: Command, options?: CallOptions): Promise<unknown> {
+  execute(command: Command, done: (outcome: Settled) => void, options?: CallOptions): void {
     const isBusy = this.#inFlightCount > 0 || this.#expectsCalls;
     if (!isBusy || options?.signal !== undefined || !this.#isBatchable(command)) {
-      this.#batcher.sendReady();
-      return this.#send(command, options);
+      this.flush();
+      return this.#send(command, options, done);
     }
     const deadline = new Deadline(this.#clock, options);
-    return new Promise((resolve, reject) =>
-      this.#batcher.submit({ command, timeoutMs: options?.timeoutMs, deadline }, [], (outcome) =>
-        'error' in outcome ? reject(outcome.error) : resolve(outcome.value),
-      ),
-    );
+    this.#batcher.submit({ command, timeoutMs: options?.timeoutMs, deadline }, [], done);
   }
 
-  query(query: never, options?: ReadOptions): Promise<unknown> {
+  /** Sends the commands that wait for the end of this tick. */
+  flush(): void {
     this.#batcher.sendReady();
-    return this.#connection.query(query, options);
   }
 
   #isBatchable(command: Command): boolean {
@@ -145,29 +158,40 @@ class DirectConnection implements BatchingConnection {
     return this.#supportsBatchedSends && 'events' in command && command.events.length <= 1;
   }
 
-  async #sendQueued({ command, deadline, parts, neededMs = 0 }: Call): Promise<unknown> {
-    const options = deadline.nextOptions();
-    if ((options.timeoutMs ?? Infinity) < neededMs) throw overloadError();
-    if (parts === undefined) return this.#send(command, options);
+  #sendQueued(call: Call, done: (outcome: Settled) => void): void {
+    const { command, deadline, parts, neededMs = 0 } = call;
+    let options: CallOptions;
+    try {
+      options = deadline.nextOptions();
+    } catch (error) {
+      return done({ error });
+    }
+    if ((options.timeoutMs ?? Infinity) < neededMs) return done({ error: overloadError() });
+    if (parts === undefined) return this.#send(command, options, done);
     const workMsMax = workShare * Math.min(defaultTimeoutMs, options.timeoutMs ?? Infinity);
     const [batch, startMs] = [{ ...command, workMsMax }, this.#clock.monotonicMs()];
-    const result = (await this.#send(batch, options)) as BatchResult;
-    const { length } = result.results;
-    const stepMs = (this.#clock.monotonicMs() - startMs) / Math.max(1, length);
-    for (const call of parts.slice(length)) call.neededMs = 2 * stepMs;
-    return result;
+    this.#send(batch, options, (outcome) => {
+      if ('value' in outcome) {
+        const { length } = (outcome.value as BatchResult).results;
+        const stepMs = (this.#clock.monotonicMs() - startMs) / Math.max(1, length);
+        for (const part of parts.slice(length)) part.neededMs = 2 * stepMs;
+      }
+      done(outcome);
+    });
   }
 
-  async #send(command: Command, options: CallOptions | undefined): Promise<unknown> {
+  #send(command: Command, options: CallOptions | undefined, done: (outcome: Settled) => void) {
     this.#inFlightCount++;
-    try {
-      const result: Partial<SendResult> = await this.#connection.execute(command as never, options);
-      this.#supportsBatches ||= result.at !== undefined;
-      this.#supportsBatchedSends ||= result.isBatchable === true;
-      this.#expectsCalls = 'results' in result;
-      return result;
-    } finally {
+    const onOutcome = (outcome: Settled): void => {
       this.#inFlightCount--;
-    }
+      if ('value' in outcome) {
+        const result: Partial<SendResult> = Object(outcome.value);
+        this.#supportsBatches ||= result.at !== undefined;
+        this.#supportsBatchedSends ||= result.isBatchable === true;
+        this.#expectsCalls = 'results' in result;
+      }
+      done(outcome);
+    };
+    this.#execute(command, onOutcome, options);
   }
 }

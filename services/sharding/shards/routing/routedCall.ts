@@ -14,6 +14,12 @@ import type { ShardRequest } from './shardRequest.js';
 
 export type Settled<T = unknown> = { readonly value: T } | { readonly error: unknown };
 
+export function promiseOf<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) =>
+    start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value))),
+  );
+}
+
 export type RequestKind = ShardRequest<unknown, unknown>['kind'];
 
 /** The timeout of a command without `timeoutMs`. It restarts while the command's queue advances. */

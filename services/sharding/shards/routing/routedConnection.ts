@@ -11,7 +11,7 @@ import type { Clock } from '../../../../actors/time/clock.js';
 import { type ShardConnection, shardsAt } from '../moveShards.js';
 import { MachineRouter, type MachineRouterOptions } from './machineRouter.js';
 import { OwnerLoader } from './ownerLoader.js';
-import type { RequestKind, RoutedCall, Settled } from './routedCall.js';
+import { promiseOf, type RequestKind, type RoutedCall, type Settled } from './routedCall.js';
 
 export interface Groups {
   names(): readonly string[];
@@ -141,12 +141,6 @@ export class RoutedConnection<C, R, Q, A> {
       throw new TypeError(`the connection to group ${group} has no ${kind} method`);
     return connection[kind](request, options);
   }
-}
-
-function promiseOf<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
-  return new Promise((resolve, reject) =>
-    start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value))),
-  );
 }
 
 function failureOf(error: unknown): Partial<RaftError> {
