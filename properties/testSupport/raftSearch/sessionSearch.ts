@@ -30,6 +30,8 @@ const fates = ['served', 'rejected', 'dropped', 'unanswered', 'silent', 'expired
 class FailingPort implements RequestPort {
   /** The commands that took effect, in order. */
   readonly applied: Uint8Array[] = [];
+  /** The command of each attempt that has not been rejected. */
+  readonly unrejected: Uint8Array[] = [];
   readonly #clock: Clock;
   readonly #below: Below;
   /** The fates of this run's requests. Repetitions make some more likely than others. */
@@ -45,7 +47,13 @@ class FailingPort implements RequestPort {
   }
 
   request(request: ForwardRequest, done: Respond): void {
-    const respond: Respond = (response) => this.#pending.delete(respond) && done(response);
+    this.unrejected.push(request.bytes);
+    const respond: Respond = (response) => {
+      if (!this.#pending.delete(respond)) return;
+      if (response.type === 'notDone' || response.type === 'expired')
+        this.unrejected.splice(this.unrejected.indexOf(request.bytes), 1);
+      done(response);
+    };
     const later = (run: () => void) => this.#clock.schedule(this.#below(4) ** 4, run);
     const fate = this.#fates[this.#below(this.#fates.length)]!;
     this.#pending.add(respond);
@@ -120,7 +128,11 @@ export async function playSessions(seed: number): Promise<string | undefined> {
   const submit = createClient(port, clock, below);
   const commands = Array.from({ length: commandCount }, () => {
     const [bytes, outcomes] = [increment.slice(), [] as string[]];
-    clock.schedule(below(loadMs), () => submit(bytes, ({ type }) => outcomes.push(type)));
+    const done = ({ type }: { readonly type: string }): void => {
+      const isBaseless = type === 'unknown' && !port.unrejected.includes(bytes);
+      outcomes.push(isBaseless ? 'unknown, although every attempt was rejected' : type);
+    };
+    clock.schedule(below(loadMs), () => submit(bytes, done));
     return { bytes, outcomes };
   });
   while (virtualClock.hasEventBy(endMs)) virtualClock.step();

@@ -1,4 +1,4 @@
-/** A process of the store with one server, which uses virtual TCP and a simulated disk. */
+/** A process of the store or of machines with one server, which uses virtual TCP and a simulated disk. */
 import { EventEmitter } from 'node:events';
 import { promisify } from 'node:util';
 import { bootstrapServer, joinServer } from '../../../actors/server.js';
@@ -10,12 +10,21 @@ import { nodePlatform } from '../../../services/host/nodePlatform.js';
 import type { HostPlatform } from '../../../services/host/platform.js';
 import type { ListenerHandlers } from '../../../services/host/redis/platform.js';
 import { kvService } from '../../../services/kv/service/kvService.js';
+import type { Replicated } from '../../../services/replicated/replicate.js';
+import { MachineProcess } from '../../../services/replicated/server/machineProcess.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { serverRandom } from '../../../sim/random.js';
 import { encodeRequests, isError, ReplyParser, type RespValue } from '../../kv/respClient.js';
 import type { VirtualNode } from './nodeVirtualNode.js';
 
 const ignore = (): void => {};
+
+export interface RedisConnection {
+  call(...words: readonly string[]): Promise<RespValue>;
+  /** Resolves with the next reply or message. */
+  next(): Promise<RespValue>;
+  close(): void;
+}
 
 export class GroupProcess {
   readonly group: string;
@@ -42,7 +51,7 @@ export class GroupProcess {
     return (this.id === 's1' ? bootstrapServer : joinServer)(this.#member());
   }
 
-  start(): Promise<void> {
+  start(machines?: Replicated<any>): Promise<void> {
     const { clock } = this.#node;
     const { store, random, ...member } = this.#member();
     const options = { ...member, folder: this.group, redisPort: this.#redisPort };
@@ -63,7 +72,9 @@ export class GroupProcess {
       dataBytesMax: () => 2 ** 30,
       capClients: (clientsMax) => ({ clientsMax }),
     };
-    const host = new HostProcess(options, platform, kvService());
+    const host = machines
+      ? new MachineProcess(machines, options, platform)
+      : new HostProcess(options, platform, kvService());
     host.onFailure((error) => this.#node.check(false, 'Recovery', 'a server failed:', error));
     this.#host = host;
     return promisify((done: (error?: Error) => void) => host.start(done))();
@@ -73,26 +84,47 @@ export class GroupProcess {
     return new Promise((resolve) => (this.#host ? this.#host.stop(resolve) : resolve()));
   }
 
+  connect(): RedisConnection {
+    const [socket, parser] = [new EventEmitter(), new ReplyParser()];
+    const [replies, readers]: [RespValue[], ((reply: RespValue) => void)[]] = [[], []];
+    const deliver = (reply: RespValue): void => {
+      if (readers.length === 0) replies.push(reply);
+      else readers.shift()!(reply);
+    };
+    const close = (): void => {
+      deliver({ error: 'the connection was closed' });
+      this.#node.clock.defer(() => socket.emit('close'));
+    };
+    this.#handlers.onSocket({
+      address: '127.0.0.1:1',
+      localAddress: `127.0.0.1:${this.#redisPort}`,
+      on: (event: string, listener: (chunk: Uint8Array) => void) => void socket.on(event, listener),
+      write: (bytes) => parser.push(bytes).forEach(deliver),
+      unsentBytes: () => 0,
+      pause: ignore,
+      resume: ignore,
+      end: close,
+      destroy: close,
+    });
+    const next = (): Promise<RespValue> =>
+      new Promise((resolve) =>
+        replies.length > 0 ? resolve(replies.shift()!) : readers.push(resolve),
+      );
+    return {
+      next,
+      call(...words) {
+        socket.emit('data', encodeRequests([words]));
+        return next();
+      },
+      close: () => void socket.emit('close'),
+    };
+  }
+
   /** Sends a request on a new Redis connection. Rejects if the reply is an error. */
   async call(...words: readonly string[]): Promise<RespValue> {
-    const [socket, parser] = [new EventEmitter(), new ReplyParser()];
-    const reply = await new Promise<RespValue>((resolve) => {
-      const close = () => resolve({ error: 'the connection was closed' });
-      this.#handlers.onSocket({
-        address: '127.0.0.1:1',
-        localAddress: `127.0.0.1:${this.#redisPort}`,
-        on: (event: string, listener: (chunk: Uint8Array) => void) =>
-          void socket.on(event, listener),
-        write: (bytes) => parser.push(bytes).forEach(resolve),
-        unsentBytes: () => 0,
-        pause: ignore,
-        resume: ignore,
-        end: close,
-        destroy: close,
-      });
-      socket.emit('data', encodeRequests([words]));
-    });
-    socket.emit('close');
+    const connection = this.connect();
+    const reply = await connection.call(...words);
+    connection.close();
     if (isError(reply)) throw new Error(reply.error);
     return reply;
   }

@@ -18,8 +18,6 @@ import { Dice } from '../runs/dice.js';
 import { VirtualSockets } from './nodeVirtualSockets.js';
 import { installVirtualTls } from './nodeVirtualTls.js';
 
-/** Every program must have ended by this time, in virtual ms. */
-const endMs = 90_000;
 /** The date at which a run begins. Certificates must be valid then. */
 const startMs = Date.UTC(2030, 0);
 const conditionWaitMs = 15_000;
@@ -39,9 +37,12 @@ export class VirtualNode {
   readonly sockets: VirtualSockets;
   /** The first violation, as `Invariant: detail`. */
   violation: string | undefined;
+  readonly #endMs: number;
   #folder: string | undefined;
 
-  constructor(seed: number) {
+  /** Every program must have ended by the virtual time `endMs`. */
+  constructor(seed: number, endMs = 90_000) {
+    this.#endMs = endMs;
     this.dice = new Dice(seed);
     this.sockets = new VirtualSockets(this.clock, this.dice);
   }
@@ -124,7 +125,7 @@ export class VirtualNode {
   }
 
   async #runToEnd(program: () => Promise<void>): Promise<void> {
-    const time = this.#time;
+    const [time, endMs] = [this.#time, this.#endMs];
     let stoppedMs = Number.POSITIVE_INFINITY;
     program().then(
       () => (stoppedMs = time.nowMs),

@@ -374,6 +374,8 @@ function finish({ ticket, uncertainCount, done }: RemoteRequest, response: Forwa
     response.type === 'done' && ticket?.session.recordIndex(ticket, response.index) === false;
   if (isSwapped && uncertainCount > 0)
     return done({ type: 'unknown', reason: 'it has swapped places with another write' });
+  if (ticket !== undefined && uncertainCount === 0 && response.type === 'expired')
+    return done({ type: 'notDone', reason: response.reason });
   if (uncertainCount === 0 || response.type === 'done') return done(response);
   done({ type: 'unknown', reason: 'reason' in response ? response.reason : response.message });
 }
