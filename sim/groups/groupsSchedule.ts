@@ -41,10 +41,10 @@ export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
 }
 
 /** Hours without requests, which pass in one step, and the requests that follow them. */
-export interface IdlePeriod<C = unknown> {
+export interface IdlePeriod {
   readonly ms: number;
   /** Each `at` counts from the end of the period. */
-  readonly load: readonly GroupLoadItem<C>[];
+  readonly load: readonly GroupLoadItem<any>[];
 }
 
 /** A single-cluster schedule, extended to several groups. Its settings apply to every group. */
@@ -65,7 +65,7 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
    */
   readonly connection?: 'routed' | 'direct';
   /** Follows the quiet period. It moves the hosts' clocks, but not the virtual time of the run. */
-  readonly idle?: IdlePeriod<C>;
+  readonly idle?: IdlePeriod;
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];
   /**

@@ -402,7 +402,7 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   /** Moves the hosts' clocks, because hours of heartbeats would cost more than a whole search. */
-  #runIdlePeriod({ ms, load }: IdlePeriod<C>): void {
+  #runIdlePeriod({ ms, load }: IdlePeriod): void {
     for (const group of this.#groups.values())
       for (const { time } of group.surroundings.hosts) time.skip(ms);
     this.#workload?.onIdle?.(ms);
