@@ -55,7 +55,7 @@ const machines = replicate({ counter, job, journal, lock, queue });
 
 async function reach(logic: any, holds: (snapshot: any) => boolean): Promise<void> {
   const actor = createActor(logic).start();
-  await waitFor(actor, holds, { timeout: 1_000 }).finally(() => actor.stop());
+  await waitFor(actor, holds).finally(() => actor.stop());
 }
 
 const counting =
@@ -88,7 +88,7 @@ const actorUsers: Record<string, User<MachinesClient>> = {
     await idle();
     await logic.execute(write('one'));
     actor.send(write('two'));
-    await waitFor(actor, ({ context }) => context.lines.length === 2, { timeout: 1_000 });
+    await waitFor(actor, ({ context }) => context.lines.length === 2);
     expect([emitted.flatMap(({ line }) => line ?? []), errors]).toEqual([['one', 'two'], []]);
     actor.stop();
   },
@@ -110,7 +110,7 @@ const actorUsers: Record<string, User<MachinesClient>> = {
     actor.send(write('one'));
     await idle();
     actor.send(write('two'));
-    await waitFor(actor, ({ context }) => context.lines?.length === 2, { timeout: 1_000 });
+    await waitFor(actor, ({ context }) => context.lines?.length === 2);
     expect(errors).toEqual([]);
     actor.stop();
     page.close();

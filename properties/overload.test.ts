@@ -23,6 +23,11 @@ for (const caller of ['sessionless', 'direct', 'routed'] as const)
         expect(await playOverload(2, { ...calm, caller, load, keyCount })).toBeUndefined();
   });
 
+it('a transfer under a backlog keeps the order of a session', slow, async () => {
+  for (const seed of [1, 2, 3])
+    expect(await playOverload(seed, { ...calm, caller: 'direct', load: 'burst' })).toBeUndefined();
+});
+
 it('a burst of long batches succeeds if it fits into its timeout', slow, async () => {
   const burst = { ...calm, caller: 'direct', load: 'burst', keyCount: 999 } as const;
   for (const stepMs of [13, 20])

@@ -257,6 +257,7 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'After a transfer, a router sends a retried command behind later ones.',
     breaks: ['Commands Keep Their Order'],
     text: replaceIn('actors/routing/router.ts', 'inSessionOrder(this.#queue)', 'this.#queue'),
+    unitTest: 'actors/routing/routerOutcomes.test.ts',
     searchSpace: 'sessions',
   },
 ];

@@ -1,4 +1,4 @@
-/** A process of the store or of machines with one server, which uses virtual TCP and a simulated disk. */
+/** A store or machine process with one server, which uses virtual TCP and a simulated disk. */
 import { EventEmitter } from 'node:events';
 import { promisify } from 'node:util';
 import { bootstrapServer, joinServer } from '../../../actors/server.js';

@@ -330,7 +330,7 @@ class OverloadRun {
       const caller = n % 8 === 7 ? this.#callers.length - 1 : 0;
       this.#outcomes[id] = await this.#callers[caller]!(`ordered ${caller}`, id, 30_000);
     });
-    await sleep(this.#clock, this.#dice.between(0, 400 * this.#options.stepMs));
+    await sleep(this.#clock, this.#dice.between(1_800, 256 * this.#options.stepMs));
     const leader = this.#servers.find((server) => server.status().role === 'leader')!;
     await Promise.all([...calls, leader.transferLeadership().catch(() => {})]);
   }
