@@ -142,6 +142,28 @@ describe('an expired session', () => {
     expect(outcomes).toEqual([]);
   });
 
+  it('keeps the deadlines while it waits for responses, and afterwards', () => {
+    const { command, query, answer, advance, outcomes } = harnessWithSession({ patienceMs: 100 });
+    command();
+    advance(100);
+    query(50);
+    query(150);
+    answer(1, refused('expired'));
+    advance(99);
+    expect(outcomes).toEqual(['3 notDone timeout']);
+    advance(51);
+    expect(outcomes.slice(1)).toEqual(['2 unknown sessionExpired', '4 notDone timeout']);
+  });
+
+  it('is not closed by a client that stops', () => {
+    const { command, answer, tell, outcomes, hasStopped } = harnessWithSession();
+    command();
+    command();
+    answer(0, refused('expired'));
+    tell({ type: 'stop' });
+    expect([outcomes, hasStopped()]).toEqual([['2 notDone stopped', '3 unknown stopped'], true]);
+  });
+
   it('does not affect queries', () => {
     const { command, query, answer, outcomes } = harnessWithSession();
     command();
