@@ -219,7 +219,11 @@ describe.each([1, 2])('after an idle hour with %i groups', (groupCount) => {
   it('the users of replicated actors go on', async () => {
     const use = async ({ address }: GroupProcess, run: (it: MachinesClient) => Promise<void>) => {
       const client = await openClient(address, {});
-      await run(client).finally(() => client.stop());
+      try {
+        await run(client);
+      } finally {
+        await client.stop();
+      }
     };
     expect(await play(groupCount, actorUsers, use, machines)).toEqual([]);
   });

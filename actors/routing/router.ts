@@ -429,7 +429,7 @@ function inSessionOrder(requests: readonly RoutedRequest[]): readonly RoutedRequ
   const sorted = requests.filter(hasSequence);
   sorted.sort((a, b) => a.payload.sequence - b.payload.sequence);
   const bySession = new Map<number, RoutedRequest[]>();
-  for (const request of sorted.reverse()) {
+  for (const request of sorted.toReversed()) {
     const { sessionId } = request.payload;
     const commands = bySession.get(sessionId) ?? [];
     bySession.set(sessionId, commands);

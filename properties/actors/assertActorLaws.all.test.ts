@@ -201,7 +201,7 @@ describe('the search of replicated actors', () => {
         cancelled: {},
       },
     });
-    const calls = [...'abcdef'].flatMap((key) => [
+    const calls = ['a', 'b', 'c', 'd', 'e', 'f'].flatMap((key) => [
       { machine: 'sale', key, start: {} },
       { machine: 'sale', key, event: { type: 'cancel' } },
       { machine: 'payment', key, event: { type: 'confirm' } },
