@@ -58,6 +58,7 @@ export class MachineCluster {
   readonly #launched: object[][] = [];
   #operator!: KvOperator;
   #clientCount = 0;
+  #skippedMs = 0;
   /** Whether a step may have settled a promise. */
   #hasProgramRun = true;
   #failure: Error | undefined;
@@ -114,6 +115,13 @@ export class MachineCluster {
 
   async sleep(ms: number): Promise<void> {
     await sleep(this.clock, ms);
+  }
+
+  /** Moves the clocks of all servers and clients forward, without the heartbeats of that time. */
+  skip(ms: number): void {
+    this.#skippedMs += ms;
+    for (const group of groupNames)
+      for (const { time } of this.#groups.group(group).surroundings.hosts) time.skip(ms);
   }
 
   /** Waits until there is no problem. One that stays is a violation of `law`. */
@@ -265,7 +273,8 @@ export class MachineCluster {
   #clockWhile(isAlive: () => boolean): Clock {
     const clock = exactClock(this.#groups.clock);
     return {
-      ...clock,
+      monotonicMs: () => clock.monotonicMs() + this.#skippedMs,
+      wallMs: () => clock.wallMs() + this.#skippedMs,
       schedule: (ms, run) => clock.schedule(ms, () => this.#deliver(isAlive, run)),
       defer: (run) => clock.defer(() => this.#deliver(isAlive, run)),
     };
