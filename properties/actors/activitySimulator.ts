@@ -74,6 +74,8 @@ export class ActivitySimulator {
   readonly attempts: ActivityAttempt[] = [];
   /** The name of an async activity that has started, although it has no model. */
   unmodelled: string | undefined;
+  /** While this is false, an async activity without a model just stays pending. */
+  needsModels = (): boolean => true;
   /** The time at which the last attempt ends or times out, in virtual ms. */
   busyUntilMs = 0;
   /** The timeline of the run, once that has started. */
@@ -91,7 +93,7 @@ export class ActivitySimulator {
     const { call, logic, clock, done, pending } = offered;
     const activity = activityNameOf(offered);
     if (!Object.hasOwn(models, activity)) {
-      if (isPromiseLogic(logic)) this.unmodelled ??= activity;
+      if (isPromiseLogic(logic) && this.needsModels()) this.unmodelled ??= activity;
       return isPromiseLogic(logic);
     }
     const { output = fc.constant(undefined), error = defaultError, delayMs } = models[activity]!;

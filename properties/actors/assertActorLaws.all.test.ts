@@ -243,6 +243,25 @@ describe('the search of replicated actors', () => {
     expect(playActors(offers, JSON.parse(JSON.stringify(saved))).violations).toEqual([violation]);
   });
 
+  it('needs no model of an activity that only the idle hours reach', () => {
+    const offer = createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { pay: {} }, after: { 3_600_000: 'reminding' } },
+        reminding: { invoke: { src: activity(async () => {}) } },
+      },
+    });
+    const machines = replicate({ order: offer });
+    const { found, unreached } = searchActors({
+      machines,
+      command,
+      servers: 1,
+      faults: [],
+      runs: 6,
+    });
+    expect([found, unreached.states]).toEqual([undefined, []]);
+  });
+
   it('finds an error without a handler', () => {
     const activities = { ...search.activities, print: {} };
     const { found } = searchActors({ ...search, activities, shrinkRunsMax: 0 });

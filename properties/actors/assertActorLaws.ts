@@ -351,6 +351,8 @@ function runCase<T>(
       }
       const clients = clientOptionsOf(schedule, seed);
       const workload = new MachineWorkload({ machine, model: undefined, ...clients }, context);
+      // A search need not model the activities that only its idle hours reach.
+      activities.needsModels = () => !workload.hasIdled;
       observer.readReplies = replyReader(workload.history, release);
       return workload;
     },

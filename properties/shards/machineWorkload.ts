@@ -139,6 +139,10 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     });
   }
 
+  get hasIdled(): boolean {
+    return this.#idleMs > 0;
+  }
+
   /** Each client reads, as one of `connect` does while it follows the plan. */
   onIdle(ms: number): void {
     this.#idleMs += ms;
@@ -209,7 +213,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
         if (this.#isBatch(request)) this.#batchCount++;
         groupClient.send(group, kind === 'execute' ? 'command' : 'query', request, (outcome) => {
           if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
-          if (this.#idleMs > 0 && 'cause' in outcome && outcome.cause === 'sessionExpired')
+          if (this.hasIdled && 'cause' in outcome && outcome.cause === 'sessionExpired')
             this.#idleFailure ??= `a call of client ${number} failed: ${outcome.reason}`;
           done(toSettled(outcome));
         });

@@ -17,7 +17,7 @@ export const deployMutants: readonly Mutant[] = [
     'timer-overtakes-inbox',
     'After a repair, the due timers fire before the messages that have waited longer.',
     [linkLaws.order],
-    ['applying/messageDelivery.ts', 'undefined), message.atMs)', 'undefined), context.logTimeMs)'],
+    ['applying/messageDelivery.ts', ', message.atMs);', ', context.logTimeMs);'],
   ),
   mutant(
     'late-output-dropped',
