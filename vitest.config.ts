@@ -9,7 +9,6 @@
  *
  * The tools for coverage and mutants use the mode `unskipped`: `compiled` with the `slow` cases.
  */
-import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
@@ -63,11 +62,6 @@ class LongestFirstSequencer extends BaseSequencer {
     const rank = (file: TestSpecification) =>
       longestFiles.test(file.moduleId) ? 2 : Number(sampled.has(file));
     const sorted = await super.sort(files);
-    const { TESTS_ORDER: seed } = process.env;
-    // A run with a time budget must not always leave out the same files.
-    const keyOf = ({ moduleId }: TestSpecification) =>
-      hash('sha1', seed + path.relative(root, moduleId));
-    if (seed !== undefined) sorted.sort((a, b) => keyOf(a).localeCompare(keyOf(b)));
     return sorted.sort((a, b) => rank(b) - rank(a));
   }
 }
@@ -86,15 +80,9 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
 /** `npm run search:untested` sets the variable. */
 const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
 
-/** `.ci/run` sets the variable, in seconds. A vitest that a test starts must not inherit it. */
-const startUntilMs = 1_000 * Number(process.env.TESTS_START_UNTIL ?? Infinity);
-delete process.env.TESTS_START_UNTIL;
-
 function projectsOf(mode: string) {
   const usesBuild = ['all', 'compiled', 'unskipped'].includes(mode);
   const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
-  // A run with a time budget has opened these folders in a step of its own.
-  if (startUntilMs < Infinity) excluded.push('fixtures/folders.all.*');
   return Object.entries(projectFiles).map(([name, { include, exclude }], groupOrder) => ({
     plugins: [...(usesBuild ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
     test: {
@@ -102,7 +90,7 @@ function projectsOf(mode: string) {
       sequence: { groupOrder },
       include,
       exclude: [...exclude, ...excluded],
-      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled', startUntilMs },
+      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
       runner: `./tools/testSupport/${runnerName}.ts`,

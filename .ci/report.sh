@@ -19,7 +19,6 @@ list() {
 finish() {
   local status=$?
   list MISSING 'Skipped for a missing program:'
-  list LATE 'Skipped for lack of time; `.ci/run slow-tests` runs all:'
   list HANG 'Ended by the watchdog:'
   [ "$status" -eq 0 ] || printf '\n.ci/run failed (exit code %s): see above\n' "$status"
   printf '%s passed, %s failed\n' "$(count passed)" "$(count failed)"

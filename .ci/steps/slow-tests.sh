@@ -7,10 +7,5 @@ export PATH=$scratch/node${SLOW_TESTS_NODE:-24}/node_modules/node/bin:$PATH NODE
 # No test leaves the machine, and each of their many processes would parse these certificates.
 unset NODE_EXTRA_CA_CERTS
 
-if [ -n "${TESTS_START_UNTIL:-}" ]; then
-  step 'the data folders of earlier releases, which the time budget must not leave out'
-  env -u TESTS_START_UNTIL npm run test:all -- fixtures/folders.all 2>&1 | tee -a "$log"
-fi
-
 step "npm run test:all, on Node $(node --version): the tests that npm test skips or samples"
 npm run test:all 2>&1 | tee -a "$log"

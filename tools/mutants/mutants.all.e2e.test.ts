@@ -37,12 +37,6 @@ describe('the mutants', () => {
     expect(status).toBe(0);
   });
 
-  it('start at the given position, and wrap around', () => {
-    const { status, stdout } = run('--fast', '--ids', 'B16,B3', '--first', '4', '--at-once', '1');
-    expect(stdout.match(/(?<="id":")\w+/gu)).toEqual(['B3', 'B16']);
-    expect(status).toBe(0);
-  });
-
   it('are drawn by a seed, and can be named by their ids', () => {
     const { stdout } = run('--sample', '3', '--seed', '5', '--try', 'none');
     const ids = stdout.match(/(?<="id":")[^"]+/gu)!;

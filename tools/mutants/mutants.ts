@@ -5,12 +5,10 @@
  *
  * Options:
  * - `--fast`: use a mutant's pinned schedule or unit test, if it has one, and skip the removal of
- *   statechart parts, which `npm run test:all` covers
+ *   statechart parts, which `npm run test:release` covers
  * - `--ids B8,B16`: only these mutants
  * - `--seeds N` (3); `--runs N` (1,000) and `--seconds N` (20): the search budget per seed
  * - `--at-once N` (2): the number of concurrent processes
- * - `--within N`: start no mutant after N seconds, and list those that were not tried
- * - `--first N` (1): start at this position of the list, and wrap around
  * - `--check`: only check that each change matches
  * - `--write`: update the rows of the tried mutants in docs/internals/mutants.md
  *
@@ -58,21 +56,15 @@ async function main(options: ReturnType<typeof parseOptions>): Promise<number> {
     shrinkRunsMax,
   };
   const judge = (mutant: Mutant) => (isFast ? judgeQuickly(mutant) : judgeMutant(mutant, limits));
-  const start = (options.first - 1) % mutants.length;
-  const ordered = [...mutants.slice(start), ...mutants.slice(0, start)];
-  const deadlineMs = performance.now() + options.withinSeconds * 1_000;
-  const verdicts = await judgeAll(ordered, options.concurrency, judge, deadlineMs);
-  const tried = mutants.filter(({ id }) => verdicts.has(id));
-  const untried = mutants.flatMap(({ id }) => (verdicts.has(id) ? [] : id));
+  const verdicts = await judgeAll(mutants, options.concurrency, judge);
   const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
   if (options.shouldWrite)
     writeFileSync(pagePath, mutantPage(verdicts, readFileSync(pagePath, 'utf8')));
-  else process.stderr.write(`\n${mutantTable(tried, verdicts)}\n`);
+  else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
   const removalFailure = options.isAllMutants && !isFast ? await runRemovalTests() : undefined;
   if (removalFailure !== undefined)
     process.stderr.write(`The statechart removal tests failed: ${removalFailure}\n`);
-  if (untried.length > 0) process.stderr.write(`Not tried in time: ${untried.join(', ')}\n`);
-  if (survivors.length === 0) process.stderr.write(`${tried.length} mutants, all killed.\n`);
+  if (survivors.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
   else process.stderr.write(`Not killed: ${survivors.join(', ')}\n`);
   return survivors.length === 0 && removalFailure === undefined ? 0 : 1;
 }
@@ -82,14 +74,12 @@ async function judgeAll(
   mutants: readonly Mutant[],
   concurrency: number,
   judge: (mutant: Mutant) => Promise<MutantVerdict>,
-  deadlineMs: number,
 ): Promise<ReadonlyMap<string, MutantVerdict>> {
   const verdicts = new Map<string, MutantVerdict>();
   const queue = mutants.values();
   const judgeRemaining = async (): Promise<void> => {
     // All workers share one iterator, so each mutant is judged only once.
     for (const mutant of queue) {
-      if (performance.now() > deadlineMs) return;
       const verdict = await judge(mutant);
       verdicts.set(mutant.id, verdict);
       const { id, bug } = mutant;
@@ -143,8 +133,6 @@ function parseFlags(args: string[]) {
       runs: stringOption,
       seconds: stringOption,
       'at-once': stringOption,
-      within: stringOption,
-      first: stringOption,
       sample: stringOption,
       seed: stringOption,
       try: stringOption,
@@ -169,8 +157,6 @@ function parseOptions(values: Flags) {
     runs: parseCount('runs', values.runs, defaultBudget.runs),
     seconds: parseCount('seconds', values.seconds, defaultBudget.seconds),
     concurrency: parseCount('at-once', values['at-once'], 2),
-    withinSeconds: parseCount('within', values.within, Number.POSITIVE_INFINITY),
-    first: parseCount('first', values.first, 1),
     isFast: values.fast,
     isCheck: values.check,
     shouldWrite: values.write,

@@ -1,16 +1,15 @@
 /**
- * Ends a run with lists: the slowest test files, the tests that were skipped for a missing program
- * or for lack of time, and the files that did not finish. `.ci/run` collects all but the first.
+ * Ends a run with lists: the slowest test files, the tests that were skipped, and the files that
+ * did not finish. `.ci/run` collects their lines by the markers in capitals.
  */
 import type { Reporter, TestModule } from 'vitest/node';
 
-const slowestFileCount = 10;
+const slowestFileCount = 20;
 
 export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     printList(`The ${slowestFileCount} slowest test files`, slowestFiles(modules));
     printList('Tests that were skipped for a missing program', modules.flatMap(skippedTests));
-    printList('Test files that were skipped for lack of time', modules.flatMap(lateFile));
     printList('Test files that did not finish: see HANG or the error above', unfinished(modules));
   }
 }
@@ -21,7 +20,7 @@ function slowestFiles(modules: readonly TestModule[]): string[] {
     .map((module) => ({ name: module.relativeModuleId, ms: module.diagnostic().duration }))
     .sort((a, b) => b.ms - a.ms)
     .slice(0, slowestFileCount)
-    .map(({ name, ms }) => `${(ms / 1_000).toFixed(1).padStart(8)} s  ${name}`);
+    .map(({ name, ms }) => ` TIME ${(ms / 1_000).toFixed(1).padStart(6)} s  ${name}`);
 }
 
 function skippedTests(module: TestModule): string[] {
@@ -30,10 +29,6 @@ function skippedTests(module: TestModule): string[] {
     if (missingPrograms === undefined) return [];
     return ` MISSING ${missingPrograms}: ${module.relativeModuleId} > ${test.fullName}`;
   });
-}
-
-function lateFile(module: TestModule): string[] {
-  return module.meta().isLate ? [` LATE ${module.relativeModuleId}`] : [];
 }
 
 function unfinished(modules: readonly TestModule[]): string[] {

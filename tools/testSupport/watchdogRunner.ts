@@ -9,7 +9,6 @@
 import { setInterval } from 'node:timers';
 import { Worker } from 'node:worker_threads';
 import { type RunnerTask, type RunnerTestFile, type RunnerTestSuite, TestRunner } from 'vitest';
-import { skipIfLate } from './timeBudget.js';
 // A runner is loaded once for each process, but a setup file would run again for each test file.
 import './equalBytes.js';
 
@@ -33,7 +32,6 @@ export default class WatchdogRunner extends TestRunner {
   }
 
   override onBeforeRunSuite(suite: RunnerTestSuite): Promise<void> {
-    skipIfLate(suite);
     this.#watch(`a beforeAll hook of ${suite.fullName}`);
     return super.onBeforeRunSuite(suite);
   }
