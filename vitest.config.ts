@@ -1,15 +1,8 @@
 /**
  * The test projects, which run in this order: unit tests, property tests, real processes.
- *
- * | command            | mode       | runs on     | files                                        |
- * | ------------------ | ---------- | ----------- | -------------------------------------------- |
- * | `npm test`         | `compiled` | the build   | all but `*.all.*`                            |
- * | `npm run test:all` | `all`      | the build   | `*.all.*`, and those that `npm test` samples |
- * | `npx vitest`       | none       | the sources | all                                          |
- *
- * The tools for coverage and mutants use the mode `unskipped`: `compiled` with the `slow` cases.
+ * `tools/testSupport/testModes.ts` says which tests each command runs.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
@@ -17,6 +10,7 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledModules, compiledModulesPlugin } from './tools/bundling/compiledModules.js';
 import { pagePartsPlugin } from './tools/bundling/pageParts.js';
+import { isTestMode, selectionOf } from './tools/testSupport/testModes.js';
 
 const root = import.meta.dirname;
 const ignoredFolders = ['node_modules', 'dist', '.build'];
@@ -31,12 +25,6 @@ function testFilesIn(folder: string): string[] {
   });
 }
 
-/** Whether a test file runs more cases in `test:all`: see `properties/testSupport/sampling.ts`. */
-function isSampled(file: string): boolean {
-  const text = readFileSync(path.resolve(root, file), 'utf8');
-  return /\/(?:sampling|scenarioRows)\.js'|\binject\('triesAll'\)/u.test(text);
-}
-
 /** The files of each project, in the order in which the projects run. */
 const projectFiles = {
   unit: { include: ['**/*.test.ts'], exclude: ['**/*.e2e.test.ts', 'properties/**'] },
@@ -46,23 +34,18 @@ const projectFiles = {
 
 /** Returns the patterns of the test files that a mode leaves out. */
 function excludedIn(mode: string): string[] {
-  if (mode === 'compiled' || mode === 'unskipped') return ['**/*.all.*'];
-  if (mode !== 'all') return [];
-  return testFilesIn('').filter((file) => !file.includes('.all.') && !isSampled(file));
+  return testFilesIn('').filter((file) => selectionOf(root, file, mode) === 'none');
 }
 
 /** The files that take minutes, from the list at the end of `npm run test:all`. */
 const longestFiles =
   /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u;
 
-/** Starts the longest files first, and then the sampled ones, so that no core idles at the end. */
+/** Starts the longest files first, so that no core idles at the end. */
 class LongestFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sampled = new Set(files.filter(({ moduleId }) => isSampled(moduleId)));
-    const rank = (file: TestSpecification) =>
-      longestFiles.test(file.moduleId) ? 2 : Number(sampled.has(file));
-    const sorted = await super.sort(files);
-    return sorted.sort((a, b) => rank(b) - rank(a));
+    const rank = ({ moduleId }: TestSpecification) => Number(longestFiles.test(moduleId));
+    return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
   }
 }
 
@@ -81,7 +64,7 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
 const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
 
 function projectsOf(mode: string) {
-  const usesBuild = ['all', 'compiled', 'unskipped'].includes(mode);
+  const usesBuild = isTestMode(mode);
   const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
   return Object.entries(projectFiles).map(([name, { include, exclude }], groupOrder) => ({
     plugins: [...(usesBuild ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
@@ -90,7 +73,8 @@ function projectsOf(mode: string) {
       sequence: { groupOrder },
       include,
       exclude: [...exclude, ...excluded],
-      provide: { triesAll: mode === 'all', isQuickRun: mode === 'compiled' },
+      provide: { mode, triesAll: mode === 'all' || mode === 'release' },
+      tags: [{ name: 'slow' }],
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
       runner: `./tools/testSupport/${runnerName}.ts`,

@@ -17,7 +17,7 @@ import { type Mutant, withMutant } from './testSupport/mutants/mutant.js';
 import { triesAll } from './testSupport/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
-  /** A sample has the first row, and `npm run test:all` plays all. */
+  /** A sample has the first row, and `npm run test:release` plays all. */
   readonly rows: readonly string[];
   /** Whether a sample skips this mutant. */
   readonly isLong?: true;

@@ -1,4 +1,4 @@
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
 import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
@@ -119,10 +119,7 @@ function createGroups(seed: number, deployed?: Replicated<any>) {
 }
 
 describe('sharded instances', () => {
-  const seeds = inject('triesAll') ? [1, 2, 3] : [];
-  if (seeds.length === 0) it.skip('are tested by test:all only', () => {});
-
-  it.for(seeds)('keep their guarantees through moves and crashes, seed %i', async (seed) => {
+  it.for([1, 2, 3])('keep their guarantees through moves and crashes, seed %i', async (seed) => {
     const { below, groups, calls, machines, advance, settled, client } = createGroups(seed);
     const logics = keys.map((key) => machines.actor(client, 'peer', key));
     await settled(Promise.all(logics.map((logic) => logic.start())));
@@ -178,7 +175,7 @@ describe('sharded instances', () => {
   });
 });
 
-describe.runIf(inject('triesAll'))('an upgrade of sharded instances', () => {
+describe('an upgrade of sharded instances', () => {
   const trialOf = (state: string, delayMs: number) =>
     createMachine({
       context: ({ input }: { readonly input: unknown }) => ({ input }),

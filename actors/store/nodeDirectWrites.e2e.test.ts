@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it } from 'vitest';
+import { needs } from '../../properties/testSupport/programs.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { resultOf } from '../../testing/contracts/contractHelpers.js';
 import { DirectWrites, openDirectWrites } from './nodeDirectWrites.js';
@@ -111,8 +112,9 @@ it.each(['EIO', 'ENOSPC'])(
 const ext4AndXfs = [0xef53, 0x58465342];
 const supportsDirectIo =
   process.platform === 'linux' && ext4AndXfs.includes(fs.statfsSync(folder).type);
+const directIo = needs({ name: 'ext4 or XFS', isInstalled: supportsDirectIo });
 
-it.runIf(supportsDirectIo)('aligns memory and blocks as ext4 and XFS require', async () => {
+it('aligns memory and blocks as ext4 and XFS require', directIo, async () => {
   fs.writeFileSync(path, Buffer.alloc(16_384));
   const direct = (await openDirect(false))!;
   const outcome = await new Promise((resolve) => {

@@ -2,8 +2,7 @@
  * Builds an earlier release from the Git history, for tests that mix releases.
  *
  * The build is kept in `node_modules/.cache`, and uses the dependencies of this checkout. A shallow
- * clone or an archive has no history, so a test names the release in its title and starts with
- * `describe.skipIf(!hasRelease('0.4.0'))`.
+ * clone or an archive has no history, so a test declares `needs(historyOf('0.4.0'))`.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -32,6 +31,11 @@ const run = promisify(execFile);
 /** Whether the history of this checkout has the release. */
 export function hasRelease(release: Release): boolean {
   return spawnSync('git', ['cat-file', '-e', commits[release]], { cwd: root }).status === 0;
+}
+
+/** The history up to a release, as a program that a test needs. */
+export function historyOf(release: Release): { name: string; isInstalled: boolean } {
+  return { name: `the Git history of ${release}`, isInstalled: hasRelease(release) };
 }
 
 /** Returns a built checkout of the release. Several processes may call it at the same time. */

@@ -4,8 +4,9 @@ import { pathToFileURL } from 'node:url';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ownRelease } from '../../actors/capabilities.js';
-import { buildRelease, hasRelease } from '../../bench/harness/release.js';
+import { buildRelease, historyOf } from '../../bench/harness/release.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { workMeter } from '../../services/host/protocol/workMeter.js';
 import { defaultEntryLimits } from '../../services/kv/store/entryLimits.js';
 import { LimitedStore } from '../../services/kv/testSupport/limitedStore.fixture.js';
@@ -17,7 +18,7 @@ import {
   testWorkspace,
 } from '../testSupport/processes.fixture.js';
 
-describe.skipIf(!hasRelease('0.4.0'))('with release 0.4.0 from the Git history', () => {
+describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
   it('a held upgrade can be undone, and a finalized one is reported as newer data', async () => {
     const oldPath = (await buildRelease('0.4.0')).mainPath;
     const workspace = testWorkspace();

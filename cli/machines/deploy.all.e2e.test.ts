@@ -6,8 +6,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../actors/time/clock.js';
 import { sleep } from '../../actors/time/retry.js';
 import { identityArgs } from '../../bench/harness/clusterLayout.js';
-import { buildRelease, hasRelease } from '../../bench/harness/release.js';
+import { buildRelease, historyOf } from '../../bench/harness/release.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
+import { needs } from '../../properties/testSupport/programs.js';
 import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
 import { shardCount } from '../../services/replicated/state/shardMapping.js';
 import { CommandRun, mainPath } from '../testSupport/commandRun.fixture.js';
@@ -225,12 +226,13 @@ function describeIdle(http: Cluster['http']): Promise<any> {
   });
 }
 
-it.skipIf(!hasRelease('0.4.0')).each([
+it.each([
   // Each deploy rolls the edits of the previous one back.
   { groups: 1, editsPerDeploy: 12 },
   { groups: 2, editsPerDeploy: 6 },
 ])(
   '$groups groups go from 0.4.0 through fourteen edits and back',
+  needs(historyOf('0.4.0')),
   async ({ groups, editsPerDeploy }) => {
     const release = await buildRelease('0.4.0');
     const workspace = projectWith({ 'machines.js': source, 'old/machines.js': source });

@@ -44,7 +44,7 @@ async function runJob(workplace: TempWorkspace, ...args: string[]): Promise<stri
   return readOutputs(folder);
 }
 
-it.runIf(triesAll)('has as much input as the lab', () => {
+it('has as much input as the lab', () => {
   const sizes = exampleNames.map((name) => statSync(path.join(texts.folder, name)).size);
   expect(sizes.reduce((sum, size) => sum + size)).toBe(3_301_104);
 });

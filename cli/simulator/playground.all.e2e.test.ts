@@ -9,7 +9,7 @@ import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { deflateRawSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import { initialScenario } from '../../ui/playground/edits.js';
@@ -25,7 +25,6 @@ import {
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-playground-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-const isSampling = !inject('triesAll');
 
 const raftchart = (...args: string[]) =>
   spawnSync(process.execPath, [main, ...args], { encoding: 'utf8' });
@@ -71,7 +70,7 @@ describe('raftchart playground', () => {
     expect((await fetch(url, { method: 'POST' })).status).toBe(405);
   });
 
-  it.skipIf(isSampling)('says why it cannot listen or write', async () => {
+  it('says why it cannot listen or write', async () => {
     const { port } = new URL(await serve());
     expect(raftchart('playground', '--port', port).stderr).toContain(
       'another program listens there',
@@ -79,7 +78,7 @@ describe('raftchart playground', () => {
     expect(raftchart('playground', '--out', folder).stderr).toContain('it is a folder');
   });
 
-  it.skipIf(isSampling)('has a replay that rejects a bad link with the reason', () => {
+  it('has a replay that rejects a bad link with the reason', () => {
     for (const [fragment, reason] of badLinks.slice(2, 4)) {
       const { status, stderr } = raftchart('replay', `file:///playground.html${fragment}`);
       expect([status, stderr]).toEqual([2, expect.stringContaining(reason)]);
@@ -87,7 +86,7 @@ describe('raftchart playground', () => {
   });
 });
 
-describe('the playground’s page', isSampling ? { skip: true } : needs(chromiumProgram), () => {
+describe('the playground’s page', needs(chromiumProgram), () => {
   const file = path.join(folder, 'playground.html');
   let browser: Browser;
   let tab: SharedPage;

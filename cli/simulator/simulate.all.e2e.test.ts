@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { sampleOf, triesAll } from '../../properties/testSupport/sampling.js';
+import { sampleOf } from '../../properties/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
 import { CommandRun } from '../testSupport/commandRun.fixture.js';
@@ -74,7 +74,7 @@ describe('raftchart simulate', () => {
     expect(text.stdout).toContain('All invariants held.');
   });
 
-  it.runIf(triesAll)('can be split into shards that merge to the same result', async () => {
+  it('can be split into shards that merge to the same result', async () => {
     const folder = newFolder();
     const args = ['simulate', '--runs', '3', '--seed', '3', '--json'];
     const unsharded = await run(folder, ...args);
@@ -161,7 +161,7 @@ describe('raftchart simulate', () => {
   });
 });
 
-describe.runIf(triesAll)('raftchart simulate --groups', () => {
+describe('raftchart simulate --groups', () => {
   it('searches the key-value service', async () => {
     const args = ['simulate', '--groups', '2', '--runs', '2', '--seed', '1', '--json'];
     const { code, stdout } = await run(newFolder(), ...args);

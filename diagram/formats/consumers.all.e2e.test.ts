@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { needs } from '../../properties/testSupport/programs.js';
 import { type Chart, chartOf, statesOf } from '../chart.js';
 import { toSvg } from '../drawing/toSvg.js';
 import { awkwardWords, randomMachines } from '../testSupport/randomCharts.fixture.js';
@@ -46,15 +47,18 @@ function textOf(svg: string): string {
 }
 
 describe('every state and transition of a random chart, in any script', () => {
-  it.runIf(existsSync(executablePath))('is drawn by Mermaid', async () => {
-    const browser = await chromium.launch({ executablePath });
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage();
-    const path = createRequire(import.meta.url).resolve('mermaid/dist/mermaid.min.js');
-    await page.addScriptTag({ path });
-    for (const [i, chart] of charts.entries()) {
-      const text = toMermaid(chart);
-      const { shown, arrows } = await page.evaluate<{ shown: string; arrows: number }>(`
+  it(
+    'is drawn by Mermaid',
+    needs({ name: 'chromium', isInstalled: existsSync(executablePath) }),
+    async () => {
+      const browser = await chromium.launch({ executablePath });
+      onTestFinished(() => browser.close());
+      const page = await browser.newPage();
+      const path = createRequire(import.meta.url).resolve('mermaid/dist/mermaid.min.js');
+      await page.addScriptTag({ path });
+      for (const [i, chart] of charts.entries()) {
+        const text = toMermaid(chart);
+        const { shown, arrows } = await page.evaluate<{ shown: string; arrows: number }>(`
         mermaid.render('chart${i}', ${JSON.stringify(text)}).then(({ svg }) => {
           document.body.innerHTML = svg;
           document.querySelector('svg style').remove();
@@ -62,12 +66,13 @@ describe('every state and transition of a random chart, in any script', () => {
           const arrows = paths.filter((path) => path.getTotalLength() > 1).length;
           return { shown: document.body.textContent, arrows };
         }).catch((error) => ({ shown: error.message, arrows: error.message }))`);
-      expect.soft(missingTexts(chart, shown), text).toEqual([]);
-      expect.soft(arrows, text).toBe(text.split(' --> ').length - 1);
-    }
-  });
+        expect.soft(missingTexts(chart, shown), text).toEqual([]);
+        expect.soft(arrows, text).toBe(text.split(' --> ').length - 1);
+      }
+    },
+  );
 
-  it.runIf(spawnSync('dot', ['-V']).status === 0)('is drawn by Graphviz', () => {
+  it('is drawn by Graphviz', needs('dot'), () => {
     for (const chart of charts) {
       const input = toDot(chart);
       const { stdout, status } = spawnSync('dot', ['-Tsvg'], { input, encoding: 'utf8' });
@@ -76,7 +81,7 @@ describe('every state and transition of a random chart, in any script', () => {
     }
   });
 
-  it.runIf(spawnSync('plantuml', ['-version']).status === 0)('is drawn by PlantUML', () => {
+  it('is drawn by PlantUML', needs('plantuml'), () => {
     const texts = charts.map(toPlantUml);
     const { stdout } = spawnSync('plantuml', ['-tsvg', '-pipe', '-charset', 'UTF-8'], {
       input: texts.join(''),

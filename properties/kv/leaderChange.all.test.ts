@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { leaderChangeSchedule } from '../testSupport/mutants/leaderChangeSchedule.js';
-import { triesAll } from '../testSupport/sampling.js';
 import { slotOfKey } from './kvHistory.js';
 import { playKv } from './playKv.js';
 
@@ -15,7 +14,7 @@ const layouts = [
   { name: 'two groups in different processes', sites: [['main'], ['main/2']] },
 ];
 
-describe.runIf(triesAll).each(layouts)('with $name', ({ sites }) => {
+describe.each(layouts)('with $name', ({ sites }) => {
   it.each(['kill', 'isolate'] as const)(
     'every write gets its reply, after the fault %s',
     (kind) => {
@@ -38,7 +37,7 @@ describe.runIf(triesAll).each(layouts)('with $name', ({ sites }) => {
   );
 });
 
-it.runIf(triesAll)('a busy process gets every reply when the leader of a remote group dies', () => {
+it('a busy process gets every reply when the leader of a remote group dies', () => {
   const schedule = leaderChangeSchedule([['main'], ['main/2']], 'kill');
   // Each write has its own connection to a process of the first group, so none waits for another.
   const load = Array.from({ length: 150 }, (_, number) => ({
@@ -57,7 +56,7 @@ it.runIf(triesAll)('a busy process gets every reply when the leader of a remote 
   }
 });
 
-it.runIf(triesAll).each(['main', 'main/2'])(
+it.each(['main', 'main/2'])(
   'a write across groups gets its reply when the remote leader of %s dies',
   (group) => {
     const schedule = leaderChangeSchedule([['main'], ['main/2']], 'kill');

@@ -51,7 +51,7 @@ describe('a recording', () => {
   });
 });
 
-describe.skipIf(isSampling)('the tools', () => {
+describe('the tools', () => {
   it('end a fault without changing its past', () => {
     const killed = use(base, 755, 'Kill: Process');
     const restarted = use(killed, 1_300, 'Restart');
@@ -115,14 +115,14 @@ describe('a schedule from a link', () => {
     expect(() => recordFile('{"servers":3}', 'B14')).toThrow('unknown bug');
   });
 
-  it.skipIf(isSampling)('is stopped once it has too many events', () => {
+  it('is stopped once it has too many events', () => {
     const settings = { heartbeatMs: 1, commitNoticeMs: 1 };
     const file = JSON.stringify({ servers: 7, forMs: 100_000, settings });
     expect(() => recordFile(file, undefined)).toThrow('more than 50000 events');
   });
 });
 
-describe.skipIf(isSampling)('the challenge', () => {
+describe('the challenge', () => {
   const bugs = knownBugs.filter(({ hint }) => hint !== undefined).map(({ id }) => id);
   const cases = Array.from({ length: 100 }, (_, number) => challengeCase(number));
 
@@ -145,7 +145,7 @@ describe.skipIf(isSampling)('the challenge', () => {
   });
 });
 
-describe.skipIf(isSampling)('the hint of a known bug', () => {
+describe('the hint of a known bug', () => {
   const writes = (count: number) => Array.from({ length: count }, () => ['Write: Add 10'] as const);
   const onEach = (name: string, servers: readonly number[]) =>
     servers.map((server) => [name, server] as const);

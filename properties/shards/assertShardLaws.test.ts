@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fromShardReducer } from '../../services/sharding/shards/fromShardReducer.js';
-import { triesAll } from '../testSupport/sampling.js';
+import { slow, triesAll } from '../testSupport/sampling.js';
 import { assertShardLaws, searchShards } from './assertShardLaws.js';
 
 type Add = { readonly shard: number; readonly amount: number };
@@ -26,13 +26,13 @@ describe('the search of a sharded state machine', () => {
     expect(sometimes['a shard came to another group']).toBeGreaterThan(0);
   });
 
-  it.runIf(triesAll)('finds a machine that loses the shards it receives', () => {
+  it('finds a machine that loses the shards it receives', slow, () => {
     const stateMachine = () => ({ ...sums(), take() {} });
     const search = { stateMachine, ...requests, failuresMax: 1, shrinkRunsMax: 20 };
     expect(() => assertShardLaws(search)).toThrow(/^Strict Serializability/u);
   });
 
-  it.runIf(triesAll)('checks results against a given model', () => {
+  it('checks results against a given model', slow, () => {
     const model = { initial: 0, step: (_: number, __: unknown, output?: number) => !output && 0 };
     const search = { stateMachine: sums, ...requests, model, runs: 1, shrinkRunsMax: 0 };
     expect(searchShards(search).found?.violation.law).toBe('Strict Serializability');

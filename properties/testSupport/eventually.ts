@@ -5,7 +5,7 @@ import { inject, vi } from 'vitest';
  * Timeout that only ends a hung test, in ms. It is far longer than even a busy machine needs, and
  * shorter than the test's own timeout, so that the failure says what the test was waiting for.
  */
-export const hangTimeoutMs = inject('isQuickRun') ? 45_000 : 240_000;
+export const hangTimeoutMs = inject('mode') === 'compiled' ? 45_000 : 240_000;
 
 /** Retries `attempt` until it does not throw. On timeout, rejects with its last error. */
 export function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {

@@ -1,8 +1,7 @@
 /**
- * Sampling for expensive tests: `npm test` runs a sample, and `npm run test:all` runs everything.
- * `test:all` includes each test file that imports this module, so helpers must not use it in their
- * place. A file whose tests are all slow is named `*.all.*` instead, and `npm test` leaves it out.
- * It keeps its name if the tools for coverage and mutants should run it by default.
+ * Leaves expensive tests and cases to `npm run test:all`. That command finds the test files that
+ * use these names by their text, so helpers must not use them in their place. A file whose tests
+ * are all slow is named `*.all.*` instead.
  */
 import { inject } from 'vitest';
 
@@ -10,16 +9,16 @@ declare module 'vitest' {
   interface ProvidedContext {
     /** Whether tests run all cases rather than a sample. */
     readonly triesAll: boolean;
-    /** Whether this is `npm test`. */
-    readonly isQuickRun: boolean;
+    /** The mode of vitest: see `tools/testSupport/testModes.ts`. */
+    readonly mode?: string;
   }
 }
 
 /** Whether tests run all cases rather than a sample. */
 export const triesAll = inject('triesAll');
 
-/** The options of a slow test or suite in a file of quick ones: `npm test` skips it. */
-export const slow = inject('isQuickRun') ? { skip: true } : {};
+/** The options of a slow test or suite in a file of quick ones: only `test:all` runs it. */
+export const slow = { tags: ['slow'] };
 
 /** Returns all items under `test:all`, and otherwise `count` evenly spaced ones. */
 export function sampleOf<T>(items: readonly T[], count: number): readonly T[] {

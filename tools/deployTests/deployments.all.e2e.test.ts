@@ -7,7 +7,6 @@ import process from 'node:process';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
-import { triesAll } from '../../properties/testSupport/sampling.js';
 import {
   composeHosts,
   type Environment,
@@ -151,7 +150,7 @@ async function repair(program: string, loseMajority = async () => {}): Promise<v
     expect(readdirSync(host.pathOf('/')).join()).toMatch(/^(?:data|etc,var)$/u);
 }
 
-describe.runIf(triesAll && process.platform === 'linux')('a cluster', () => {
+describe.runIf(process.platform === 'linux')('a cluster', () => {
   it('from compose.yaml passes its health check, gets a second group and is repaired', async () => {
     createNetwork(composeHosts('store'));
     const check: string[] = JSON.parse(

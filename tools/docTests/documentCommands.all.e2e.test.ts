@@ -63,14 +63,6 @@ const expectedErrors: Readonly<Record<string, RegExp>> = {
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');
 
 /** Returns the reason why the commands cannot run on this machine, or undefined if they can. */
-async function skipReason(): Promise<string | undefined> {
-  if (process.platform !== 'linux') return 'only Linux has the addresses 127.0.1.N by default';
-  for (const port of ports) {
-    if (!(await isFree(port))) return `port ${port} is in use: stop the process that listens on it`;
-  }
-  return undefined;
-}
-
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -102,14 +94,13 @@ describe('commands that are checked only', () => {
 
 const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
 const pages = new Set(runnableBlocks.map(({ page }) => page));
+// Only Linux has the addresses 127.0.1.N by default.
 for (const name of triesAll ? pages : ['README.md'])
-  describe(name, needs('redis-cli'), () => {
+  describe.runIf(process.platform === 'linux')(name, needs('redis-cli'), () => {
     let page: ShellPage | undefined;
-    let reason: string | undefined;
 
     beforeAll(async () => {
-      reason = await skipReason();
-      if (reason !== undefined) return;
+      for (const port of ports) expect(await isFree(port), `port ${port} is free`).toBe(true);
       page = new ShellPage(name);
       if (name === 'README.md') page.checkOut();
     });
@@ -117,12 +108,11 @@ for (const name of triesAll ? pages : ['README.md'])
 
     for (const { location: place, text } of runnableBlocks.filter((block) => block.page === name)) {
       commandsOf(text).forEach((line) => {
-        it(`${place}: ${line}`, async (test) => {
-          if (page === undefined) return test.skip(reason);
+        it(`${place}: ${line}`, async () => {
+          const reader = page!;
           const expectedError = expectedErrors[line];
           if (expectedError !== undefined)
-            return expect(page.type(line)).rejects.toThrow(expectedError);
-          const reader = page;
+            return expect(reader.type(line)).rejects.toThrow(expectedError);
           const runAndCheck = async () =>
             expect(await reader.type(line)).toMatch(expectedOutputs[line] ?? /^/u);
           return queriesCluster.test(line) ? eventually(runAndCheck) : runAndCheck();

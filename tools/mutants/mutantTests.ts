@@ -32,6 +32,7 @@ const mutantTests = {
     exclude: ['**/node_modules/**'],
     testTimeout: 300_000,
     provide: { triesAll: true },
+    tags: [{ name: 'slow' }],
   },
 };
 

@@ -20,6 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { packageModules } from '../bundling/packageModules.js';
 import { loadCoverage } from '../search/branchCoverage.js';
 import { compiledUrl, coreFolders, projectUrl } from '../search/measuredCode.js';
+import { modeOfSlowFile } from '../testSupport/testModes.js';
 import { executionsOf, mutatedModule, type SampledMutant } from './mutantSample.js';
 
 export type TestVerdict =
@@ -112,7 +113,7 @@ export class SampleTests {
         writeFileSync(path.join(this.#copy, 'dist', name), code);
     // Without a new stamp, vitest would build again.
     writeFileSync(path.join(build, '.built'), String(Date.now()));
-    const mode = files[0]!.includes('.all.') ? 'all' : 'unskipped';
+    const mode = modeOfSlowFile(files[0]!) ?? 'unskipped';
     const vitest = `node_modules/vitest/vitest.mjs run --mode ${mode} --bail 1 --maxWorkers 1`;
     const { status, stderr } = spawnSync(
       process.execPath,

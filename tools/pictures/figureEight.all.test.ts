@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { triesAll } from '../../properties/testSupport/sampling.js';
 import { figureEight, figureEightPath } from './figureEight.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -14,8 +13,6 @@ describe('the picture of Figure 8', () => {
     expect(page).toContain('](../../pictures/figure-eight.svg)');
   });
 
-  it.runIf(triesAll)(
-    'is what the search finds (if not: npm run build && node .build/tools/pictures/figureEight.js)',
-    () => expect(figureEight().svg).toBe(committed),
-  );
+  it('is what the search finds (if not: npm run build && node .build/tools/pictures/figureEight.js)', () =>
+    expect(figureEight().svg).toBe(committed));
 });

@@ -10,6 +10,7 @@ export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     printList(`The ${slowestFileCount} slowest test files`, slowestFiles(modules));
     printList('Tests that were skipped for a missing program', modules.flatMap(skippedTests));
+    printList('Tests that were skipped for another reason', modules.flatMap(unexplainedSkips));
     printList('Test files that did not finish: see HANG or the error above', unfinished(modules));
   }
 }
@@ -29,6 +30,14 @@ function skippedTests(module: TestModule): string[] {
     if (missingPrograms === undefined) return [];
     return ` MISSING ${missingPrograms}: ${module.relativeModuleId} > ${test.fullName}`;
   });
+}
+
+/** A filter by name, and a hook that fails, skip tests too. */
+function unexplainedSkips(module: TestModule): string[] {
+  if (!module.ok() || module.project.globalConfig.testNamePattern !== undefined) return [];
+  return [...module.children.allTests('skipped')]
+    .filter((test) => test.meta().missingPrograms === undefined)
+    .map((test) => ` SKIPPED ${module.relativeModuleId} > ${test.fullName}`);
 }
 
 function unfinished(modules: readonly TestModule[]): string[] {

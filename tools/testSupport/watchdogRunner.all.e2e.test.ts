@@ -84,3 +84,9 @@ it('a run lists exactly the tests that it skipped for a missing program', () => 
     ' MISSING no-such-program: programs.test.js > stops',
   ]);
 });
+
+it('a run lists the tests that it skipped for another reason', () => {
+  expect(output.match(/^ SKIPPED programs.*/gmu)).toEqual([
+    ' SKIPPED programs.test.js > is skipped for another reason',
+  ]);
+});

@@ -5,10 +5,19 @@
  * synchronous loop or a blocking call, and they do not cover the import of a test file. So this
  * runner reports each step to a watchdog thread, which kills the process if no further step comes.
  * Vitest then fails the run, and continues with the remaining files in a new process.
+ *
+ * The runner also removes the tests that belong to another command.
  */
 import { setInterval } from 'node:timers';
 import { Worker } from 'node:worker_threads';
-import { type RunnerTask, type RunnerTestFile, type RunnerTestSuite, TestRunner } from 'vitest';
+import {
+  inject,
+  type RunnerTask,
+  type RunnerTestFile,
+  type RunnerTestSuite,
+  TestRunner,
+} from 'vitest';
+import { keepSelected, selectionOf } from './testModes.js';
 // A runner is loaded once for each process, but a setup file would run again for each test file.
 import './equalBytes.js';
 
@@ -23,12 +32,24 @@ export default class WatchdogRunner extends TestRunner {
   /** The tests that have started and not ended. There are several only if they are concurrent. */
   readonly #runningTests = new Set<RunnerTask>();
   #lastFile = '';
+  #reportTests: ((files: RunnerTestFile[]) => unknown) | undefined;
+  declare onCollected?: (files: RunnerTestFile[]) => unknown;
 
   override onCollectStart(file: RunnerTestFile): void {
     clearInterval(idleTimer);
     this.#lastFile = file.name;
     this.#watch(`the import of ${file.name}`);
     super.onCollectStart(file);
+  }
+
+  onBeforeCollect(): void {
+    // Vitest wraps `onCollected` to report the tests before it calls the runner's own method.
+    this.#reportTests ??= this.onCollected;
+    this.onCollected = (files) => {
+      for (const file of files)
+        keepSelected(file, selectionOf(this.config.root, file.name, inject('mode')));
+      return this.#reportTests?.(files);
+    };
   }
 
   override onBeforeRunSuite(suite: RunnerTestSuite): Promise<void> {

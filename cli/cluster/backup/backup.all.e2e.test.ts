@@ -9,7 +9,6 @@ import { gzipSync } from 'node:zlib';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { freePorts } from '../../freePorts.js';
 import { mainPath } from '../../testSupport/commandRun.fixture.js';
 import {
@@ -51,7 +50,7 @@ async function dyingProxy(targetPort: number): Promise<string> {
 const numbersAt = async (client: Redis, keys: readonly string[]): Promise<number[]> =>
   (await eventually(() => client.mget([...keys]))).map(Number);
 
-describe.runIf(triesAll)('a backup', () => {
+describe('a backup', () => {
   it('of a bank under transfers, moves and a crash is one instant', async () => {
     const workspace = testWorkspace();
     const original = await Processes.reserve(workspace, 3);

@@ -6,7 +6,6 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import {
   axeFindings,
   chromiumProgram,
@@ -53,7 +52,7 @@ async function statusOf(port: number, path: string, headers: OutgoingHttpHeaders
   return response.statusCode as number;
 }
 
-describe.runIf(triesAll)('the live view', () => {
+describe('the live view', () => {
   it(
     'shows the next leader after kill -9 of the one it came from',
     needs(chromiumProgram),

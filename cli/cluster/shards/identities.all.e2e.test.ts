@@ -5,7 +5,6 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import type { KvServer } from '../../../services/host/hostProcess.js';
 import { foundKvServer } from '../../../services/host/nodeDataFolder.js';
 import type { KvGroupOptions } from '../../../services/host/serverOptions.js';
@@ -115,7 +114,7 @@ afterEach(async () => {
   await workspace.remove();
 });
 
-describe.runIf(triesAll)('a copy at new addresses', () => {
+describe('a copy at new addresses', () => {
   it('leaves its running original alone, and works once it is located', async () => {
     const [main, second] = await startCluster();
     for (const each of [main, second]) await each.stop();
@@ -153,7 +152,7 @@ describe.runIf(triesAll)('a copy at new addresses', () => {
   });
 });
 
-describe.runIf(triesAll)('a second group with the name of a member', () => {
+describe('a second group with the name of a member', () => {
   it('is not used by the process that hosts it', async () => {
     const [main] = await startCluster();
     await main.stop();
@@ -184,7 +183,7 @@ describe.runIf(triesAll)('a second group with the name of a member', () => {
   });
 });
 
-describe.runIf(triesAll)('a group that is restored from an old copy', () => {
+describe('a group that is restored from an old copy', () => {
   /** Puts back the folder that a process had before `change` ran. The process stays stopped. */
   async function rollBack(target: Process, change: () => Promise<unknown>): Promise<void> {
     await target.stop();

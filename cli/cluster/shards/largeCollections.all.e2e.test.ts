@@ -1,6 +1,6 @@
 /** Large collections in real processes. `COLLECTION_ELEMENTS` sets their size. */
 import type { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fetchStatus, type ServerStatus } from '../../../bench/harness/clusterPolling.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { TempWorkspace } from '../../testSupport/commandRun.fixture.js';
@@ -13,7 +13,7 @@ const size = Number(process.env.COLLECTION_ELEMENTS ?? 50_000);
 const timeoutArg = `--election-timeout-ms=${process.env.ELECTION_TIMEOUT_MS ?? 1_500}`;
 const elementsPerCommand = 10_000;
 
-describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
+describe(`collections of ${size} elements`, () => {
   let workspace: TempWorkspace;
   let source: ServeCluster;
   let target: ServeCluster;

@@ -1,6 +1,6 @@
 /** Tests the procedures on groups in separate processes, some of which are killed meanwhile. */
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
 import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
@@ -8,7 +8,7 @@ import { freePorts } from '../../freePorts.js';
 import { type CommandRun, TempWorkspace } from '../../testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
 
-describe.runIf(inject('triesAll'))('four groups of one process each', () => {
+describe('four groups of one process each', () => {
   const names = ['main', 'main/2', 'main/3', 'main/4'];
   const keyCount = 1_000;
   const servers: CommandRun[] = [];

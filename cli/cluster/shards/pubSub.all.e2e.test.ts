@@ -1,7 +1,6 @@
 /** Pub/sub and writes between real processes that host different groups. */
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';
@@ -10,7 +9,7 @@ import { ServeCluster } from '../../testSupport/serveCluster.fixture.js';
 
 const numbersUpTo = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
 
-it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders die', async () => {
+it('messages arrive once, while a slot moves and both leaders die', async () => {
   const workspace = testWorkspace();
   const sites = [await ServeCluster.create(workspace, 3), await ServeCluster.create(workspace, 3)];
   const [first, second] = sites as [ServeCluster, ServeCluster];

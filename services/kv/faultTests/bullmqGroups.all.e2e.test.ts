@@ -6,7 +6,6 @@ import { raftPortOffset } from '../../../cli/optionValues.js';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import type { ShardsReport } from '../../sharding/admin/shardsReport.js';
@@ -15,7 +14,7 @@ import { runBullmq } from './bullmq.fixture.js';
 const workspace = new TempWorkspace();
 afterAll(() => workspace.remove());
 
-it.runIf(triesAll)('BullMQ loses no job while its slot moves through three groups', async () => {
+it('BullMQ loses no job while its slot moves through three groups', async () => {
   const offsets = [0, ...[0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset)];
   const port = await freeBasePort([0, 1, 2].flatMap((i) => offsets.map((offset) => i + offset)));
   const ports = [port, port + 1, port + 2];

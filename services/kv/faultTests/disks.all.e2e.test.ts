@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { replaceServerRemedy } from '../../../actors/store/recoveryAdvice.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { sampleOf, triesAll } from '../../../properties/testSupport/sampling.js';
+import { sampleOf } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
@@ -105,7 +105,7 @@ describe('a full disk', () => {
     await cluster.caughtUp();
   });
 
-  it.runIf(triesAll)('on all servers rejects writes as not done until space is freed', async () => {
+  it('on all servers rejects writes as not done until space is freed', async () => {
     await ledger.stop();
     for (const id of cluster.ids) await cluster.server(id).setDisk({ type: 'full' });
     const refused = await fillUntilRefused(leader);
@@ -140,7 +140,7 @@ describe('a disk that fails', () => {
       await ledger.verify();
     });
 
-  it.runIf(triesAll)('on a follower stops only that follower', async () => {
+  it('on a follower stops only that follower', async () => {
     const failed = cluster.server(follower);
     await failed.setDisk({ type: 'failingSyncs', code: 'EIO' });
     expect(await failed.ended).toBe(1);

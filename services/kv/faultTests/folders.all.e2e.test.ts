@@ -5,7 +5,6 @@ import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { FaultyServer } from './faultyServer.fixture.js';
 import { Ledger } from './ledger.fixture.js';
@@ -125,7 +124,7 @@ describe('a second process on a folder', () => {
   });
 });
 
-describe.runIf(triesAll)('an older copy of a folder', () => {
+describe('an older copy of a folder', () => {
   const copyPath = (): string => `${cluster.folder(follower)}.copy`;
 
   beforeEach(async () => {

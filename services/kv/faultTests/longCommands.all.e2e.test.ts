@@ -1,10 +1,10 @@
 /** Long and pipelined commands on three processes, sent to the leader and to a follower. */
 import type { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { FaultyCluster, retryingClient } from './faultyCluster.fixture.js';
 
-describe.runIf(inject('triesAll'))('a cluster', () => {
+describe('a cluster', () => {
   let cluster: FaultyCluster;
   const clients = {} as Record<'leader' | 'follower', Redis>;
 

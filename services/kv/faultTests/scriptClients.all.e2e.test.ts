@@ -12,10 +12,9 @@ import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
-describe.runIf(triesAll)('while the leader is killed', () => {
+describe('while the leader is killed', () => {
   let cluster: FaultyCluster;
   const cleanups: (() => unknown)[] = [];
 

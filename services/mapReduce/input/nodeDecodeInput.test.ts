@@ -1,6 +1,7 @@
 import zlib, { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { needs } from '../../../properties/testSupport/programs.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { toPlainUtf8 } from './nodeDecodeInput.js';
 
@@ -92,15 +93,17 @@ describe('unsupported input', () => {
 
 const { zstdCompressSync } = zlib as { zstdCompressSync?: (text: Uint8Array | string) => Buffer };
 
+/** `npm test` must skip nothing on Node 20, which has no zstd. */
+const withZstd = { ...slow, ...needs({ name: 'Node 22.15', isInstalled: !!zstdCompressSync }) };
+
 describe.each([
-  ['gzip', gzipSync],
-  ['zstd', zstdCompressSync],
-] as const)('%s input', (format, compressOrNone) => {
-  const test = it.skipIf(compressOrNone === undefined);
+  ['gzip', gzipSync, {}],
+  ['zstd', zstdCompressSync, withZstd],
+] as const)('%s input', (format, compressOrNone, options) => {
   const compress = (text: string): Buffer => compressOrNone!(text);
   const error = `f is not valid ${format}`;
 
-  test('is read to its last part, wherever the chunks end', slow, async () => {
+  it('is read to its last part, wherever the chunks end', { ...options, ...slow }, async () => {
     // Multiples of 16 KiB fill the decompressor's output buffer exactly.
     const length = fc.constantFrom(0, 1, 300, 16_384, 65_536, 300_000);
     const text = fc.tuple(fc.constantFrom('a', 'a few words\n'), length);
@@ -117,7 +120,7 @@ describe.each([
     );
   });
 
-  test('fails wherever it is truncated', async () => {
+  it('fails wherever it is truncated', options, async () => {
     const first = compress('one\n');
     const bytes = join(first, compress('two\n'));
     for (let length = 4; length < bytes.length; length++) {
@@ -126,7 +129,7 @@ describe.each([
     }
   });
 
-  test('fails if other data follows', async () => {
+  it('fails if other data follows', options, async () => {
     for (const part of [compress('one\n'), compress(longLine.repeat(4))]) {
       for (const rest of ['x', 'garbage\n', '\0x', join('\0', part), join('\0'.repeat(9), part)]) {
         for (const chunkBytes of [1, part.length, 1_000]) {
@@ -140,14 +143,15 @@ describe.each([
 describe('a skippable zstd frame', () => {
   const skippable = join('P*M\x18\x02\0\0\0hi');
 
-  it.runIf(zstdCompressSync)('is ignored at the start, in the middle and at the end', async () => {
+  it('is ignored at the start, in the middle and at the end', withZstd, async () => {
     const [a, b] = [zstdCompressSync!('a'), zstdCompressSync!('b')];
     const bytes = join(skippable, a, '_*M\x18\0\0\0\0', b, skippable);
     for (const chunkBytes of [1, 5, 1_000]) expect(await textOf(bytes, chunkBytes)).toBe('ab');
     await expect(textOf(bytes.subarray(0, -1), 1_000)).rejects.toThrow('unexpected end of file');
   });
 
-  it.skipIf(zstdCompressSync)('is refused by a Node without zstd', async () => {
-    await expect(textOf(skippable, 1_000)).rejects.toThrow('cannot read zstd: unpack it first');
-  });
+  if (zstdCompressSync === undefined)
+    it('is refused by a Node without zstd', async () => {
+      await expect(textOf(skippable, 1_000)).rejects.toThrow('cannot read zstd: unpack it first');
+    });
 });

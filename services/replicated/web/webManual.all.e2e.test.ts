@@ -11,7 +11,6 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const page = readFileSync(path.join(root, 'docs/2-guides/actors/web.md'), 'utf8');
@@ -23,7 +22,7 @@ describe('the server of the manual', () => {
     expect(files.get('pollServer.js')!.split('\n').length).toBeLessThanOrEqual(15);
   });
 
-  it.skipIf(!triesAll)('keeps its state when all three are killed and two restart', async () => {
+  it('keeps its state when all three are killed and two restart', async () => {
     // The folder is inside the project, so that the programs can import `raftchart` by name.
     const cwd = mkdtempSync(path.join(root, '.documents-'));
     const documented = ['8001', '8002', '8003', '7401', '7402', '7403'];

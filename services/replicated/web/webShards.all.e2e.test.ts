@@ -3,13 +3,12 @@ import { expect, it, onTestFinished } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 
-it.skipIf(!triesAll)('web actors follow their instances from group to group', async () => {
+it('web actors follow their instances from group to group', async () => {
   const groups: Record<string, Cluster<any, any, any, any>> = {};
   const neighbours = {
     execute: (group: string, command: unknown) => groups[group]!.execute(command),

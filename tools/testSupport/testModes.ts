@@ -1,0 +1,60 @@
+/**
+ * Divides the tests among three commands, each of which is a mode of vitest.
+ *
+ * | command                | mode       | tests                                                 |
+ * | ---------------------- | ---------- | ----------------------------------------------------- |
+ * | `npm test`             | `compiled` | those that no other command runs                      |
+ * | `npm run test:all`     | `all`      | the files named `*.all.*`, and tests marked as `slow` |
+ * | `npm run test:release` | `release`  | the files of {@link releaseFiles}                     |
+ *
+ * Only a file that samples its cases runs twice: `test:all` repeats it with all of them. The tools
+ * for coverage and mutants use the mode `unskipped`, which is `compiled` with the `slow` tests.
+ */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { RunnerTask, RunnerTestSuite } from 'vitest';
+
+/** The tests of a file that a mode runs. */
+export type Selection = 'none' | 'quick' | 'slow' | 'every';
+
+/** The slow files that test the tests, the deployment files, or the job queues of others. */
+const releaseFiles = [
+  /(?:[Mm]utants|\/removal)\.all\./u,
+  /^tools\/deployTests\/\w+\.all\./u,
+  /^services\/kv\/faultTests\/(?:jobQueues|bullmqGroups)\.all\./u,
+];
+
+/** Returns the mode that runs a file named `*.all.*`, or undefined for any other file. */
+export function modeOfSlowFile(file: string): 'all' | 'release' | undefined {
+  if (!file.includes('.all.')) return undefined;
+  return releaseFiles.some((pattern) => pattern.test(file)) ? 'release' : 'all';
+}
+
+/** Returns what a mode runs of a test file, whose path is relative to `root`. */
+export function selectionOf(root: string, file: string, mode: string | undefined): Selection {
+  if (mode === undefined || !isTestMode(mode)) return 'every';
+  const owner = modeOfSlowFile(file);
+  if (owner !== undefined || mode === 'release') return mode === owner ? 'every' : 'none';
+  if (mode !== 'all') return mode === 'compiled' ? 'quick' : 'every';
+  const text = readFileSync(path.join(root, file), 'utf8');
+  if (/\b(?:triesAll|sampleOf|playedRows)\b/u.test(text)) return 'every';
+  return /\bslow\b.* from '.*\/sampling\.js'/u.test(text) ? 'slow' : 'none';
+}
+
+/** Whether a mode selects tests, and runs the build. Any other runs all tests on the sources. */
+export function isTestMode(mode: string): boolean {
+  return ['compiled', 'unskipped', 'all', 'release'].includes(mode);
+}
+
+/** Removes the tests outside a selection. Vitest's own filters would report them as skipped. */
+export function keepSelected(suite: RunnerTestSuite, selection: Selection): void {
+  if (selection === 'every') return;
+  const isKept = (task: RunnerTask): boolean => {
+    if (task.type === 'test') return selection === (task.tags?.includes('slow') ? 'slow' : 'quick');
+    // An empty suite stays, so that vitest reports it.
+    if (task.tasks.length === 0) return true;
+    keepSelected(task, selection);
+    return task.tasks.length > 0;
+  };
+  suite.tasks = suite.tasks.filter(isKept);
+}
