@@ -6,7 +6,6 @@ import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
 import { run as ladder } from './concurrencyLevels.js';
 import { run as hostile } from './hostile/hostile.js';
-import { run as instancesConnect } from './instances/connectCost.js';
 import { run as instancesIdle } from './instances/idleInstances.js';
 import { run as instances } from './instances/instances.js';
 import { run as instancesLarge } from './instances/largeState.js';
@@ -16,6 +15,7 @@ import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
 import { run as overloadActors } from './overload/actors.js';
 import { run as overloadStore } from './overload/store.js';
 import { run as redis } from './redis/redis.js';
+import { run as regression } from './regression.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as collections } from './size/collections.js';
@@ -43,7 +43,6 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   collections,
   instances,
   instancesCapacity,
-  instancesConnect,
   instancesIdle,
   instancesLarge,
   instancesSize,
@@ -56,6 +55,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   ladder,
   cluster,
   redis,
+  regression,
   shards,
   transactions,
   viewer,

@@ -31,10 +31,12 @@ export interface KeyValueClient {
 }
 
 /** Creates a raftchart cluster with its data under `folder`, but does not start it. */
-export async function raftchartContender(folder: string): Promise<Contender> {
+export async function raftchartContender(folder: string, mainPath?: string): Promise<Contender> {
+  const cluster = await RaftchartCluster.create(folder);
+  cluster.mainPath = mainPath;
   return {
     name: 'raftchart',
-    cluster: await RaftchartCluster.create(folder),
+    cluster,
     generator: respGenerator,
     connect(port) {
       const client = new RespClient(port);
@@ -103,7 +105,11 @@ export interface Measurement {
 }
 
 /** Warms up, then measures one round against the leader. Rejects if an operation fails. */
-async function measureRound(contender: Contender, workload: Workload): Promise<Measurement> {
+export async function measureRound(
+  contender: Contender,
+  workload: Workload,
+  ms = measureMs,
+): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
   const port = await contender.cluster.leaderPort();
   const load = await contender.generator(connections).open(port, kind, outstanding);
@@ -111,7 +117,7 @@ async function measureRound(contender: Contender, workload: Workload): Promise<M
     await load.run({ ms: warmUpMs });
     const machineSecondsBefore = machineCpuSeconds();
     const serverSecondsBefore = processCpuSeconds(contender.cluster.pids);
-    const result = await load.run({ ms: measureMs });
+    const result = await load.run({ ms });
     const serverSeconds = processCpuSeconds(contender.cluster.pids) - serverSecondsBefore;
     const otherSeconds =
       machineCpuSeconds() - machineSecondsBefore - serverSeconds - result.cpuSeconds;

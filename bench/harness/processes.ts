@@ -36,8 +36,9 @@ export function spawnRaftchart(
   args: readonly string[],
   logPath: string,
   nodeArgs: readonly string[] = [],
+  mainPath = compiledMainPath,
 ): ManagedProcess {
-  return spawnNode([...nodeArgs, compiledMainPath, ...args], logPath);
+  return spawnNode([...nodeArgs, mainPath, ...args], logPath);
 }
 
 /** Creates a folder under `./data` that is removed when the benchmark exits. */

@@ -18,6 +18,8 @@ export class RaftchartCluster extends ProcessCluster {
   httpPorts: readonly number[] = [];
   /** Further arguments of `serve`, for the servers that start from now on. */
   extraArgs: readonly string[] = [];
+  /** The command line of another release, for the servers that start from now on. */
+  mainPath: string | undefined;
   readonly #layout: ClusterLayout;
   readonly #folder: string;
   readonly #nodeArgs: readonly string[];
@@ -62,6 +64,6 @@ export class RaftchartCluster extends ProcessCluster {
       ...(this.httpPorts.length > 0 ? [`--http=127.0.0.1:${this.httpPorts[server]}`] : []),
       ...(bootstrap ? ['--bootstrap', `--groups=${this.groups}`] : []),
     ];
-    return spawnRaftchart(args, join(this.#folder, `${id}.log`), this.#nodeArgs);
+    return spawnRaftchart(args, join(this.#folder, `${id}.log`), this.#nodeArgs, this.mainPath);
   }
 }

@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { type Costs, compareCosts } from './regression.js';
+
+const unchanged: Costs = ['reads', [50, 50, 50], [50, 50, 50]];
+
+function compare(own: readonly number[], baseline: readonly number[]) {
+  const lines: string[] = [];
+  const isMet = compareCosts((line) => lines.push(line), [unchanged, ['writes', own, baseline]]);
+  return { isMet, missed: lines.filter((line) => line.includes('MISSED')) };
+}
+
+it('fails and names a load whose processor time has risen by over a tenth', () => {
+  expect(compare([111, 222, 333], [100, 200, 300])).toEqual({
+    isMet: false,
+    missed: [expect.stringContaining('writes')],
+  });
+});
+
+it('accepts a smaller rise, and one disturbed round', () => {
+  expect(compare([109, 218, 900], [100, 200, 300])).toEqual({ isMet: true, missed: [] });
+});
+
+it('throws if a load was not measured', () => {
+  expect(() => compare([0, 0, 0], [0, 0, 0])).toThrow('writes: no processor time was measured');
+});

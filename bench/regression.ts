@@ -1,0 +1,116 @@
+/**
+ * Compares the processor time of the README's loads with that of the previous release, or of the
+ * built checkout in BENCH_BASELINE. The two clusters take turns, and a ratio is the median over the
+ * pairs of rounds. The size argument is a round's length in ms.
+ */
+import assert from 'node:assert';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { runAndClose } from './cluster/closedLoop.js';
+import { measureRound, raftchartContender, type Workload } from './cluster/measurement.js';
+import { benchKeyCount } from './cluster/workload.js';
+import { makeBenchFolder } from './harness/processes.js';
+import { buildRelease, previousRelease } from './harness/release.js';
+import { ClientProcess } from './instances/clientProcess.js';
+import { type Load, measure, type SystemName } from './instances/instances.js';
+import { range, thisCheckout } from './instances/systems/system.js';
+import { printTargets } from './instances/targets.js';
+import { median } from './percentile.js';
+import { formatNumber, type Print, tableLines } from './table.js';
+
+/** The processor time of an operation in each round, in µs: in this checkout and in the baseline. */
+export type Costs = readonly [load: string, own: readonly number[], baseline: readonly number[]];
+
+const storeLoads: Readonly<Record<string, Workload>> = {
+  writes: { kind: 'set', connections: 64, outstanding: 64 },
+  'one write': { kind: 'set', connections: 1, outstanding: 1 },
+  reads: { kind: 'get', connections: 64, outstanding: 64 },
+  'one read': { kind: 'get', connections: 1, outstanding: 1 },
+};
+
+const actorLoads: Readonly<Record<string, Load>> = {
+  events: ['event', 64, 6, ['baseline']],
+  'one event': ['event', 1, 3, ['baseline']],
+  workflows: ['workflow', 64, 8, ['baseline']],
+  'one workflow': ['workflow', 1, 2, ['baseline']],
+};
+
+const roundCount = 9;
+const ratioMax = 1.1;
+
+export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
+  const chosen = process.env['BENCH_BASELINE'];
+  const baseline = resolve(chosen ?? (await buildRelease(previousRelease)).folder);
+  assert(existsSync(join(baseline, 'dist/index.js')), `${baseline} is not a built checkout`);
+  print(`The baseline is ${chosen ?? `release ${previousRelease}`}.`);
+  return compareCosts(print, [
+    ...(await storeCosts(baseline, roundMs)),
+    ...(await actorCosts(baseline, roundMs)),
+  ]);
+}
+
+/** Prints the costs and their ratios. Returns whether no load costs over a tenth more. */
+export function compareCosts(print: Print, costs: readonly Costs[]): boolean {
+  const rows = costs.map(([load, ...sides]) => [
+    load,
+    ...sides.map((s) => formatNumber(median(s))),
+  ]);
+  for (const line of tableLines(['load', 'µs', 'µs of the baseline'], rows)) print(`  ${line}`);
+  return printTargets(
+    print,
+    costs.map(([load, own, baseline]) => {
+      const ratio = median(own.map((micros, round) => micros / baseline[round]!));
+      assert(ratio > 0, `${load}: no processor time was measured`);
+      return [`${load}: processor time, over the baseline`, ratio, '≤', ratioMax];
+    }),
+  );
+}
+
+/** Measures the servers only, since the load generator is no part of the product. */
+async function storeCosts(baseline: string, roundMs: number): Promise<Costs[]> {
+  const contenders = [
+    await raftchartContender(makeBenchFolder()),
+    await raftchartContender(makeBenchFolder(), join(baseline, 'dist/cli/main.js')),
+  ];
+  const costs: Costs[] = [];
+  try {
+    for (const { cluster, generator } of contenders) {
+      await cluster.startAll({ bootstrap: true });
+      const load = await generator(1).open(await cluster.leaderPort(), 'set', 64);
+      await runAndClose(load, { operations: benchKeyCount });
+    }
+    for (const [name, workload] of Object.entries(storeLoads)) {
+      const micros: [number[], number[]] = [[], []];
+      for (const round of range(roundCount)) {
+        for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
+          const measurement = await measureRound(contenders[side]!, workload, roundMs);
+          micros[side]!.push(1e6 / measurement.operationsPerServerSecond);
+        }
+      }
+      costs.push([name, ...micros]);
+    }
+  } finally {
+    for (const { cluster } of contenders) await cluster.killAll();
+  }
+  return costs;
+}
+
+/** Measures the servers together with the client, which uses `connect`. */
+async function actorCosts(baseline: string, roundMs: number): Promise<Costs[]> {
+  const start = (checkout: string) => ClientProcess.start({ checkout, serverCount: 3 });
+  const clients = new Map<SystemName, ClientProcess>();
+  const costs: Costs[] = [];
+  try {
+    clients.set('raftchart', await start(thisCheckout));
+    clients.set('baseline', await start(baseline));
+    for (const [name, load] of Object.entries(actorLoads)) {
+      const results = await measure(clients, load, roundMs, roundCount);
+      const microsOf = (side: SystemName) => results.get(side)!.map((round) => round.totalMicros);
+      costs.push([name, microsOf('raftchart'), microsOf('baseline')]);
+    }
+    for (const client of clients.values()) await client.call('verify');
+  } finally {
+    await Promise.all([...clients.values()].map((client) => client.stop()));
+  }
+  return costs;
+}
