@@ -52,12 +52,45 @@ download_programs() {
   done
 }
 
-# The oldest supported version of Node 20, and the latest of 22 and 24, from npm's `node` package.
+# Installs versions of Node from npm's `node` package, into $scratch/nodeMAJOR.
 install_nodes() {
-  for wanted in 20.19.0 22 24 "$@"; do
+  for wanted in "$@"; do
     local folder=$scratch/node${wanted%%.*}
     [ ! -d "$folder" ] || continue
     mkdir "$folder"
     (cd "$folder" && npm init --yes >/dev/null && npm install --no-audit --no-fund "node@$wanted" >/dev/null 2>&1)
   done
+}
+
+# Switches to Node 24 with its compile cache, which needs about a quarter less processor time than Node 20.
+use_fast_node() {
+  local version=${SLOW_TESTS_NODE:-24}
+  install_nodes "$version"
+  export PATH=$scratch/node$version/node_modules/node/bin:$PATH NODE_COMPILE_CACHE=$scratch/compiled
+  # No test leaves the machine, and each of their many processes would parse these certificates.
+  unset NODE_EXTRA_CA_CERTS
+}
+
+download_all() {
+  install_programs
+  use_fast_node
+}
+
+# Packs the package as $tarball, installs it in an empty folder, and enters that folder.
+install_package() {
+  step 'the package, installed in an empty folder, with an empty home directory'
+  # Other steps are using the build, so `prepack` must not delete it.
+  npm pack --ignore-scripts --silent --pack-destination "$scratch"
+  tarball=$(ls "$scratch"/raftchart-*.tgz)
+  # Keep the registry and cache settings, which may come from the real home directory.
+  npm_config_registry=$(npm config get registry)
+  npm_config_cache=$(npm config get cache)
+  export npm_config_registry npm_config_cache
+  xstate=$(node -p "require('./package.json').peerDependencies.xstate")
+  mkdir "$scratch/home" "$scratch/user"
+  cd "$scratch/user"
+  export HOME=$scratch/home
+  npm init --yes >/dev/null
+  npm install --no-audit --no-fund "$tarball" "xstate@$xstate"
+  cp "$programs"/{import,lowest}.mjs .
 }

@@ -1,4 +1,4 @@
-# Prints the progress of `run`, and its summary.
+# Prints the progress of `run` and `release`, and its summary.
 
 # Sums the passed or failed tests over all runs of vitest. A file that fails to load or does not
 # finish counts as one failed test.
@@ -16,18 +16,45 @@ list() {
   [ -z "$lines" ] || printf '\n%s\n%s\n' "$2" "$lines"
 }
 
+# Runs a command in a subshell, and records its time and result. A failure does not stop the later
+# steps, but fails the run at its end. Usage: timed NAME COMMAND...
+timed() {
+  local start=$SECONDS result=passed
+  # In the condition itself, the command would ignore `set -e`.
+  set +e
+  (
+    set -e
+    "${@:2}"
+  )
+  [ $? -eq 0 ] || result=FAILED
+  set -e
+  printf '  %-14s %6s %6s  %s\n' "$1" "$(clock "$start")" "$(clock $((SECONDS - start)))" "$result" >>"$scratch/steps"
+}
+
+has_failed_step() { grep -qs 'FAILED$' "$scratch/steps"; }
+
 finish() {
-  local status=$?
+  local status=$? slowest
+  slowest=$(sed -n 's/^ TIME / /p' "$log" 2>/dev/null | sort -rn | sed -n 1,20p) || true
+  [ -z "$slowest" ] || printf '\nThe slowest test files:\n%s\n' "$slowest"
   list MISSING 'Skipped for a missing program:'
+  list SKIPPED 'Skipped although no program is missing, which fails the run:'
   list HANG 'Ended by the watchdog:'
-  [ "$status" -eq 0 ] || printf '\n.ci/run failed (exit code %s): see above\n' "$status"
+  if [ -f "$scratch/steps" ]; then
+    printf '\n  %-14s %6s %6s\n' step start time
+    cat "$scratch/steps"
+    printf '  %-14s %6s %6s\n' total '' "$(clock "$SECONDS")"
+  fi
+  if has_failed_step || grep -aqs '^ SKIPPED ' "$log"; then status=1; fi
+  [ "$status" -eq 0 ] || printf '\n%s failed (exit code %s): see above\n' "$0" "$status"
   printf '%s passed, %s failed\n' "$(count passed)" "$(count failed)"
   rm -rf "$scratch"
   exit "$status"
 }
 trap finish EXIT
 
-step() { printf '\n== [%d:%02d] %s\n' $((SECONDS / 60)) $((SECONDS % 60)) "$*"; }
+clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
+step() { printf '\n== [%s] %s\n' "$(clock "$SECONDS")" "$*"; }
 fail() {
   echo "$*" >&2
   return 1

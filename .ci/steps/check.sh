@@ -1,6 +1,9 @@
-# Types, lint, format and workflows.
+# Types, lint, format, the targets of mutants, and workflows.
 step 'npm run check'
 npm run check
+
+step 'each listed mutant matches the code'
+node .build/tools/mutants/mutants.js --check
 
 step 'the workflows for GitHub are valid'
 export PATH=$PATH:$scratch/actionlint/bin

@@ -1,5 +1,5 @@
 # Other versions of Node, Bun and Deno.
-install_nodes 26
+install_nodes 20.19.0 22 24 26
 
 step 'the same runs, to the byte, on Node 20, 22 and 24; npm ci warns on none'
 expected=

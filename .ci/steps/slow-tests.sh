@@ -1,11 +1,6 @@
-# The tests with real processes, browsers and long searches.
+# The tests with real processes, browsers and long simulations.
 install_programs
-install_nodes
+use_fast_node
 
-# These tests need about a quarter less processor time on Node 24 with its compile cache than on Node 20.
-export PATH=$scratch/node${SLOW_TESTS_NODE:-24}/node_modules/node/bin:$PATH NODE_COMPILE_CACHE=$scratch/compiled
-# No test leaves the machine, and each of their many processes would parse these certificates.
-unset NODE_EXTRA_CA_CERTS
-
-step "npm run test:all, on Node $(node --version): the tests that npm test skips or samples"
+step "npm run test:all, on Node $(node --version)"
 npm run test:all 2>&1 | tee -a "$log"

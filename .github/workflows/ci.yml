@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [check, test, soak, slow-tests, specification, docs, runtimes, package, mutants]
+        step: [check, specification, docs, package, test, slow-tests, search]
         slow-tests-node: [24]
         include:
           - step: slow-tests
@@ -34,7 +34,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # .ci/run installs the package from a clone of this checkout.
+          # The tests of upgrades build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - name: Give the checkout to root, because Git refuses that of another user

@@ -23,6 +23,8 @@ export interface RunningSearchOptions {
   readonly workload: Workload;
   readonly seed: number;
   readonly shrinkRunsMax: number;
+  /** Where failures are saved. Default: `properties/counterexamples`, whose files tests replay. */
+  readonly failuresFolder?: string;
 }
 
 /** What determines a run: a schedule with a seed, or only a seed if the search awaits promises. */
@@ -108,8 +110,8 @@ export class RunningSearch {
         ({ law }) => law === found.law,
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
-    // Tests replay the files of these folders.
-    const folder = join('properties', 'counterexamples', this.#options.workload.search);
+    const { failuresFolder = 'properties/counterexamples', workload } = this.#options;
+    const folder = join(failuresFolder, workload.search);
     const law = found.law
       .toLowerCase()
       .replaceAll(/[^a-z]+/gu, '-')

@@ -19,7 +19,9 @@ import type { RunningSearch } from './runningSearch.js';
 // A search runs much code a few times each, so inlining costs the compiler more than it saves.
 setFlagsFromString('--no-turbo-inlining');
 // The measurement slows the runs down, and says little about a part of the searches.
-const isPartial = process.argv.some((argument) => /^--(?:only|scenarios)/u.test(argument));
+const isPartial = process.argv.some((argument) =>
+  /^--(?:only|scenarios|no-coverage)/u.test(argument),
+);
 const counter = isPartial && !process.argv.includes('--coverage') ? undefined : new BranchCounter();
 await counter?.start();
 if (counter !== undefined) await useUnbundledLuaEngine();
@@ -34,6 +36,7 @@ const { allSearches, raftTransitions, selectWorkloads } = await import(
 const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
 interface SearchOptions {
+  readonly failures?: string;
   readonly minutes: number;
   readonly only?: string;
   readonly replay?: string;
@@ -102,13 +105,15 @@ async function search(options: SearchOptions): Promise<boolean> {
   return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
 }
 
-function createSearches({ only, shrink, replay }: SearchOptions, seed: number) {
+function createSearches({ only, shrink, replay, failures }: SearchOptions, seed: number) {
   const names = only?.split(',') ?? Object.keys(allSearches);
   if (replay !== undefined && names.length > 1)
     command.error('--replay: name its search with --only');
   if (!/^\d+$/u.test(shrink)) command.error(`--shrink: ${shrink} is not a number of runs`);
   const shrinkRunsMax = Number(shrink);
-  return workloadsNamed(names).map((workload) => new Search({ workload, seed, shrinkRunsMax }));
+  return workloadsNamed(names).map(
+    (workload) => new Search({ workload, seed, shrinkRunsMax, failuresFolder: failures }),
+  );
 }
 
 function workloadsNamed(names: readonly string[]): ReturnType<typeof selectWorkloads> {
@@ -160,6 +165,8 @@ const command: Command = new Command('npm run search --')
     `only some of ${Object.keys(allSearches).join(',')}, or workloads such as clients/web`,
   )
   .option('--coverage', 'with --only: measure the coverage of these searches again')
+  .option('--no-coverage', 'do not measure the coverage, which slows the runs down')
+  .option('--failures <folder>', 'where to save failures; default: properties/counterexamples')
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')
   .option('--replay <file>', 'play one saved case of the search that --only names')

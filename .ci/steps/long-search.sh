@@ -1,0 +1,6 @@
+# The random searches, with a fresh seed.
+use_fast_node
+
+seed=$((RANDOM * 32768 + RANDOM))
+step "an hour of searches, with seed $seed"
+search 60 "$seed"
