@@ -62,7 +62,6 @@ const expectedErrors: Readonly<Record<string, RegExp>> = {
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');
 
-/** Returns the reason why the commands cannot run on this machine, or undefined if they can. */
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
