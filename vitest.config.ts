@@ -1,6 +1,6 @@
 /**
  * The test projects, which run in this order: unit tests, property tests, real processes.
- * `tools/testSupport/testModes.ts` says which tests each command runs.
+ * `tools/testModes.ts` says which tests each command runs.
  */
 import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -10,7 +10,7 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledModules, compiledModulesPlugin } from './tools/bundling/compiledModules.js';
 import { pagePartsPlugin } from './tools/bundling/pageParts.js';
-import { isTestMode, selectionOf } from './tools/testSupport/testModes.js';
+import { isTestMode, selectionOf } from './tools/testModes.js';
 
 const root = import.meta.dirname;
 const ignoredFolders = ['node_modules', 'dist', '.build'];
@@ -37,14 +37,17 @@ function excludedIn(mode: string): string[] {
   return testFilesIn('').filter((file) => selectionOf(root, file, mode) === 'none');
 }
 
-/** The files that take minutes, from the list at the end of `npm run test:all`. */
-const longestFiles =
-  /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u;
+/** The longest files of each command, from the list at the end of its run. */
+const longestFiles = [
+  /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u,
+  /\/(?:raft|tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
+];
 
 /** Starts the longest files first, so that no core idles at the end. */
 class LongestFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) => Number(longestFiles.test(moduleId));
+    const rank = ({ moduleId }: TestSpecification) =>
+      Number(longestFiles.some((pattern) => pattern.test(moduleId)));
     return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
   }
 }
@@ -62,6 +65,16 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
 
 /** `npm run search:untested` sets the variable. */
 const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
+
+/**
+ * Quick tests run much code a few times each, so V8 spends a quarter of their processor time on
+ * optimizations that never pay, and on threads that find no free core.
+ */
+const quickTestFlags = [
+  '--no-turbo-inlining',
+  '--single-threaded-gc',
+  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=600000'] : []),
+];
 
 function projectsOf(mode: string) {
   const usesBuild = isTestMode(mode);
@@ -83,7 +96,11 @@ function projectsOf(mode: string) {
       // need isolation.
       isolate: false,
       // Simulations allocate many short-lived objects, so a larger young generation saves time.
-      execArgv: ['--max-semi-space-size=64', '--min-semi-space-size=32'],
+      execArgv: [
+        '--max-semi-space-size=64',
+        '--min-semi-space-size=32',
+        ...(mode === 'compiled' ? quickTestFlags : []),
+      ],
       ...(usesBuild && { server: { deps: { external: [compiledModules(root)] } } }),
       // Child processes always run the build.
       ...((usesBuild || name === 'e2e') && { globalSetup: 'tools/buildForTests.js' }),

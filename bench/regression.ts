@@ -18,7 +18,7 @@ import { printTargets } from './instances/targets.js';
 import { median } from './percentile.js';
 import { formatNumber, type Print, tableLines } from './table.js';
 
-/** The processor time of an operation in each round, in µs: in this checkout and in the baseline. */
+/** The processor time of an operation in each round, in µs: here and in the baseline. */
 export type Costs = readonly [load: string, own: readonly number[], baseline: readonly number[]];
 
 const storeLoads: Readonly<Record<string, Workload>> = {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../properties/testSupport/sampling.js';
 import { draw, isWithinPercent, purposes, serverRandom, withSeedSalt } from './random.js';
 
 const sampleSize = 10_000;
@@ -24,7 +25,7 @@ describe('a draw', () => {
     expect(draws.size).toBe(5_000);
   });
 
-  it('is a 32-bit integer with each bit set half of the time', () => {
+  it('is a 32-bit integer with each bit set half of the time', slow, () => {
     const setBitCounts = Array<number>(32).fill(0);
     for (const i of numbers) {
       const drawn = draw(7, purposes.disk, 0, i);

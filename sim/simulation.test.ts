@@ -48,7 +48,7 @@ describe('a run', () => {
     expect(sliced.result()).toEqual(uninterrupted);
   });
 
-  it('is the same whether a fault is injected midway or scheduled from the start', () => {
+  it('is the same whether a fault is injected midway or scheduled from the start', slow, () => {
     const [first, ...rest] = windows;
     const simulation = start({ ...busySchedule, windows: rest });
     simulation.runUntil(650);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { slow } from '../properties/testSupport/sampling.js';
 import { checkChart } from './checkChart.js';
 
 /** An upload that is stuck for good once it has used its retries. */
@@ -26,7 +27,7 @@ const canReach = { Sent: ({ value }: { value: unknown }) => value === 'sent' };
 const onWarning = () => {};
 
 describe('checkChart', () => {
-  it('proves an invariant of a finite chart', () => {
+  it('proves an invariant of a finite chart', slow, () => {
     const verdict = checkChart(upload(2), {
       invariants: { Bounded: ({ context }) => context.retries <= 2 },
       strict: true,

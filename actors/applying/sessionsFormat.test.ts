@@ -1,5 +1,6 @@
 /** Tests the session table's binary format, with arbitrary chunking and malformed input. */
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { ByteWriter } from '../wire/bytes.js';
 import { ByteFeed } from '../wire/incrementalParser.js';
 import { type SessionSnapshot, sessionLimits } from './sessions.js';
@@ -153,7 +154,7 @@ describe('malformed sessions', () => {
     expect(() => read(toBytes(write))).toThrow(message);
   });
 
-  it('are rejected if the results exceed the limit only in total', () => {
+  it('are rejected if the results exceed the limit only in total', slow, () => {
     const largeLength = answerBytesMax - 128 - 100;
     const feed = new ByteFeed(decodeSessions());
     const push = (write: (writer: ByteWriter) => void) => feed.push(toBytes(write));

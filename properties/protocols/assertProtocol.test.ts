@@ -9,6 +9,7 @@ import { benign } from '../../sim/schedule.js';
 import { loseRpcs } from '../../testing/linkOperators.js';
 import type { PageRun } from '../../ui/runPage/runViewModel.js';
 import { LawBroken, NotTried } from '../search/assertLaws.js';
+import { slow } from '../testSupport/sampling.js';
 import { assertProtocol, searchProtocol } from './assertProtocol.js';
 import { playProtocol } from './playProtocol.js';
 import type { NodeInput, NodeView, Protocol } from './protocol.js';
@@ -67,7 +68,7 @@ describe('a node', () => {
     expect(violationOf({ nodes, eventually }, [crash])?.law).toBe('Kept');
   });
 
-  it('fails the run if it throws, or never stops sending', () => {
+  it('fails the run if it throws, or never stops sending', slow, () => {
     const fail = () => {
       throw new Error('broken');
     };

@@ -9,7 +9,7 @@ declare module 'vitest' {
   interface ProvidedContext {
     /** Whether tests run all cases rather than a sample. */
     readonly triesAll: boolean;
-    /** The mode of vitest: see `tools/testSupport/testModes.ts`. */
+    /** The mode of vitest: see `tools/testModes.ts`. */
     readonly mode?: string;
   }
 }

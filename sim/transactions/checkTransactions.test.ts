@@ -90,7 +90,7 @@ describe('transactions', () => {
     fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
-  it('are rejected if a read misses completed appends', () => {
+  it('are rejected if a read misses completed appends', slow, () => {
     const planned = Array.from({ length: 2_000 }, (_, i) => ({
       steps: [{ isRead: i % 2 === 0, key: 'xyz'[i % 3]! }],
       early: i % 30,

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 
 /**
- * Returns a pattern that matches the compiled modules in `.build`. Pass the pattern as vitest's
+ * Returns a pattern that matches the modules in `.build` and `dist`. Pass the pattern as vitest's
  * `server.deps.external`, so that these modules are loaded by Node and not by Vite.
  */
 export function compiledModules(project: string): RegExp {
-  const folder = path.join(project, '.build', path.sep).replaceAll('\\', '/');
-  return new RegExp(folder.replaceAll(/[$()*+.?[\]^{|}]/gu, '\\$&'), 'u');
+  const folder = path.join(project, path.sep).replaceAll('\\', '/');
+  return new RegExp(`${folder.replaceAll(/[$()*+.?[\]^{|}]/gu, '\\$&')}(?:\\.build|dist)/`, 'u');
 }
 
 /** A Vite plugin that resolves a relative import to its compiled module, if there is one. */

@@ -20,7 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { packageModules } from '../bundling/packageModules.js';
 import { loadCoverage } from '../search/branchCoverage.js';
 import { compiledUrl, coreFolders, projectUrl } from '../search/measuredCode.js';
-import { modeOfSlowFile } from '../testSupport/testModes.js';
+import { modeOfSlowFile } from '../testModes.js';
 import { executionsOf, mutatedModule, type SampledMutant } from './mutantSample.js';
 
 export type TestVerdict =

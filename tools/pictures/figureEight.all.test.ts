@@ -13,6 +13,6 @@ describe('the picture of Figure 8', () => {
     expect(page).toContain('](../../pictures/figure-eight.svg)');
   });
 
-  it('is what the search finds (if not: npm run build && node .build/tools/pictures/figureEight.js)', () =>
+  it('is what the search finds (if not: build, and run .build/tools/pictures/figureEight.js)', () =>
     expect(figureEight().svg).toBe(committed));
 });

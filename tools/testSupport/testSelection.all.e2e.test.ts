@@ -110,7 +110,7 @@ it('test:all runs each file of which npm test leaves out a part', () => {
     (file) =>
       /\.(?:test|fixture|contract)\.|testSupport\//u.test(file) && skipsPart.test(textOf(file)),
   );
-  const helpers = /\/testSupport\/(?:sampling|scenarioRows|testModes|testSelection.*)\.ts$/u;
+  const helpers = /\/testSupport\/(?:sampling|scenarioRows|testSelection.*)\.ts$/u;
   const slowFiles = [...allFiles, ...releaseFiles];
   expect(users).toContain('properties/raft.test.ts');
   expect(users.filter((file) => !helpers.test(file) && !slowFiles.includes(file))).toEqual([]);

@@ -17,7 +17,7 @@ import {
   type RunnerTestSuite,
   TestRunner,
 } from 'vitest';
-import { keepSelected, selectionOf } from './testModes.js';
+import { keepSelected, selectionOf } from '../testModes.js';
 // A runner is loaded once for each process, but a setup file would run again for each test file.
 import './equalBytes.js';
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
@@ -99,7 +100,7 @@ function filledCluster() {
 }
 
 describe('commands on the whole keyspace', () => {
-  it('cover the keys of all groups', () => {
+  it('cover the keys of all groups', slow, () => {
     const { groups, port, keys, query } = filledCluster();
     expect(groups.groups.map((group) => group.keyCount > 10)).toEqual([true, true, true]);
     expect(query(operation.count)).toBe(':100');
@@ -113,7 +114,7 @@ describe('commands on the whole keyspace', () => {
     expect(query(operation.randomKey, '7')).toBe('_');
   });
 
-  it('count and clear a key once while its slot moves', () => {
+  it('count and clear a key once while its slot moves', slow, () => {
     const { groups, port, query } = filledCluster();
     groups.move('main/2', 'main/3', { first: 100, last: 4_000 }, 8);
     expect(query(operation.count)).toBe(':100');
@@ -122,7 +123,7 @@ describe('commands on the whole keyspace', () => {
     expect(query(operation.count)).toBe(':0');
   });
 
-  it('scan each key exactly once while slots migrate', () => {
+  it('scan each key exactly once while slots migrate', slow, () => {
     const { groups, keys, query } = filledCluster();
     const found: string[] = [];
     let cursor = '0';

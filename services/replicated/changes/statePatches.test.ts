@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { attachSearch } from '../searchHooks.js';
 import { createInstance } from '../state/instance.js';
 import type { InstanceChange, InstanceChanges } from '../state/instanceCommand.js';
@@ -80,7 +81,7 @@ it('waiting watchers of one change each get the form that they can read', () => 
   expect(sent[2]!.snapshot).toEqual(log.state());
 });
 
-it('a full buffer keeps old patches and the newest states, within its limit', () => {
+it('a full buffer keeps old patches and the newest states, within its limit', slow, () => {
   onTestFinished(overrideLimits({ changesLengthMax: 10_000 }));
   const { log, send, poll, request } = watched();
   const { recent } = log.instances[attachSearch]().watchers;

@@ -87,7 +87,7 @@ it('behaves like an array, and leaves older versions and copies unchanged', slow
 
 const numbered = (number: number): ByteSpan => span(String(number).padStart(100, '0'));
 
-it('finds the rank of a key among sorted entries, at every depth', () => {
+it('finds the rank of a key among sorted entries, at every depth', slow, () => {
   const sequence = new Sequence(0);
   const count = 3_001;
   for (let index = 0; index < count; index++) {

@@ -122,7 +122,7 @@ describe('a consumer group', () => {
       expect(each.run(everything)).toEqual(expected);
   });
 
-  it('counts as data, and leaves nothing behind', () => {
+  it('counts as data, and leaves nothing behind', slow, () => {
     const store = fill(new TestStore(), 'stream', 's', 1_000);
     const before = store.machine.contentBytes();
     store.run('XGROUP CREATE s g 0');

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { slow } from '../../properties/testSupport/sampling.js';
 import { activity, type ProgressCall } from '../../services/replicated/activities/activity.js';
 import { checkChart } from '../checkChart.js';
 
@@ -17,7 +16,7 @@ it.each([
   ['silent', 'child', false],
   ['reporting', 'child', true],
   ['delegating', 'child', true],
-] as const)('a %s activity of the %s leaves events unknown: %s', slow, (name, owner, isUnknown) => {
+] as const)('a %s activity of the %s leaves events unknown: %s', (name, owner, isUnknown) => {
   const src = activity(works[name], { concurrency: { key: String, limit: 1 } });
   const job = createMachine({
     initial: 'working',

@@ -1,9 +1,7 @@
 import { expect, it } from 'vitest';
-import { slow } from '../../properties/testSupport/sampling.js';
 import { playStaleServer } from '../../properties/testSupport/serverSearch/nodeStaleSearch.js';
 
 it.each(['replay', 'missing entries', 'partition'] as const)(
   'a worker and a watcher leave a server that is stale: %s',
-  slow,
   async (fault) => expect(await playStaleServer(1, fault)).toBeUndefined(),
 );

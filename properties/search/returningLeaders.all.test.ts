@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
-import { slow } from '../testSupport/sampling.js';
 import { drawn } from './campaign.js';
 import { playForTrace } from './play.js';
 import { returningLeaders } from './returningLeaders.js';
 
-it('a leader whose log was overwritten receives responses from its earlier term', slow, () => {
+it('a leader whose log was overwritten receives responses from its earlier term', () => {
   const schedules = returningLeaders(defaultSettings.electionTimeoutMinMs, {
     restartsLeader: true,
   });

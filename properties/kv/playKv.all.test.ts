@@ -3,7 +3,6 @@ import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js'
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { requiredOfGroups } from '../laws/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
-import { slow } from '../testSupport/sampling.js';
 import { type KvSchedule, kvSchedules } from './kvSchedules.js';
 import { filmKv, type KvCase, playKv } from './playKv.js';
 
@@ -35,7 +34,7 @@ function mayReach(situation: string, { schedule }: KvCase): boolean {
 }
 
 describe('the search of the key-value process', () => {
-  it('replays a run from its schedule file, with or without a trace', slow, () => {
+  it('replays a run from its schedule file, with or without a trace', () => {
     const testCase = caseOf(0);
     const run = playKv(testCase);
     const { run: replayed, servers } = filmKv(
@@ -46,7 +45,7 @@ describe('the search of the key-value process', () => {
     expect(servers).toContain('g3s1');
   });
 
-  it('routes a delayed read again once its group has been given up', slow, () => {
+  it('routes a delayed read again once its group has been given up', () => {
     const schedule: KvSchedule = {
       ...benignGroups(['main', 'main/2'], 1, 3_000),
       quietMs: 15_000,
@@ -58,7 +57,7 @@ describe('the search of the key-value process', () => {
     expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
   });
 
-  it('ends a blocking pop once its group has been given up', slow, () => {
+  it('ends a blocking pop once its group has been given up', () => {
     const schedule: KvSchedule = {
       ...benignGroups(['main', 'main/2'], 1, 3_000),
       quietMs: 15_000,
@@ -69,14 +68,14 @@ describe('the search of the key-value process', () => {
     expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
   });
 
-  it('decides a history whose pipelines wait for seconds behind a lost group', slow, () => {
+  it('decides a history whose pipelines wait for seconds behind a lost group', () => {
     const { sometimes, history } = playKv(drawn(kvSchedules(), 317_917_658, 2) as KvCase);
     const late = history.filter(({ called, returned = called }) => returned - called > 10_000);
     expect(late.length).toBeGreaterThan(40);
     expect(sometimes['a history was strictly serializable']).toBe(1);
   });
 
-  it('reaches every required situation, and finds no violation', slow, () => {
+  it('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
     for (let run = 0; run < 1_000 && missed.size > 0; run++) {
       const testCase = caseOf(run);
