@@ -40,9 +40,9 @@ const ratioMax = 1.1;
 
 export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
   const chosen = process.env['BENCH_BASELINE'];
-  const baseline = resolve(chosen ?? (await buildRelease(previousRelease)).folder);
+  const baseline = resolve(chosen ?? (await buildRelease(previousRelease.version)).folder);
   assert(existsSync(join(baseline, 'dist/index.js')), `${baseline} is not a built checkout`);
-  print(`The baseline is ${chosen ?? `release ${previousRelease}`}.`);
+  print(`The baseline is ${chosen ?? `release ${previousRelease.version}`}.`);
   return compareCosts(print, [
     ...(await storeCosts(baseline, roundMs)),
     ...(await actorCosts(baseline, roundMs)),

@@ -1,6 +1,7 @@
 /** Membership changes in a test cluster. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
+import { slow } from '../properties/testSupport/sampling.js';
 import { createTestCluster } from './createTestCluster.js';
 
 const counter = fromReducer({
@@ -16,7 +17,7 @@ function counterCluster(newcomers: number) {
 }
 
 describe('members of a test cluster', () => {
-  it('can be replaced one by one, even while a server is down', async () => {
+  it('can be replaced one by one, even while a server is down', slow, async () => {
     const cluster = counterCluster(3);
     await cluster.settled(cluster.execute(1));
     for (const number of [1, 2, 3]) {

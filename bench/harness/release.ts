@@ -16,7 +16,7 @@ const commits = { '0.4.0': 'fa191271', '0.5.0': '6e51ab7', '0.6.0': '5f7fcfcc' }
 export type Release = keyof typeof commits;
 
 /** The latest release, against which the next one is qualified. */
-export const previousRelease = Object.keys(commits).at(-1) as Release;
+export const previousRelease = { version: '0.6.0', featureLevel: 7 } as const;
 
 export interface BuiltRelease {
   /** The checkout. Its `dist` has the package, and its `.build` a module for each source. */

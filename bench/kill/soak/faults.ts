@@ -2,11 +2,12 @@
 import { sleep } from '../../../cli/polling.js';
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
+import { previousRelease } from '../../harness/release.js';
 import { fetchShardsReport } from '../../shards/shardedCluster.js';
 import type { AppendOutcome } from '../appending/appender.js';
 import { alreadyMovedPattern } from '../shards/shardsRun.js';
 import { type Application, type Fault, pick, type Site, shuffled } from './application.js';
-import { type Installation, type Installations, previousRelease } from './installation.js';
+import type { Installation, Installations } from './installation.js';
 import { Journal, type JournalWriter } from './journal.js';
 import { requireProgress } from './progress.js';
 import { groups, maxMemoryBytes } from './soakCluster.js';

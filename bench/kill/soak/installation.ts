@@ -3,9 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildRelease, hasRelease } from '../../harness/release.js';
-
-export const previousRelease = { version: '0.6.0', featureLevel: 7 } as const;
+import { buildRelease, hasRelease, previousRelease } from '../../harness/release.js';
 
 /** A project below the checkout, whose `node_modules` provide the package's dependencies. */
 export interface Installation {
