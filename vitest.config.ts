@@ -1,5 +1,5 @@
 /**
- * The test projects, which run in this order: unit tests, property tests, real processes.
+ * The test projects, which run in this order: tests without input or output, real processes.
  * `tools/testModes.ts` says which tests each command runs.
  */
 import { readdirSync } from 'node:fs';
@@ -27,8 +27,7 @@ function testFilesIn(folder: string): string[] {
 
 /** The files of each project, in the order in which the projects run. */
 const projectFiles = {
-  unit: { include: ['**/*.test.ts'], exclude: ['**/*.e2e.test.ts', 'properties/**'] },
-  properties: { include: ['properties/**/*.test.ts'], exclude: ['**/*.e2e.test.ts'] },
+  unit: { include: ['**/*.test.ts'], exclude: ['**/*.e2e.test.ts'] },
   e2e: { include: ['**/*.e2e.test.ts', 'examples/**/*UnderVitest*.test.js'], exclude: [] },
 };
 

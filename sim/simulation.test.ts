@@ -35,7 +35,7 @@ describe('a run', () => {
     expect(play({ ...busySchedule, forMs: 1 }).events).toBe(0);
   });
 
-  it('is the same whether it runs at once, by single steps or in time slices', () => {
+  it('is the same whether it runs at once, by single steps or in time slices', slow, () => {
     const uninterrupted = play(busySchedule);
     const stepped = start(busySchedule);
     while (stepped.nowMs < 1_000) stepped.step();

@@ -33,7 +33,7 @@ function counterCluster(options: { servers?: number; seed?: number } = {}) {
 }
 
 describe('a test cluster', () => {
-  it('applies commands and serves queries while virtual time advances', async () => {
+  it('applies commands and serves queries while virtual time advances', slow, async () => {
     const cluster = counterCluster();
     expect(await cluster.settled(cluster.execute(41))).toBe(41);
     expect(await cluster.settled(cluster.execute(1))).toBe(42);
@@ -221,7 +221,7 @@ describe('two runs of a test', () => {
     return `${cluster.digest} ${results.join()} ${cluster.clock.monotonicMs()}`;
   }
 
-  it('are identical, even if the test awaits its own promises', async () => {
+  it('are identical, even if the test awaits its own promises', slow, async () => {
     const first = await runProgram(1);
     expect(await runProgram(1)).toBe(first);
     expect(await runProgram(2)).not.toBe(first);

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
+import { slow } from '../properties/testSupport/sampling.js';
 import { type PropertyFailed, propertyTest } from './propertyTest.js';
 import type { Sut } from './systemUnderTest.js';
 
@@ -32,7 +33,7 @@ function sut(machine: Tally = tally): Sut<Tally> {
 }
 
 describe('propertyTest', () => {
-  it('tries the requested number of sequences, and reports their coverage', async () => {
+  it('tries the requested number of sequences, and reports their coverage', slow, async () => {
     const coverage = await propertyTest(tally, { event, sut, runs: 20 });
     expect(coverage.paths).toBe(20);
     expect(coverage.untaken).toEqual(['on: end line 1']);

@@ -12,7 +12,6 @@
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { RunnerTask, RunnerTestSuite } from 'vitest';
 
 /** The tests of a file that a mode runs. */
 export type Selection = 'none' | 'quick' | 'slow' | 'every';
@@ -44,17 +43,4 @@ export function selectionOf(root: string, file: string, mode: string | undefined
 /** Whether a mode selects tests, and runs the build. Any other runs all tests on the sources. */
 export function isTestMode(mode: string): boolean {
   return ['compiled', 'unskipped', 'all', 'release'].includes(mode);
-}
-
-/** Removes the tests outside a selection. Vitest's own filters would report them as skipped. */
-export function keepSelected(suite: RunnerTestSuite, selection: Selection): void {
-  if (selection === 'every') return;
-  const isKept = (task: RunnerTask): boolean => {
-    if (task.type === 'test') return selection === (task.tags?.includes('slow') ? 'slow' : 'quick');
-    // An empty suite stays, so that vitest reports it.
-    if (task.tasks.length === 0) return true;
-    keepSelected(task, selection);
-    return task.tasks.length > 0;
-  };
-  suite.tasks = suite.tasks.filter(isKept);
 }

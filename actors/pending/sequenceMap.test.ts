@@ -8,7 +8,7 @@ const step = fc.record({
   isTaken: fc.boolean(),
 });
 
-it('behaves like a Map, however far apart the keys are', () => {
+it('behaves like a Map, however far apart the keys are', slow, () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const [sequenceMap, map] = [

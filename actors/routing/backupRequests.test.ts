@@ -5,6 +5,7 @@ import {
   ActorHarness,
   stateMachineOf,
 } from '../../properties/testSupport/harnesses/actorHarness.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import {
   BackupRequests,
@@ -36,7 +37,7 @@ it('refuses a read that would skip or repeat bytes', () => {
   expect(read(2)).toMatchObject({ bytes: Uint8Array.of(3) });
 });
 
-it('closes an idle view', () => {
+it('closes an idle view', slow, () => {
   const { s1, freeze, read } = start();
   freeze();
   s1.clock.advance(viewIdleMs);

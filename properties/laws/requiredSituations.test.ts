@@ -1,6 +1,7 @@
 /** Tests that the required situations are counted, and reported when they are missing. */
 import { describe, expect, it } from 'vitest';
 import { assertTried, NotTried, search } from '../search/assertLaws.js';
+import { slow } from '../testSupport/sampling.js';
 import { allLaws } from './allLaws.js';
 import {
   manyRuns,
@@ -26,7 +27,7 @@ describe('the required situations', () => {
     expect(missedSituations({ [rare!]: 0 }, manyRuns)).toEqual([rare]);
   });
 
-  it('are reported as missed by a very short campaign', () => {
+  it('are reported as missed by a very short campaign', slow, () => {
     const result = search({ runs: 2, seed: 1, servers: [1], shrinkRunsMax: 0 });
     expect(result.missed).toContain('votes were split, and nobody was elected');
     expect(result.missed).not.toContain('a leader was elected');

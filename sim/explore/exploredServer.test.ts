@@ -94,7 +94,7 @@ describe('an explored server', () => {
     },
   );
 
-  it('has its state on disk once no write is pending', () => {
+  it('has its state on disk once no write is pending', slow, () => {
     const check = (history: readonly EventBuilder[]) => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { Fingerprints, permutationsOf, signatureOf } from './fingerprint.js';
 import type { Fact } from './stateFacts.js';
 
@@ -56,7 +57,7 @@ describe('a fingerprint', () => {
     );
   });
 
-  it('differs for states that are not permutations of each other', () => {
+  it('differs for states that are not permutations of each other', slow, () => {
     const seen = new Map<string, string>();
     fc.assert(
       fc.property(factLists, (facts) => {

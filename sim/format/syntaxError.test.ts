@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { findSyntaxError } from './syntaxError.js';
 
 describe('a JSON syntax error', () => {
@@ -37,7 +38,7 @@ describe('a JSON syntax error', () => {
     fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
-  it('is found in every text that JSON.parse rejects', () => {
+  it('is found in every text that JSON.parse rejects', slow, () => {
     const tokens = fc.constantFrom(...'{}[],:"\\01.eE+-tfn \n'.split(''), 'true', 'null', '"a"');
     const texts = fc.array(tokens, { maxLength: 12 }).map((parts) => parts.join(''));
     const property = fc.property(texts, (text) => {

@@ -111,7 +111,7 @@ describe('groups on one virtual clock', () => {
     expect(sumOf(groups, 'east')).toBeGreaterThan(before + 5);
   });
 
-  it('send nothing for a process that has crashed', () => {
+  it('send nothing for a process that has crashed', slow, () => {
     const groups = groupsOf({ ...quiet, servers: 1 });
     groups.runUntil(1_000);
     const heal = groups.group('west').begin({ kind: 'crash', server: 0 });

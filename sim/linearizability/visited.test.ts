@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { VisitedConfigurations } from './visited.js';
 
 describe('visited configurations', () => {
@@ -64,7 +65,7 @@ describe('visited configurations', () => {
 });
 
 describe('visited configurations of long histories', () => {
-  it('take little memory, and are distinguished at every position', () => {
+  it('take little memory, and are distinguished at every position', slow, () => {
     const operations = 100_000;
     const visited = new VisitedConfigurations(operations, 0, 1_000_000);
     for (let i = 0; i < operations; i++) {

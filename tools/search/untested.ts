@@ -16,7 +16,7 @@ if (searches.length === 0) {
 }
 const isAdding = process.argv.includes('--mode');
 if (!isAdding) clearCoverage('tests');
-const selection = isAdding ? '' : ' --mode unskipped --project unit --project properties';
+const selection = isAdding ? '' : ' --mode unskipped --project unit';
 const vitest = `node_modules/vitest/vitest.mjs run${selection}`;
 const { status } = spawnSync(process.execPath, [...vitest.split(' '), ...process.argv.slice(2)], {
   cwd: projectUrl,

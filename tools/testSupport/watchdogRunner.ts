@@ -17,7 +17,7 @@ import {
   type RunnerTestSuite,
   TestRunner,
 } from 'vitest';
-import { keepSelected, selectionOf } from '../testModes.js';
+import { type Selection, selectionOf } from '../testModes.js';
 // A runner is loaded once for each process, but a setup file would run again for each test file.
 import './equalBytes.js';
 
@@ -95,4 +95,17 @@ export default class WatchdogRunner extends TestRunner {
     const limitMs = timeoutFactor * this.config.testTimeout;
     if (limitMs > 0) watchdog.postMessage({ step, limitMs }, []);
   }
+}
+
+/** Removes the tests outside a selection. Vitest's own filters would report them as skipped. */
+function keepSelected(suite: RunnerTestSuite, selection: Selection): void {
+  if (selection === 'every') return;
+  const isKept = (task: RunnerTask): boolean => {
+    if (task.type === 'test') return selection === (task.tags?.includes('slow') ? 'slow' : 'quick');
+    // An empty suite stays, so that vitest reports it.
+    if (task.tasks.length === 0) return true;
+    keepSelected(task, selection);
+    return task.tasks.length > 0;
+  };
+  suite.tasks = suite.tasks.filter(isKept);
 }

@@ -6,6 +6,7 @@ import type { Watch } from '../../../sim/law.js';
 import { play } from '../../search/assertLaws.js';
 import { entry } from '../../testSupport/charts/script.js';
 import { ScriptedRun } from '../../testSupport/runs/scriptedRun.js';
+import { slow } from '../../testSupport/sampling.js';
 import { progress } from '../progress.js';
 import { successorIsReady } from '../raft/transferTargetReady.js';
 import { clientLaws } from './clientLaws.js';
@@ -152,7 +153,7 @@ describe('Progress', () => {
     expect(watch.leftAlone?.(undefined)).toContain('nothing was committed');
   });
 
-  it('is required only while a majority survives', () => {
+  it('is required only while a majority survives', slow, () => {
     const crashes = (servers: readonly number[]) => ({
       servers: 3,
       forMs: 1e3,
@@ -178,7 +179,7 @@ describe('Progress', () => {
 });
 
 describe('a client with a session', () => {
-  it('learns that its session has expired, and continues with a new one', () => {
+  it('learns that its session has expired, and continues with a new one', slow, () => {
     const ahead = (server: number) => ({ kind: 'clockJump', server, ms: 100 * 60_000 }) as const;
     const load = [600, 610, 2_000, 2_400].map((at) => ({ at, client: 5, command: 1 }));
     const between = [1_500, 1_600].map((at) => ({ at, client: 0, command: 1 }));

@@ -44,7 +44,7 @@ const binary = fc.uint8Array({ maxLength: 40 }).map((bytes) => latin1(bytes));
 const lengths = fc.array(fc.integer({ min: 1, max: 30 }));
 
 describe('RequestParser', () => {
-  it('parses the same requests however the stream is chunked', () => {
+  it('parses the same requests however the stream is chunked', slow, () => {
     const array = fc.array(binary, { minLength: 1, maxLength: 6 });
     const line = fc.array(fc.stringMatching(/^[a-z]{1,8}$/), { maxLength: 4 });
     const request = fc.oneof(
@@ -68,7 +68,7 @@ describe('RequestParser', () => {
     );
   });
 
-  it('gives the same result for any bytes however they are chunked, and never throws', () => {
+  it('gives the same result for any bytes however they are chunked, and never throws', slow, () => {
     const alphabet = fc.constantFrom(...'*$-0123\r\n"\'aG \x00'.split(''));
     const noise = fc.string({ unit: alphabet, maxLength: 60, size: 'max' });
     fc.assert(

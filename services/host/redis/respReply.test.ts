@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import {
   aggregate,
@@ -94,7 +95,7 @@ describe('ReplyWriter', () => {
     }
   });
 
-  it('never overwrites buffers that were taken, across slabs', () => {
+  it('never overwrites buffers that were taken, across slabs', slow, () => {
     const sizes = fc.array(fc.tuple(fc.integer({ min: 0, max: 40_000 }), fc.boolean()), {
       maxLength: 30,
       size: 'max',

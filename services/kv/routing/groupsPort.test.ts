@@ -242,7 +242,7 @@ describe('a process that has not learned of the other groups yet', () => {
     return { result, keyCount: query(operation.count) };
   }
 
-  it('reads the keys of all groups', () => {
+  it('reads the keys of all groups', slow, () => {
     expect(afterRestart('query', command(operation.count)).result).toBe(':100');
     const { result } = afterRestart('query', command(operation.keys, '*'));
     expect(result.match(/key \d+/gu)).toHaveLength(100);

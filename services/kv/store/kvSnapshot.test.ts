@@ -207,7 +207,7 @@ function filledStore(count: number): KvStateMachine {
 }
 
 describe('an incremental restore', () => {
-  it('accepts chunks of any size and does not retain them', () => {
+  it('accepts chunks of any size and does not retain them', slow, () => {
     const whole = bytesOf(filledStore(300).snapshot());
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1 }), (sizes) => {

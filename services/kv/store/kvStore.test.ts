@@ -311,7 +311,7 @@ describe('kvStateMachine', () => {
     expect(Buffer.compare(command, before)).toBe(0);
   });
 
-  it('appends 10,000 times to a long string quickly', () => {
+  it('appends 10,000 times to a long string quickly', slow, () => {
     const { apply } = withLog();
     apply(1, operation.set, 0, 'a', 'x'.repeat(1_000_000));
     let last = '';
@@ -335,7 +335,7 @@ describe('kvStateMachine', () => {
     expect(query(operation.length, 0, 'a')).toBe(`:${8 * 2 ** 20}`);
   });
 
-  it('rejects an MGET whose reply would be too long', () => {
+  it('rejects an MGET whose reply would be too long', slow, () => {
     const { apply, query } = withLog();
     apply(1, operation.set, 0, 'a', 'x'.repeat(8 * 2 ** 20));
     const keys = Array.from({ length: 8 }, () => 'a');
@@ -369,7 +369,7 @@ describe('kvStateMachine', () => {
     }
   });
 
-  it('survives any bytes as a command', () => {
+  it('survives any bytes as a command', slow, () => {
     const store = kvStateMachine('s1');
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(127), (bytes, opcode) => {

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { LeafKeys } from './leafKeys.js';
 
 type Pair = readonly [hash: number, offset: number];
@@ -22,7 +23,7 @@ const change = fc.record({
 });
 
 describe('LeafKeys', () => {
-  it('matches an array of pairs after any sequence of changes', () => {
+  it('matches an array of pairs after any sequence of changes', slow, () => {
     const isEven = (offset: number) => offset % 2 === 0;
     const run = fc.property(fc.array(change, { maxLength: 200, size: 'max' }), (changes) => {
       const keys = new LeafKeys();

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { findWords } from './words.js';
 import { WordTable } from './wordTable.js';
 
@@ -61,7 +62,7 @@ describe('a table of words', () => {
     expect(countWords('Aa BB Aa')).toEqual({ Aa: 2, BB: 1 });
   });
 
-  it('grows with its words', () => {
+  it('grows with its words', slow, () => {
     const words = Array.from({ length: 20_000 }, (_, n) =>
       n.toString(26).replaceAll(/\d/gu, (digit) => 'qrstuvwxyz'[Number(digit)]!),
     );

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/testSupport/eventually.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { JobFolder } from './jobFolder.js';
 import { JobRefused } from './jobRefused.js';
 import {
@@ -55,7 +56,7 @@ describe('the folder of a job', () => {
     expect(readdirSync(folder.outFolder)).toEqual([]);
   });
 
-  it('is removed even while a worker keeps writing into it', async () => {
+  it('is removed even while a worker keeps writing into it', slow, async () => {
     const folder = folderOf('job');
     makeJobFolder(folder, false);
     const writing = `

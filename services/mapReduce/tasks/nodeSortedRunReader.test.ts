@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { writeRun } from './nodeAtomicFile.js';
 import { readRun } from './nodeSortedRunReader.js';
 import type { KeyValues } from './pairLine.js';
@@ -28,7 +29,7 @@ function writeRunFile(name: string, runEntries: readonly KeyValues[]): string {
 }
 
 describe('a run in a file', () => {
-  it('is read back intact, even with lines longer than the buffer', () => {
+  it('is read back intact, even with lines longer than the buffer', slow, () => {
     const path = writeRunFile('whole', entries);
     const read = Array.from(readRun(path), ({ key, values }) => ({ key, values }));
     expect(read).toEqual(entries);

@@ -180,7 +180,7 @@ describe('the backup of several groups', () => {
     await Promise.all(backups.map(check));
   });
 
-  it('holds sharded instances, which go on in the restored cluster', async () => {
+  it('holds sharded instances, which go on in the restored cluster', slow, async () => {
     const states = { off: { on: { flip: 'on' } }, on: { on: { flip: 'worn' } }, worn: {} };
     const machines = replicate({ lamp: createMachine({ initial: 'off', states }) });
     const flipAll = (client: ShardedClient<any, any, any, any>) =>

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskSpace } from '../../../actors/store/disk.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { setUp } from '../testSupport/monitoredServers.fixture.js';
 import { applyDelayMsMax } from './catchUpTracker.js';
 import { diskTimeoutMs } from './monitor.js';
@@ -86,7 +87,7 @@ describe('a server', () => {
     expect(reasonsOver(500)).toEqual(['knows no leader', 'is catching up']);
   });
 
-  it('is not ready as a leader that cannot commit, and tells writers why', async () => {
+  it('is not ready as a leader that cannot commit, and tells writers why', slow, async () => {
     const { clock, servers, setDiskFull, start, write, reasons } = await setUp(3);
     start();
     setDiskFull(true, 1, 2);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { limits } from '../sandbox/limits.js';
 import { charge, createActivityLog } from '../testSupport/activityLog.fixture.js';
 import { InstancesLog as Log } from '../testSupport/instancesLog.fixture.js';
@@ -145,7 +146,7 @@ describe('an activity', () => {
     expect([runs, log.instances.size.activities]).toEqual([[], 0]);
   });
 
-  it('waits while too many are running', () => {
+  it('waits while too many are running', slow, () => {
     const { log, runs } = createActivityLog();
     log.becomeLeader();
     const max = limits.activitiesAtOnceMax;

@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { EventLogger } from '../../operations/monitoring/eventLogging.js';
 import { shardOf } from '../sharding/shardsOfRequest.js';
 import { InstanceStore } from '../state/instanceStore.js';
@@ -59,7 +60,7 @@ describe('a leader', () => {
     expect(warnings).toMatchObject([warning, warning]);
   });
 
-  it('reports timers that fall behind', () => {
+  it('reports timers that fall behind', slow, () => {
     const orders = new TroubledOrders();
     for (let key = 0; key < 300; key++) orders.send(String(key), 'reserve');
     const lagMs = () => orders.log.instances.instanceStatistics(31_000).timerLagMs;

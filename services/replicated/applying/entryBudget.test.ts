@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine, enqueueActions, raise } from 'xstate';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { activity } from '../activities/activity.js';
@@ -75,7 +76,7 @@ describe('an entry stops at its budget', () => {
   });
 });
 
-it('an actor resends the events that an entry has left, in order', async () => {
+it('an actor resends the events that an entry has left, in order', slow, async () => {
   const machine = createMachine({
     context: { text: 'x'.repeat(300_000), seen: [] as number[] },
     on: { add: { actions: assign({ seen: ({ context, event: { n } }) => [...context.seen, n] }) } },

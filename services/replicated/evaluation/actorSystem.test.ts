@@ -48,7 +48,7 @@ const instanceOf = (config: object, actors?: object, rules?: number) =>
   new DraftedInstance(releaseOf(machineOf(config, actors)), rules);
 const go = { type: 'go' };
 
-it('children, with their timers and activities, survive the loss of the leader', async () => {
+it('children, with their timers and activities, survive the loss of the leader', slow, async () => {
   let chargeCount = 0;
   const charge = fromPromise(async () => ++chargeCount);
   const parcel = machineOf(

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { backup } from '../../operations/backup/backup.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Migrate } from '../machineVersions.js';
@@ -78,7 +79,7 @@ it('needs no earlier code, because the data has its charts', async () => {
   expect(report).toEqual({ version: 1, instanceCount: 3, unfit: [] });
 });
 
-it('ends an endless `migrate`, as does a read', async () => {
+it('ends an endless `migrate`, as does a read', slow, async () => {
   const options = { version: 2, before, migrate: endless, stepTimeoutMs: 100 };
   const machines = replicate({ order, quote: order }, options);
   const { unfit } = await findUnfitInstances(machines, backup(cluster));

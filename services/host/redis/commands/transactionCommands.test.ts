@@ -1,5 +1,6 @@
 /** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import { localPort } from '../../../kv/testSupport/commandPort.contract.js';
 import {
   encodeWords,
@@ -168,7 +169,7 @@ describe('a transaction', () => {
     expect(send('EXEC')).toBe(aborted);
   });
 
-  it('limits its reply to one message, and still runs the commands whose replies fit', () => {
+  it('limits its reply to one message, and still runs the commands whose replies fit', slow, () => {
     const { send } = clients().client();
     send(`SET a ${'x'.repeat(4_000_000)}`);
     send('MULTI');

@@ -115,7 +115,7 @@ it('finds the entries that have replaced others of the same length', () => {
     expect(sequence.countBefore(entry(10 * rank + 1))).toBe(rank + 1);
 });
 
-it('copies only one path for the first write of a generation', () => {
+it('copies only one path for the first write of a generation', slow, () => {
   const sequence = filled(20_000).writable(1);
   sequence.replace(10_000, numbered(0));
   const copiedBytes = sequence.takeReleasedBytes();

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { encodeViewUrl } from '../../../../actors/membersFormat.js';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import { headlineOf } from '../../../../ui/liveView/headline.js';
 import { History } from '../../../../ui/liveView/history.js';
 import { setUp } from '../../testSupport/monitoredServers.fixture.js';
@@ -33,7 +34,7 @@ async function watched(count: number, urls: readonly string[] = []) {
 }
 
 describe('the live view', () => {
-  it('says on leader and followers how many more servers may fail', async () => {
+  it('says on leader and followers how many more servers may fail', slow, async () => {
     const { clock, setLinks, headlines, states } = await watched(5);
     expect(new Set(headlines())).toEqual(new Set(['Serving. Can lose 2 more servers.']));
     setLinks('cut', ['s4']);

@@ -182,7 +182,7 @@ it('an erasure keeps the ids of an instance, and the data of all others', () => 
   expect([receipts.count, receipts.texts.count]).toEqual([4, 1]);
 });
 
-it('one entry erases a limited number of receipts, between which the others stay', () => {
+it('one entry erases a limited number of receipts, between which the others stay', slow, () => {
   const [receipts, expected] = [new Receipts(), new Receipts()];
   for (let n = 0; n < 2 * receiptLimits.erasedPerEntryMax; n++) {
     const receipt = { address: 'm/k', id: `${n}`, at: n, index: n };

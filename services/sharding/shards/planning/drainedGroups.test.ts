@@ -1,6 +1,7 @@
 /** Tests the removal of a group while transactions name it as their last participant. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import { SyncPromise } from '../../../../sim/groups/syncPromise.js';
 import { fromShardReducer } from '../fromShardReducer.js';
 import { jsonShardCodec as codec } from '../shardCodec.js';
@@ -120,7 +121,7 @@ describe('a transaction that names a drained group', () => {
     expect([isLocked(from), sumOf(0), sumOf(1)]).toEqual([false, 0, 0]);
   });
 
-  it('is not aborted by a group that has missed the return of that group', () => {
+  it('is not aborted by a group that has missed the return of that group', slow, () => {
     const { clock, link, plan, begin, sumOf, isLocked } = afterRemoval();
     link.isDown = (from, to) => from === 'b' || to === 'b';
     plan({ type: 'join', groups: { c: [] } });
