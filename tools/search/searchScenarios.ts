@@ -8,7 +8,7 @@ import { playShardScenario } from '../../properties/testSupport/labScenarios/sha
 import { shardScenarios } from '../../properties/testSupport/labScenarios/shards/shardScenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];
-const testCommand = 'npx vitest run --project properties properties';
+const testCommand = 'npx vitest run --project unit properties';
 
 /** A scenario, with the function that runs it and the name of its test file. */
 interface ScenarioRow {
