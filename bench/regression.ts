@@ -74,9 +74,10 @@ async function storeCosts(baseline: string, roundMs: number): Promise<Costs[]> {
   ];
   const costs: Costs[] = [];
   try {
-    for (const { cluster, generator } of contenders) {
+    for (const contender of contenders) {
+      const { cluster } = contender;
       await cluster.startAll({ bootstrap: true });
-      const load = await generator(1).open(await cluster.leaderPort(), 'set', 64);
+      const load = await contender.generator(1).open(await cluster.leaderPort(), 'set', 64);
       await runAndClose(load, { operations: benchKeyCount });
     }
     for (const [name, workload] of Object.entries(storeLoads)) {
