@@ -9,6 +9,7 @@ import {
   listStateMachine,
   stateMachineOf,
 } from '../properties/testSupport/harnesses/actorHarness.js';
+import { slow } from '../properties/testSupport/sampling.js';
 
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.
@@ -191,7 +192,7 @@ describe('a server with a budget for its log', () => {
     expect(s1.refusal(1)).toBeUndefined();
   });
 
-  it('takes no entries once a snapshot hangs, but does while it is only slow', () => {
+  it('takes no entries once a snapshot hangs, but does while it is only slow', slow, () => {
     const s1 = new ActorHarness({ stateMachine }).asFollower();
     s1.store.createSnapshot = () => {};
     const lastIndexes = [0, 0, 30_000, 0, 0].map((waitMs) => {

@@ -15,7 +15,7 @@ import { benign } from './schedule.js';
 import { Simulation, simulate } from './simulation.js';
 
 describe('a run', () => {
-  it('is identical for the same schedule and seed', () => {
+  it('is identical for the same schedule and seed', slow, () => {
     expect(play(busySchedule)).toEqual(play(busySchedule));
   });
 
@@ -57,7 +57,7 @@ describe('a run', () => {
     expect(simulation.result()).toEqual(play(busySchedule));
   });
 
-  it('is not affected by inspection', () => {
+  it('is not affected by inspection', slow, () => {
     const simulation = start(busySchedule);
     while (simulation.nowMs < 1_500) {
       simulation.view();

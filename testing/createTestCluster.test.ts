@@ -41,7 +41,7 @@ describe('a test cluster', () => {
     expect(await cluster.query(undefined, { consistency: 'local' })).toBe(42);
   });
 
-  it('advances time only when the test asks for it', async () => {
+  it('advances time only when the test asks for it', slow, async () => {
     const cluster = counterCluster();
     const before = cluster.clock.monotonicMs();
     let isAnswered = false;
@@ -148,32 +148,40 @@ describe('a test cluster', () => {
 });
 
 describe('faults in a test cluster', () => {
-  it('a crash: another server takes over, and the old leader recovers from its disk', async () => {
-    const cluster = counterCluster();
-    await cluster.settled(cluster.execute(1));
-    const first = cluster.leader()!;
-    cluster.crash(first);
-    expect(await cluster.settled(cluster.execute(2))).toBe(3);
-    expect(cluster.leader()).not.toBe(first);
-    cluster.restart(first);
-    for (const id of ['s1', 's2', 's3']) if (id !== first) cluster.crash(id);
-    const other = ['s1', 's2', 's3'].find((id) => id !== first)!;
-    cluster.restart(other);
-    expect(await cluster.settled(cluster.execute(4))).toBe(7);
-    cluster.check();
-  });
+  it(
+    'a crash: another server takes over, and the old leader recovers from its disk',
+    slow,
+    async () => {
+      const cluster = counterCluster();
+      await cluster.settled(cluster.execute(1));
+      const first = cluster.leader()!;
+      cluster.crash(first);
+      expect(await cluster.settled(cluster.execute(2))).toBe(3);
+      expect(cluster.leader()).not.toBe(first);
+      cluster.restart(first);
+      for (const id of ['s1', 's2', 's3']) if (id !== first) cluster.crash(id);
+      const other = ['s1', 's2', 's3'].find((id) => id !== first)!;
+      cluster.restart(other);
+      expect(await cluster.settled(cluster.execute(4))).toBe(7);
+      cluster.check();
+    },
+  );
 
-  it('a partition: the majority continues, and the minority catches up after healing', async () => {
-    const cluster = counterCluster({ servers: 5 });
-    const first = await cluster.eventually(() => cluster.leader());
-    const others = ['s1', 's2', 's3', 's4', 's5'].filter((id) => id !== first);
-    cluster.partition([first, others[0]!], others.slice(1));
-    expect(await cluster.settled(cluster.execute(5))).toBe(5);
-    expect(others.slice(1)).toContain(cluster.leader());
-    cluster.heal();
-    cluster.crash(cluster.leader()!);
-    expect(await cluster.settled(cluster.execute(1))).toBe(6);
-  });
+  it(
+    'a partition: the majority continues, and the minority catches up after healing',
+    slow,
+    async () => {
+      const cluster = counterCluster({ servers: 5 });
+      const first = await cluster.eventually(() => cluster.leader());
+      const others = ['s1', 's2', 's3', 's4', 's5'].filter((id) => id !== first);
+      cluster.partition([first, others[0]!], others.slice(1));
+      expect(await cluster.settled(cluster.execute(5))).toBe(5);
+      expect(others.slice(1)).toContain(cluster.leader());
+      cluster.heal();
+      cluster.crash(cluster.leader()!);
+      expect(await cluster.settled(cluster.execute(1))).toBe(6);
+    },
+  );
 
   it('a partition without a majority: nothing is committed until it heals', async () => {
     const cluster = counterCluster();
@@ -308,12 +316,12 @@ describe.each([0, 1, 2])('a test cluster with the seed %i adds a spare server', 
     return { cluster, leader: cluster.leader()!, add };
   }
 
-  it('that must boot first', async () => {
+  it('that must boot first', slow, async () => {
     const { cluster, add } = await start();
     await expect(cluster.settled(add())).resolves.toBeUndefined();
   });
 
-  it('even if the caller stops waiting at once', async () => {
+  it('even if the caller stops waiting at once', slow, async () => {
     const [{ cluster, add }, controller] = [await start(), new AbortController()];
     const aborted = cluster.changeMembers({ add: ['s4'] }, { signal: controller.signal });
     controller.abort();

@@ -5,6 +5,7 @@ import { assign, createMachine } from 'xstate';
 import { searchActors } from '../properties/actors/assertActorLaws.js';
 import { search } from '../properties/search/assertLaws.js';
 import { searchShards } from '../properties/shards/assertShardLaws.js';
+import { slow } from '../properties/testSupport/sampling.js';
 import type { WarningOptions } from '../properties/warnings.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { createTestCluster } from './createTestCluster.js';
@@ -110,7 +111,7 @@ describe('a test of paths', () => {
     expectWarning((options) => testPaths(lamp, { sut, ...options, ...(change as object) }), text),
   );
 
-  it('warns of transitions that it does not take', async () => {
+  it('warns of transitions that it does not take', slow, async () => {
     await expectWarning(
       (options) => paths(lamp, { ...options, events: () => [] }),
       'off: press line 1 was never taken',

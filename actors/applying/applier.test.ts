@@ -97,7 +97,7 @@ describe('the applier', () => {
     expect(reported).toEqual(['replay', 1, 'end', 2, 3]);
   });
 
-  it('applies at most 4,096 entries per slice, and returns whether more remain', () => {
+  it('applies at most 4,096 entries per slice, and returns whether more remain', slow, () => {
     const { applier, heard: reported } = startApplier();
     const log = logOf(commands(3 * 4_096));
     expect(applier.apply(log, log.lastIndex)).toBe(true);
@@ -107,7 +107,7 @@ describe('the applier', () => {
     expect(reported.map(([index]) => index)).toEqual(commands(3 * 4_096).map(({ index }) => index));
   });
 
-  it('limits a slice to about 4 ms, but always makes progress', () => {
+  it('limits a slice to about 4 ms, but always makes progress', slow, () => {
     for (const msPerEntry of [0.1, 1, 1_000]) {
       let nowMs = 0;
       const apply = () => {

@@ -168,7 +168,7 @@ describe('malformed sessions', () => {
   });
 });
 
-it('divides many sessions without results into slices', () => {
+it('divides many sessions without results into slices', slow, () => {
   const sessions = Array.from({ length: 4_000 }, (_, n) => session(n + 1));
   const slices = [...encodeSessions(sessions)];
   const expected = toBytes((writer) => {

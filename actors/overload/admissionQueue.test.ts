@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isOverloadRefusal } from '../../machines/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { Respond } from '../routing/queryEvaluator.js';
 import { AdmissionQueue } from './admissionQueue.js';
 
@@ -100,7 +101,7 @@ describe('costly scripts after cheap commands', () => {
     expect(failures).toHaveLength(50);
   });
 
-  it('may outlast their timeout in a small burst, for up to 30 s', () => {
+  it('may outlast their timeout in a small burst, for up to 30 s', slow, () => {
     expect(flood(21 + 512, 20)).toMatchObject({ loggedMax: 21, failures: [] });
     expect(flood(512, 150).elapsedMs).toBeLessThan(30_000);
   });

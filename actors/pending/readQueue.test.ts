@@ -1,6 +1,7 @@
 /** Tests how reads wait for a confirmation round and for their read index. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { ReadQueue } from './readQueue.js';
 
 /** Returns a queue and helpers that record each read's outcome by name: `ok` or a reason. */
@@ -130,7 +131,7 @@ describe('reads', () => {
     expect(queue.nextBatch()).toBeDefined();
   });
 
-  it('complete once each, and never before their read index is applied', () => {
+  it('complete once each, and never before their read index is applied', slow, () => {
     const action = fc.oneof(
       fc.constant({ type: 'read' } as const),
       fc.constant({ type: 'ask' } as const),

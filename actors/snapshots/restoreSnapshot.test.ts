@@ -145,7 +145,7 @@ describe('restoring', () => {
     expect(restored).toEqual([]);
   });
 
-  it('reports errors of the disk and of the state machine', () => {
+  it('reports errors of the disk and of the state machine', slow, () => {
     for (const call of ['openSnapshot', 'read'] as const) {
       const { clock, store, results, start } = startRestoring(createStateMachines().atOnce);
       store.failing.add(call);

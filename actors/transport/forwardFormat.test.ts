@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { ByteWriter } from '../wire/bytes.js';
 import { predictMessageBytes } from '../wire/frameFragments.js';
 import { WireError } from '../wire/wireError.js';
@@ -116,7 +117,7 @@ describe('forwarded requests and responses on the wire', () => {
     expect(isLongLivedRequest(Uint8Array.of())).toBe(false);
   });
 
-  it('cause only WireError when they are truncated, corrupted or random', () => {
+  it('cause only WireError when they are truncated, corrupted or random', slow, () => {
     const onlyWireErrors = (read: () => unknown) => {
       try {
         read();

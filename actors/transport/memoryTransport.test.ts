@@ -1,6 +1,7 @@
 import { finalize } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { Message } from '../../machines/messages.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { transportContract } from '../../testing/contracts/transportContract.js';
 import {
   closeTransport,
@@ -122,7 +123,7 @@ describe('memoryNetwork', () => {
     expect(error?.message).toMatch(/server a.*close the transport/);
   });
 
-  it('responds with overloaded when a stream has too many pending requests', () => {
+  it('responds with overloaded when a stream has too many pending requests', slow, () => {
     const { turn, open } = steppedNetwork();
     const [a, b] = [open('a'), open('b')];
     b.forwarded$.subscribe(() => {});

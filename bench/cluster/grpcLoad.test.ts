@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import {
   callFrames,
   encodeFrame,
@@ -79,7 +80,7 @@ describe('the frame scanner', () => {
     ...encodeFrame(frameType.headers, 5, 7, Uint8Array.of(0xbe)),
   ]);
 
-  it('finds the same frames wherever the stream is split', () => {
+  it('finds the same frames wherever the stream is split', slow, () => {
     const expected = scanChunks([stream]);
     expect(expected.map(({ type, streamId }) => [type, streamId])).toEqual([
       [frameType.settings, 0],

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { themes } from '../plotTheme.js';
 import { killRows, parseRows, plotKills, serializeRows } from './plotKills.js';
 import type { ProcessFault, Round } from './rounds.js';
@@ -30,14 +31,14 @@ function plotOf(rounds: readonly Round[], theme = themes.light): string {
 const twentyRounds = Array.from({ length: 20 }, (_, i) => round(i + 1));
 
 describe('the plot', () => {
-  it('has one labelled row with its gap for each leader kill', () => {
+  it('has one labelled row with its gap for each leader kill', slow, () => {
     const text = plotOf([...twentyRounds, round(21, 'stop leader')]);
     expect(text.match(/>kill \d+</gu)).toHaveLength(20);
     expect(text.match(/>300 ms</gu)).toHaveLength(20);
     expect(text.match(/class="ink"/gu)).toHaveLength(20);
   });
 
-  it('is deterministic, small and self-contained', () => {
+  it('is deterministic, small and self-contained', slow, () => {
     const text = plotOf(twentyRounds);
     expect(plotOf(twentyRounds)).toBe(text);
     expect(text.length).toBeLessThan(100_000);

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { charactersIn, type TextLine, widthOf, wrap } from './textLayout.js';
 
 const line = (...texts: readonly string[]): TextLine =>
@@ -36,7 +37,7 @@ describe('wrapping a line', () => {
     expect(texts(wrap(line('漢字漢字'), 3))).toEqual(['漢字漢', '字']);
   });
 
-  it('keeps every word, and exceeds the limit only with a single word', () => {
+  it('keeps every word, and exceeds the limit only with a single word', slow, () => {
     const phrase = fc.array(fc.stringMatching(/^[\w.(=]{1,20}$/u), { minLength: 1 });
     fc.assert(
       fc.property(fc.array(phrase), fc.nat(30), (phrases, extra) => {

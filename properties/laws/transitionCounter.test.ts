@@ -98,7 +98,7 @@ describe('coverage', () => {
 });
 
 describe('an instrumented server', () => {
-  it('behaves exactly like a plain one', () => {
+  it('behaves exactly like a plain one', slow, () => {
     const load = [600, 700].map((at) => ({ at, client: 0, command: 1 }));
     const schedule = { servers: 3, forMs: 1_000, windows: [], load, deviations: [] };
     const counter = new TransitionCounter();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { playForTrace } from '../../properties/search/play.js';
 import { recordCase } from '../../properties/search/recordCase.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { brokenFilm, staleDiskSchedule } from '../../ui/testSupport/pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 
@@ -38,7 +39,7 @@ describe('a film', () => {
     expect(trace).toEqual(broken.trace.filter(({ at }) => at <= 300));
   });
 
-  it('has the stuck operations, and linearization points for those before them', () => {
+  it('has the stuck operations, and linearization points for those before them', slow, () => {
     const load = [...staleDiskSchedule.load, { at: 1_400, client: 1 }];
     const { linearization, run } = recordCase(
       { schedule: { ...staleDiskSchedule, load }, seed: 1 },

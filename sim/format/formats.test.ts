@@ -74,7 +74,7 @@ describe('a schedule in a file', () => {
 });
 
 describe('a trace in a file', () => {
-  it('matches its schema on every line', () => {
+  it('matches its schema on every line', slow, () => {
     const { trace } = record({ schedule: busySchedule, seed: 1, stateMachine, guards: true });
     const servers = ['s1', 's2', 's3'];
     const lines = parseJsonLines(traceText({ seed: 1, servers }, trace), traceSchema, 'f');

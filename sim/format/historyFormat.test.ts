@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { load, play, windows } from '../../properties/testSupport/runs/busyRun.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Operation } from '../linearizability/operation.js';
 import { runningSum, type SumInput, sum } from '../linearizability/runningSum.js';
@@ -119,7 +120,7 @@ describe('a history file', () => {
     );
   });
 
-  it('is rejected cleanly if it is malicious', () => {
+  it('is rejected cleanly if it is malicious', slow, () => {
     expect(errorFor('{"__proto__":{},"client":0}')).not.toBe('');
     expect(errorFor({ ...done, input: { type: 'constructor' } })).toContain('input.type');
     expect(errorFor('['.repeat(100_000))).toContain('expected a value or ], found the end');
@@ -132,7 +133,7 @@ describe('a history file', () => {
 });
 
 describe('the history of a run', () => {
-  it('round-trips in the format of the model sum, with the same verdict', () => {
+  it('round-trips in the format of the model sum, with the same verdict', slow, () => {
     const reads = load.map(({ at, client }) => ({ at: at + 20, client: client + 4 }));
     const { history } = play({ ...benign(3, 2_000), load: [...load, ...reads], windows });
     const parsed = parseHistory(sumHistoryText(history), 'sum', 'f');

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
 import { appendEntries, vote } from '../../properties/testSupport/charts/script.js';
 import { networkFaultHarness } from '../../properties/testSupport/harnesses/networkFaultHarness.js';
+import { slow } from '../../properties/testSupport/sampling.js';
 import type { Deviation } from '../schedule.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type MessageTransit, Network } from './network.js';
@@ -71,7 +72,7 @@ describe('the network', () => {
     expect((arrived as typeof message).entries[0]!.bytes).toEqual(Uint8Array.of(1, 2, 3));
   });
 
-  it('loses the given percentage of messages', () => {
+  it('loses the given percentage of messages', slow, () => {
     const { send, run, begin, network } = startNetwork();
     begin({ kind: 'loss', percent: 30 });
     send(0, 1, 10_000);
@@ -81,7 +82,7 @@ describe('the network', () => {
     expect(network.lost + network.delivered).toBe(10_000);
   });
 
-  it('duplicates the given percentage of messages, and delivers the duplicate later', () => {
+  it('duplicates the given percentage of messages, and delivers the duplicate later', slow, () => {
     const { send, run, begin } = startNetwork();
     begin({ kind: 'duplication', percent: 20 });
     send(0, 1, 10_000);
@@ -93,7 +94,7 @@ describe('the network', () => {
     for (const [first, second] of duplicated) expect(second!).toBeGreaterThanOrEqual(first! + 1);
   });
 
-  it('delays the given percentage of messages up to the bound, which reorders them', () => {
+  it('delays the given percentage of messages up to the bound, which reorders them', slow, () => {
     const { send, run, begin, latencies } = startNetwork();
     begin({ kind: 'delay', percent: 40, maxMs: 100 });
     send(0, 1, 10_000);

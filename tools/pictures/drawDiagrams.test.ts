@@ -7,7 +7,7 @@ const project = new URL('../../', import.meta.url);
 const folder = new URL('docs/diagrams/', project);
 
 describe('the pictures of the statecharts', () => {
-  it('are up to date (if not: npm run diagrams)', async () => {
+  it('are up to date (if not: npm run diagrams)', slow, async () => {
     for (const [name, svg] of await drawDiagrams()) {
       expect(readFileSync(new URL(name, folder), 'utf8'), name).toBe(svg);
     }

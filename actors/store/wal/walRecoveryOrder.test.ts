@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   identity,
   nonZeroBytes,
@@ -57,7 +58,7 @@ describe('batches and segments out of order', () => {
     }
   });
 
-  it('are rejected when a batch comes from a divergent history', () => {
+  it('are rejected when a batch comes from a divergent history', slow, () => {
     const divergentSteps = [
       ...smallLog.slice(0, -1),
       { vote: [9, 's9'] },

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { type BigKey, bigValue, verifyBigKeys } from './killCases.js';
 
 /** Writes 2 and 3 were acknowledged; the outcomes of 1 and 4 are unknown. */
@@ -14,7 +15,7 @@ function verify(value: string | undefined): readonly string[] {
 }
 
 describe('a big value', () => {
-  it('may be the last acknowledged one, or one with unknown outcome', () => {
+  it('may be the last acknowledged one, or one with unknown outcome', slow, () => {
     for (const number of [1, 3, 4]) expect(verify(bigValue('big:0', number))).toEqual([]);
   });
 

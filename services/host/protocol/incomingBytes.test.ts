@@ -36,7 +36,7 @@ describe('IncomingBytes', () => {
     );
   });
 
-  it('allocates at most twice the buffered bytes plus one chunk', () => {
+  it('allocates at most twice the buffered bytes plus one chunk', slow, () => {
     const incoming = new IncomingBytes();
     for (let n = 0; n < 5000; n++) {
       incoming.push(new Uint8Array(7), 0);

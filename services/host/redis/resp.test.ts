@@ -139,7 +139,7 @@ describe('RequestParser', () => {
     expect(parseText(`${'x'.repeat(65_535)}\n`).requests.length).toBe(1);
   });
 
-  it('rejects an oversized request before its bytes have arrived', () => {
+  it('rejects an oversized request before its bytes have arrived', slow, () => {
     const large = `$8388608\r\n${'x'.repeat(8_388_608)}\r\n`;
     expect(errorOf(`*3\r\n${large}$8000000\r\n`)).toBeUndefined();
     expect(errorOf(`*3\r\n${large}$8388600\r\n`)).toMatch('too big request');

@@ -149,7 +149,7 @@ describe('the compiler', () => {
     expect(textOfRun(source)).toContain(message);
   });
 
-  it('turns damaged programs into errors or bounded runs', () => {
+  it('turns damaged programs into errors or bounded runs', slow, () => {
     const random = seededRandom(7);
     const kinds = new Set<string>();
     for (let i = 0; i < 300; i++) {
@@ -168,7 +168,7 @@ it('computes SHA-1 for every length of padding', () => {
 });
 
 // Servers of two releases apply the same scripts. A change of this digest needs a feature level.
-it('has the results and costs of feature level 4', () => {
+it('has the results and costs of feature level 4', slow, () => {
   const hash = createHash('sha1');
   for (const chunk of chunks) {
     const { reply, steps } = runLua(

@@ -101,7 +101,7 @@ describe('the memory of a script that pauses', () => {
     `local ballast, kept, s = ("x"):rep(105 * 2^20), {}, ("x"):rep(240)
     for i = 1, 7e4 do local t = {s .. "y", s} ${use} end return 1`;
 
-  it('does not include garbage', () => {
+  it('does not include garbage', slow, () => {
     expect(latin1(runLua(allocate(''), 1e9).reply)).toContain('limit of memory');
     expect(runWithPauses(allocate('')).text).toBe(':1');
   });

@@ -144,7 +144,7 @@ describe('commands on the whole keyspace', () => {
 });
 
 describe('commands on keys of several groups', () => {
-  it('run atomically while their slots migrate', () => {
+  it('run atomically while their slots migrate', slow, () => {
     const { groups, port, keys, query } = filledCluster();
     expect(query(operation.getAll, ...keys).match(/\$key/gu)).toHaveLength(100);
     const words = keys.flatMap((key) => [key, 'new']);
@@ -219,7 +219,7 @@ describe('errors of a sharded cluster', () => {
     expect(stuckResult).toBe(`-TRYAGAIN slot ${slot} is migrating; nothing was done, try again`);
   });
 
-  it('reports no effect for a group that is down, and serves the other groups', () => {
+  it('reports no effect for a group that is down, and serves the other groups', slow, () => {
     const { groups, port, keys, query } = filledCluster();
     groups.group('main/2').isUp = false;
     const results = keys.map((key) => query(operation.get, key));

@@ -398,7 +398,7 @@ describe('kvStateMachine', () => {
 });
 
 describe('a snapshot of the store', () => {
-  it('is not affected by writes made while it is read', () => {
+  it('is not affected by writes made while it is read', slow, () => {
     const { store, apply } = withLog();
     for (let n = 0; n < 3000; n++) apply(1, operation.set, 0, `key ${n}`, 'x'.repeat(100));
     const expected = snapshotBytes(store);

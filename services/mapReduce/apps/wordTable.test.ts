@@ -13,7 +13,7 @@ function countWords(text: string): Record<string, number> {
 }
 
 describe('a table of words', () => {
-  it('counts the words that a text has', () => {
+  it('counts the words that a text has', slow, () => {
     const plain = ['a', 'b', 'Z', 'ä', 'ж', '漢', ' ', '\n', '1', "'", ''];
     // Astral characters (two letters, one emoji), and surrogates that may or may not pair up.
     const marks = ['\u0301', '\u200d'];

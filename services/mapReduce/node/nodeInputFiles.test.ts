@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { resolveInputFiles } from './nodeInputFiles.js';
 
 let folder = '';
@@ -64,7 +65,7 @@ describe('the input of a job', () => {
     expect(await resolveInputFiles([name], { splitBytes })).toEqual(expected);
   });
 
-  it('combines many small files into fewer tasks, each file exactly once', async () => {
+  it('combines many small files into fewer tasks, each file exactly once', slow, async () => {
     const names = Array.from({ length: 320 }, (_, index) => writeInput(`f${index}`, `${index}`));
     names.push(writeInput('large', 'x'.repeat(3 * splitBytes)));
     const files = await resolveInputFiles(names, { splitBytes });

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { groupPairs, mergeRuns } from './mergeRuns.js';
 import { type KeyValues, keyOrder, valuesOf } from './pairLine.js';
 
@@ -12,7 +13,7 @@ const byKey = (entry: KeyValues, other: KeyValues) => order(entry.key, other.key
 const run = fc.array(pair).map((pairs) => pairs.toSorted(byKey));
 
 describe('runs that are merged', () => {
-  it('equal a stable sort of all pairs', () => {
+  it('equal a stable sort of all pairs', slow, () => {
     fc.assert(
       fc.property(fc.array(run), (runs) => {
         expect([...mergeRuns(runs, order)]).toEqual(runs.flat().toSorted(byKey));

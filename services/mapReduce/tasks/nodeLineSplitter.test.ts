@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { linesOf } from '../job/app.js';
 import { LineSplitter, type LineSplitterOptions } from './nodeLineSplitter.js';
 
@@ -51,7 +52,7 @@ const chunks = bytes.chain((input) =>
 );
 
 describe('lines split from byte chunks', () => {
-  it('equal the lines of the decoded text, for any chunking', () => {
+  it('equal the lines of the decoded text, for any chunking', slow, () => {
     fc.assert(
       fc.property(chunks, (chunkList) => {
         const input = Buffer.concat(chunkList);

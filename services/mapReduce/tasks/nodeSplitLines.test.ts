@@ -118,7 +118,7 @@ describe('the lines of a split', () => {
     expect(() => [...rest]).toThrow('during the map call');
   });
 
-  it('blame no record for a read error, and rethrow it later', () => {
+  it('blame no record for a read error, and rethrow it later', slow, () => {
     // Larger than the read size.
     writeFileSync(name, 'x\n'.repeat(200_000));
     withSplit({ from: 0, to: 400_000 }, (lines, record) => {

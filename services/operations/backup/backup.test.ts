@@ -85,7 +85,7 @@ const accounts = fromShardReducer<number, { shard: number; by: number }, number>
 });
 
 describe('the backup of one group', () => {
-  it('has the state of its start, while writes go on', async () => {
+  it('has the state of its start, while writes go on', slow, async () => {
     const server = await start(texts, memoryStore({ defer }));
     const { port } = internalsOf(server);
     const client = createClient({ port: { request: port.request.bind(port), close: defer } });

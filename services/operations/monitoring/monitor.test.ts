@@ -16,7 +16,7 @@ describe('a server', () => {
     expect(observed()).toMatchObject([{ notLive: 'has stopped', notReady: 'has stopped' }]);
   });
 
-  it('is live but not ready in a minority, even if that has the old leader', async () => {
+  it('is live but not ready in a minority, even if that has the old leader', slow, async () => {
     const { clock, start, setLinks, observed, reasons } = await setUp(5);
     start();
     setLinks('cut', ['s0', 's1']);
@@ -29,7 +29,7 @@ describe('a server', () => {
     expect(observed()[2]!.counts).toMatchObject({ termChanges: 2, leaderChanges: 2, elections: 1 });
   });
 
-  it('is not ready while it installs a snapshot', async () => {
+  it('is not ready while it installs a snapshot', slow, async () => {
     const settings = { snapshotAfterEntries: 10, trailingEntriesMax: 0 };
     const { clock, start, setLinks, write, observed, reasons, reasonsOver } = await setUp(
       3,

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { clipEvent } from '../listing/instanceSummary.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
@@ -172,7 +173,7 @@ describe('a repair', () => {
     expect((await orders.describe('g')).context).toEqual({ notes: ['hello'] });
   });
 
-  it('continues at its cursor, and gives up if the cluster does not respond', async () => {
+  it('continues at its cursor, and gives up if the cluster does not respond', slow, async () => {
     const orders = new TroubledOrders();
     for (let key = 1_000; key < 1_200; key++) orders.send(String(key), 'other');
     const where = { machine };

@@ -60,7 +60,7 @@ it('names a server that is cut off, and later erases its truncated entries too',
   expect([await erase(), filesWithSecret(cluster)]).toEqual([complete, []]);
 });
 
-it('a cursor continues an erasure that a restarted server has forgotten', async () => {
+it('a cursor continues an erasure that a restarted server has forgotten', slow, async () => {
   const { cluster, erase } = await start(1);
   const restoreLimits = overrideLimits({ purgeWaitMs: 0 });
   const { cursor, ...result } = await erase().finally(restoreLimits);
@@ -98,7 +98,7 @@ it('fails while a message waits, a shard moves, or a group is missing', async ()
   expect(await withStatus(() => ({}))).toEqual(complete);
 });
 
-it('erases more receipts than one entry takes', async () => {
+it('erases more receipts than one entry takes', slow, async () => {
   const { cluster, erase, logic } = await start(1);
   onTestFinished(overrideLimits({ erasedPerEntryMax: 2 }));
   for (const id of 'abcde')

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, cancel, raise, setup } from 'xstate';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { limits } from '../sandbox/limits.js';
 import { now } from '../sandbox/stepContext.js';
 import { InstancesLog as Log } from '../testSupport/instancesLog.fixture.js';
@@ -83,7 +84,7 @@ describe('the timers of an instance', () => {
     expect(log.instances.dueMs()).toBe(1_100);
   });
 
-  it('fire up to a limit per entry, and the rest stay due', () => {
+  it('fire up to a limit per entry, and the rest stay due', slow, () => {
     const log = new Log(bell);
     const count = limits.firedPerTickMax + 10;
     for (let n = 0; n < count; n++) {

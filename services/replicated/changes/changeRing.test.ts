@@ -1,6 +1,7 @@
 /** Tests the buffer of recent changes. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import type { PackedState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import { shardOfAddress } from '../state/shardMapping.js';
@@ -74,7 +75,7 @@ describe('recent changes', () => {
     expect([versions(ring, 6), versions(ring, 7)]).toEqual([undefined, [8]]);
   });
 
-  it('are dropped oldest first when there are too many, and the gap is reported', () => {
+  it('are dropped oldest first when there are too many, and the gap is reported', slow, () => {
     const ring = new ChangeRing();
     const { changesMax } = limits;
     for (let version = 1; version <= changesMax; version++) ring.add(change(version));

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
@@ -32,7 +33,7 @@ describe('an event with an id', () => {
     return log.apply(command) as unknown as SendResult;
   };
 
-  it('is applied once when it is resent after a temporary rejection', async () => {
+  it('is applied once when it is resent after a temporary rejection', slow, async () => {
     const machines = replicate({ m: counter });
     const cluster = createTestCluster({ stateMachine: machines });
     onTestFinished(() => cluster.stop());

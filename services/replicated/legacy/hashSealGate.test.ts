@@ -7,6 +7,7 @@ import {
   SimulatedInterrupter,
 } from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { decisionLimits } from '../results/decisions.js';
 import { SlowSteps } from '../results/slowSteps.js';
@@ -27,7 +28,7 @@ const worker = createMachine({
   },
 });
 
-it('only the endless step of a slow entry fails, also in a replay', async () => {
+it('only the endless step of a slow entry fails, also in a replay', slow, async () => {
   const { entriesPerScanMax } = decisionLimits;
   Object.assign(decisionLimits, { entriesPerScanMax: 1 });
   onTestFinished(() => void Object.assign(decisionLimits, { entriesPerScanMax }));

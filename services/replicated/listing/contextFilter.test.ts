@@ -61,7 +61,7 @@ describe('a filter on the context', () => {
     await fc.assert(property, { seed: 1, numRuns: 10 });
   });
 
-  it('reads only the instances of its result', async () => {
+  it('reads only the instances of its result', slow, async () => {
     const log = new InstancesLog(order, { indexes }).adoptNewestRules();
     for (let n = 0; n < 200; n++) {
       log.send({ type: 'set', customer: n % 2 } as never, 0, `k${n}`);

@@ -541,7 +541,7 @@ it.each([
   expect(() => log.apply(command)).toThrow('earlier release');
 });
 
-it('a call behind a timer that waits for the level is told so', async () => {
+it('a call behind a timer that waits for the level is told so', slow, async () => {
   const states = { a: { after: { 1: 'b' } }, b: { invoke: { src: instance('child') } } };
   const { run } = await start({ src: createMachine({ initial: 'a', states }) }, 6);
   await run('p go');

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { unicodeText } from '../../../properties/testSupport/unicodeText.js';
 import { withBarePaths, withBareTags, withoutBareTags } from './barePaths.js';
 import { withBufferPaths, withBuffers, withoutBuffers } from './bufferPaths.js';
@@ -49,7 +50,7 @@ const values = fc.letrec<{ value: unknown }>((tie) => ({
 })).value;
 
 describe('packing', () => {
-  it('round-trips every supported value', () => {
+  it('round-trips every supported value', slow, () => {
     fc.assert(
       fc.property(values, (value) => {
         expect(throughJson(value)).toStrictEqual(value);
@@ -58,7 +59,7 @@ describe('packing', () => {
     );
   });
 
-  it('produces the same text after a round trip', () => {
+  it('produces the same text after a round trip', slow, () => {
     fc.assert(
       fc.property(values, (value) => {
         const text = JSON.stringify(pack(value, 'context'));

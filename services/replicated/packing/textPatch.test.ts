@@ -1,8 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { applyPatch, createPatch } from './textPatch.js';
 
-it('a patch turns one text into the other, and divides no surrogate pair', () => {
+it('a patch turns one text into the other, and divides no surrogate pair', slow, () => {
   const block = fc.string({
     unit: fc.constantFrom('a', 'b', '😀', '😁', '🐀'),
     maxLength: 90,

@@ -2,6 +2,7 @@
  * Tests the shard controller in the simulator: the cases of MIT 6.824 lab 4A, and invalid requests.
  */
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { countShardsByGroup, ownerOf } from '../../sharding/shardable/shardRanges.js';
 import { shards } from '../../sharding/shards/planning/shardController.js';
 import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
@@ -42,7 +43,7 @@ function expectNoGains(before: ShardConfiguration, after: ShardConfiguration, ..
 }
 
 describe('the shard controller', () => {
-  it('balances all shards among the groups, and retains earlier configurations', async () => {
+  it('balances all shards among the groups, and retains earlier configurations', slow, async () => {
     const { controller, run } = startController();
     const empty = await run(controller.query(), 2_000);
     expect(empty).toEqual({ number: 0, groups: {}, ranges: [] });
@@ -85,7 +86,7 @@ describe('the shard controller', () => {
     expectBalanced(await run(controller.join(groups('c'))), 'a', 'b', 'c');
   });
 
-  it('ends with the right groups after concurrent joins and leaves', async () => {
+  it('ends with the right groups after concurrent joins and leaves', slow, async () => {
     const { controllers, run } = startController(5);
     const visits = controllers.map(async (controller, i) => {
       await controller.join(groups(`visitor${i}`));
@@ -98,7 +99,7 @@ describe('the shard controller', () => {
     expectBalanced({ number, ...rest }, 'g0', 'g1', 'g2', 'g3', 'g4');
   });
 
-  it('rejects invalid requests, and keeps its configuration', async () => {
+  it('rejects invalid requests, and keeps its configuration', slow, async () => {
     const { controller, run } = startController();
     const expectRejected = async (promise: Promise<unknown>, message: string) => {
       const rejection = expect(promise).rejects.toThrow(message);

@@ -503,7 +503,7 @@ describe('with 3,200 free bytes', () => {
     expect(borrow(65, 5_000, fieldsOf(65))).toBe(true);
   });
 
-  it('at most 50,000 borrowers are tracked', () => {
+  it('at most 50,000 borrowers are tracked', slow, () => {
     const { loans, store } = setUp();
     const draft = store.get('m/0')!;
     for (let n = 1; n <= 50_001; n++)

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   allShardsBut,
   emptyStore,
@@ -25,7 +26,7 @@ function instance(address: string, timers: readonly Timer[]): Instance {
 }
 
 describe('TimerQueue', () => {
-  it('yields timers in deadline order after any sequence of arming and cancelling', () => {
+  it('yields timers in deadline order after any sequence of arming and cancelling', slow, () => {
     const step = fc.record({ key: fc.nat(4), dueMs: fc.nat(20), cancel: fc.nat(3) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {

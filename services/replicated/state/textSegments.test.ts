@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { readText, type StoredText, storedFormOf, TextSegments, utf8Of } from './textSegments.js';
 
 it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('keeps %j', (text) => {
@@ -8,20 +9,24 @@ it.each(['', '€ 注文 😀', 'a\ud800', '\udc00\ud800', '\ufeffa', '"a"'])('k
   expect([text, 'other'].map((it) => segments.add(it)).map(readText)).toEqual([text, 'other']);
 });
 
-it('counts bytes exactly, bounds its gaps, and never changes a text, even a released one', () => {
-  const [dice, segments] = [new Dice(1), new TextSegments()];
-  const all = new Map<StoredText, string>();
-  const live: StoredText[] = [];
-  for (let n = 0; n < 1_000; n++) {
-    const text = `${n}`.padEnd(dice.pick([200, 2_000, 65_536, 65_537]), `${n % 10}`);
-    const slot = n < 200 ? n : dice.between(0, 199);
-    if (n >= 200) segments.release(live[slot]!, dice.oneIn(2));
-    all.set((live[slot] = segments.add(text)), text);
-    expect(segments.gapBytes).toBeLessThan(segments.liveBytes / 8 + 1.1 * 2 ** 20);
-  }
-  expect(segments.liveBytes).toBe(live.reduce((sum, it) => sum + all.get(it)!.length, 0));
-  expect([...all].filter(([stored, text]) => readText(stored) !== text).length).toBe(0);
-});
+it(
+  'counts bytes exactly, bounds its gaps, and never changes a text, even a released one',
+  slow,
+  () => {
+    const [dice, segments] = [new Dice(1), new TextSegments()];
+    const all = new Map<StoredText, string>();
+    const live: StoredText[] = [];
+    for (let n = 0; n < 1_000; n++) {
+      const text = `${n}`.padEnd(dice.pick([200, 2_000, 65_536, 65_537]), `${n % 10}`);
+      const slot = n < 200 ? n : dice.between(0, 199);
+      if (n >= 200) segments.release(live[slot]!, dice.oneIn(2));
+      all.set((live[slot] = segments.add(text)), text);
+      expect(segments.gapBytes).toBeLessThan(segments.liveBytes / 8 + 1.1 * 2 ** 20);
+    }
+    expect(segments.liveBytes).toBe(live.reduce((sum, it) => sum + all.get(it)!.length, 0));
+    expect([...all].filter(([stored, text]) => readText(stored) !== text).length).toBe(0);
+  },
+);
 
 it('a released text that a snapshot still needs stays outside the heap', () => {
   const segments = new TextSegments();

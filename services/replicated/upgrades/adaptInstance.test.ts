@@ -375,7 +375,7 @@ describe('over random pairs of charts', () => {
     ]);
   });
 
-  it('an upgrade to the same chart changes nothing', () => {
+  it('an upgrade to the same chart changes nothing', slow, () => {
     const property = fc.property(chartFamily, steps, (family, types) => {
       const instance = runUntilUpgrade(buildMachine(family, world()), types);
       if (instance === undefined) return;

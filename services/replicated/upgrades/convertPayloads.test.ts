@@ -95,7 +95,7 @@ async function start(options: object = {}) {
 }
 
 describe('migratePayloads', () => {
-  it('converts the events and the input of an older client, and no others', async () => {
+  it('converts the events and the input of an older client, and no others', slow, async () => {
     const { v1, v2, connection, settle, send, upgrade, sum } = await start();
     await upgrade();
     await settle(v1.actor(connection, 'm', 'k').start({ input: 5 }));
@@ -205,7 +205,7 @@ describe('migratePayloads', () => {
     expect(deployment.leader.versions!.blockedBy).toContain('of version 1 is not converted yet');
   });
 
-  it('refuses the payloads of an older client once their function is dropped', async () => {
+  it('refuses the payloads of an older client once their function is dropped', slow, async () => {
     const { edition, v1, v2, deployment, connection, settle, send, upgrade, sum } = await start();
     const [event, refusal] = [
       { type: 'book', amount: 5 },

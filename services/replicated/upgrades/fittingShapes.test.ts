@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createMachine, fromPromise, fromTransition } from 'xstate';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { instance as linkTo } from '../messages/instanceLogic.js';
 import type { Instance } from '../state/instance.js';
 import { StoredCharts } from '../state/storedCharts.js';
@@ -102,7 +103,7 @@ it.each<[string, object, object, number]>([
   ]);
 });
 
-it('remembers at most 10,000 shapes', () => {
+it('remembers at most 10,000 shapes', slow, () => {
   const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ on: { a: {} } }))), true);
   const check = oncePerShape({ charts }, chartSetOf(releaseOf(createMachine({}))), () => true);
   const isTried = (n: number) =>

@@ -1,6 +1,7 @@
 /** Tests that `shards locate` never joins a group with a copy or a namesake of its peers. */
 import { expect, it } from 'vitest';
 import type { MembersReport } from '../../../actors/membersFormat.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import type { ShardGroups } from '../shards/shardConfiguration.js';
@@ -87,7 +88,7 @@ it.each<[string, ShardGroups, string?]>([
   expect(a.status.plan).toEqual(plan);
 });
 
-it('starts one new epoch with a copy whose original has stopped', () => {
+it('starts one new epoch with a copy whose original has stopped', slow, () => {
   const { a, b, copy, locate } = setUp();
   b.stop();
   expect(locate({ b: ['b:2'] })).toBe('done');

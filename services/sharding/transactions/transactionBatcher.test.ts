@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../shards/sharded.js';
 import { type Append, shardedTexts } from '../testSupport/shardedTexts.fixture.js';
@@ -110,25 +111,29 @@ describe('many transactions over the same groups', () => {
     expect(few).toEqual(few.map(() => committed('xx')));
   });
 
-  it('start together with batches over other groups, but do not wait for a stalled one', () => {
-    let endedCount = 0;
-    const appendForever = (shard: number, names: string[]) => {
-      append(shard, '', names, () => {
-        if (names[0] === 'a') endedCount++;
-        appendForever(shard, names);
-      });
-    };
-    for (let shard = 0; shard < 20; shard++) appendForever(shard, ['a', 'b']);
-    clock.advance(roundMs / 2);
-    for (let shard = 20; shard < 40; shard++) appendForever(shard, ['b', 'c']);
-    clock.advance(50 * roundMs);
-    expect(begunMs['a']).toBe(begunMs['b']);
-    unresponsiveGroup = 'c';
-    clock.advance(10 * roundMs);
-    endedCount = 0;
-    clock.advance(60 * roundMs);
-    expect(endedCount).toBeGreaterThan(100);
-  });
+  it(
+    'start together with batches over other groups, but do not wait for a stalled one',
+    slow,
+    () => {
+      let endedCount = 0;
+      const appendForever = (shard: number, names: string[]) => {
+        append(shard, '', names, () => {
+          if (names[0] === 'a') endedCount++;
+          appendForever(shard, names);
+        });
+      };
+      for (let shard = 0; shard < 20; shard++) appendForever(shard, ['a', 'b']);
+      clock.advance(roundMs / 2);
+      for (let shard = 20; shard < 40; shard++) appendForever(shard, ['b', 'c']);
+      clock.advance(50 * roundMs);
+      expect(begunMs['a']).toBe(begunMs['b']);
+      unresponsiveGroup = 'c';
+      clock.advance(10 * roundMs);
+      endedCount = 0;
+      clock.advance(60 * roundMs);
+      expect(endedCount).toBeGreaterThan(100);
+    },
+  );
 
   it.each(['a', 'b'])('are not blocked by a member whose shard is locked in group %s', (group) => {
     const [lockingGroup, next] = group === 'a' ? ['a', 'c'] : ['b', 'c'];

@@ -185,7 +185,7 @@ describe('stored scripts', () => {
     expect(() => restored.machine.restore([snapshot.subarray(0, 999)])).toThrow('truncated');
   });
 
-  it('that were used by SHA-1 outlive those that were only sent', () => {
+  it('that were used by SHA-1 outlive those that were only sent', slow, () => {
     const store = new TestStore();
     for (const source of ['return "used"', 'return "sent"']) evaluate(store, source);
     store.run(`EVALSHA ${shaOf('return "used"')} 0`);

@@ -69,7 +69,7 @@ it(
 );
 
 describe('receipts', () => {
-  it('match a list, also in views and after restores', () => {
+  it('match a list, also in views and after restores', slow, () => {
     const dice = new Dice(1);
     const outcomes = [{ handled: true }, { handled: false }, { error: '€\ud800' }];
     let [receipts, model, at] = [new Receipts(), [] as Receipt[], 2 ** 41];

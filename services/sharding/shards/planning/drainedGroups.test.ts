@@ -87,7 +87,7 @@ describe('a leaving group', () => {
     expect([isDrained(), sumOf(from === 'a' ? 0 : 1), sumOf(2)]).toEqual([true, 1, 1]);
   });
 
-  it('stays for a transaction that it commits between two reports of one poll', () => {
+  it('stays for a transaction that it commits between two reports of one poll', slow, () => {
     const { clock, link, sendPlanTo, leave, begin, isDrained } = cluster();
     link.isDown = (_from, _to, isTransaction) => isTransaction;
     // The planner's first request is so slow that c has meanwhile got the plan from another group.

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { slow } from '../../../../properties/testSupport/sampling.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import { unplanned } from '../shardConfiguration.js';
 import { RoutingTable } from './routingTable.js';
@@ -88,7 +89,7 @@ it.each([
   },
 );
 
-it('a long queue of commands that fail at once does not overflow the stack', () => {
+it('a long queue of commands that fail at once does not overflow the stack', slow, () => {
   const { router, clock, done } = start(() => 'stopped', {}, 0);
   for (let n = 0; n < 5_000; n++) router.execute('x', [0], n < 4_999 ? () => {} : done);
   clock.settle();

@@ -1,5 +1,6 @@
 /** The commands on hashes. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
+import { slow } from '../../../../../properties/testSupport/sampling.js';
 import { TestStore } from '../../../testSupport/testStore.fixture.js';
 import {
   expectTranscript,
@@ -60,7 +61,7 @@ it('adds to fields', () => {
   ]);
 });
 
-it('finds every field while a hash grows beyond the small form and shrinks again', () => {
+it('finds every field while a hash grows beyond the small form and shrinks again', slow, () => {
   const store = fill(new TestStore(), 'hash', 'h', 510);
   const fields = numbers(520).map((n) => `m${n}`);
   const expectValues = (from: number, to: number) =>

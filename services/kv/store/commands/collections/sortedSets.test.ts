@@ -1,5 +1,6 @@
 /** The commands on sorted sets. The transcripts were recorded with Redis 7.0. */
 import { expect, it } from 'vitest';
+import { slow } from '../../../../../properties/testSupport/sampling.js';
 import { TestStore } from '../../../testSupport/testStore.fixture.js';
 import {
   expectTranscript,
@@ -120,7 +121,7 @@ it('combines sorted sets and sets', () => {
   ]);
 });
 
-it('keeps the index by member in step with the scores of a large set', () => {
+it('keeps the index by member in step with the scores of a large set', slow, () => {
   const store = fill(new TestStore(), 'zset', 'z', 1_000);
   expectTranscript(
     [
