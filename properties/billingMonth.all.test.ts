@@ -93,7 +93,7 @@ async function loadMachines(bank: Bank, isMailDown: () => boolean): Promise<Repl
     },
   } as never);
   const withOrders = (charts: object, options: object) =>
-    replicate({ ...charts, order, payment }, { ...options, stepTimeoutMs: Infinity });
+    replicate<any>({ ...charts, order, payment }, { ...options, stepTimeoutMs: Infinity });
   const raftchart = { activity, sendToInstance, replicate: withOrders };
   const jiti = createJiti(import.meta.url, {
     virtualModules: { raftchart, xstate },

@@ -330,7 +330,8 @@ describe("the children of a parent's last step", () => {
     const { connection } = deployment;
     await deployment.settle(machines.actor(connection, 'parent', 'p').execute({ type: 'end' }));
     const { instances } = await deployment.settle(machines.list(connection, { machine: 'child' }));
-    expect(instances.map(({ snapshot }: any) => snapshot.context.seen).sort()).toEqual(expected);
+    const seen: string[][] = instances.map(({ snapshot }: any) => snapshot.context.seen);
+    expect(seen.sort((x, y) => x[0]!.localeCompare(y[0]!))).toEqual(expected);
   });
 });
 
