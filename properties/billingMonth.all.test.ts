@@ -158,7 +158,7 @@ class Month {
     this.#expected.set(`invoice/${key}`, types[0] === 'pay' ? afterPay : 'cancelled');
   }
 
-  async #startOrder(): Promise<{ key: string; pay(): Promise<boolean> }> {
+  async #startOrder(): Promise<{ key: string; pay: () => Promise<boolean> }> {
     const [key, bill] = this.#bill(this.#dice.between(1, 9_999));
     const payment = this.#client.actor('payment', key);
     await this.#client.actor('order', key).start({ input: bill });

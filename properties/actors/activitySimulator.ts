@@ -74,8 +74,8 @@ export class ActivitySimulator {
   readonly attempts: ActivityAttempt[] = [];
   /** The name of an async activity that has started, although it has no model. */
   unmodelled: string | undefined;
-  /** While this is false, an async activity without a model just stays pending. */
-  needsModels = (): boolean => true;
+  /** Returns the idle time of the run so far, in ms. */
+  idleMs = (): number => 0;
   /** The time at which the last attempt ends or times out, in virtual ms. */
   busyUntilMs = 0;
   /** The timeline of the run, once that has started. */
@@ -93,7 +93,8 @@ export class ActivitySimulator {
     const { call, logic, clock, done, pending } = offered;
     const activity = activityNameOf(offered);
     if (!Object.hasOwn(models, activity)) {
-      if (isPromiseLogic(logic) && this.needsModels()) this.unmodelled ??= activity;
+      // A search need not model the activities that only its idle hours reach.
+      if (isPromiseLogic(logic) && this.idleMs() === 0) this.unmodelled ??= activity;
       return isPromiseLogic(logic);
     }
     const { output = fc.constant(undefined), error = defaultError, delayMs } = models[activity]!;
@@ -115,7 +116,8 @@ export class ActivitySimulator {
       ...publicAddressOf(release, pending.instance.address),
       group,
     };
-    this.attempts.push({ at: nowMs(), ...caller, input, id, attempt, token, outcome });
+    const at = nowMs() + this.idleMs();
+    this.attempts.push({ at, ...caller, input, id, attempt, token, outcome });
     const succeeds = outcome !== undefined && 'output' in outcome && durationMs < timeoutMs;
     this.timeline?.forGroup(group).record('attempt', {
       id,

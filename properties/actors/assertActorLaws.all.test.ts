@@ -262,6 +262,27 @@ describe('the search of replicated actors', () => {
     expect([found, unreached.states]).toEqual([undefined, []]);
   });
 
+  it('counts the idle hours in the time of an attempt', () => {
+    const remind = activity(async () => {});
+    const offer = setup({ actors: { remind } }).createMachine({
+      initial: 'open',
+      states: {
+        open: { on: { pay: {} }, after: { 3_600_000: 'reminding' } },
+        reminding: { invoke: { src: 'remind' } },
+      },
+    });
+    const { found, unreached } = searchActors({
+      machines: replicate({ order: offer }),
+      command,
+      activities: { remind: { error: false } },
+      invariants: { late: ({ attempts }) => attempts.every(({ at }) => at >= 3_600_000) },
+      servers: 1,
+      faults: [],
+      runs: 6,
+    });
+    expect([found, unreached.states]).toEqual([undefined, []]);
+  });
+
   it('finds an error without a handler', () => {
     const activities = { ...search.activities, print: {} };
     const { found } = searchActors({ ...search, activities, shrinkRunsMax: 0 });

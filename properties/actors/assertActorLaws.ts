@@ -351,9 +351,8 @@ function runCase<T>(
       }
       const clients = clientOptionsOf(schedule, seed);
       const workload = new MachineWorkload({ machine, model: undefined, ...clients }, context);
-      // A search need not model the activities that only its idle hours reach.
-      activities.needsModels = () => !workload.hasIdled;
-      observer.readReplies = replyReader(workload.history, release);
+      activities.idleMs = () => workload.idleMsBefore(clock.nowMs);
+      observer.readReplies = replyReader(workload, release);
       return workload;
     },
     laws: [...perGroupLaws, snapshotSituations],

@@ -16,13 +16,13 @@ export interface ReceivedReply {
 
 /** Returns a function that lists the replies in a growing history, in order of arrival. */
 export function replyReader(
-  history: MachineWorkload['history'],
+  workload: Pick<MachineWorkload, 'history' | 'idleMsBefore'>,
   release: MachineRelease,
 ): () => readonly ReceivedReply[] {
   const replies: ReceivedReply[] = [];
   const seen = new Set<object>();
   return () => {
-    for (const operation of history) {
+    for (const operation of workload.history) {
       const { input, output, returned } = operation;
       if (output === undefined || seen.has(operation)) continue;
       seen.add(operation);
@@ -35,7 +35,7 @@ export function replyReader(
         key: command.key,
         event: unpack(copyPacked(command.events?.[0] ?? command.event), 'event') as AnyEventObject,
         reply: unpack(JSON.parse(replyJson), 'reply'),
-        at: returned!,
+        at: returned! + workload.idleMsBefore(returned!),
       });
       replies.sort((a, b) => a.at - b.at);
     }

@@ -85,6 +85,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   /** The clock of the clients. It includes the idle time. */
   readonly #clock: Clock;
   #idleMs = 0;
+  #idleSinceMs = Number.POSITIVE_INFINITY;
   /** Describes the first call that its session's expiry has ended after the idle time. */
   #idleFailure: string | undefined;
   #batchCount = 0;
@@ -139,13 +140,14 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     });
   }
 
-  get hasIdled(): boolean {
-    return this.#idleMs > 0;
+  /** Returns the idle time that has passed before a virtual time, in ms. */
+  idleMsBefore(virtualMs: number): number {
+    return virtualMs >= this.#idleSinceMs ? this.#idleMs : 0;
   }
 
   /** Each client reads, as one of `connect` does while it follows the plan. */
   onIdle(ms: number): void {
-    this.#idleMs += ms;
+    [this.#idleMs, this.#idleSinceMs] = [ms, this.#context.clock.nowMs];
     for (const { owners } of this.#clients.values()) owners.reload();
   }
 
@@ -213,7 +215,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
         if (this.#isBatch(request)) this.#batchCount++;
         groupClient.send(group, kind === 'execute' ? 'command' : 'query', request, (outcome) => {
           if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
-          if (this.hasIdled && 'cause' in outcome && outcome.cause === 'sessionExpired')
+          if (this.#idleMs > 0 && 'cause' in outcome && outcome.cause === 'sessionExpired')
             this.#idleFailure ??= `a call of client ${number} failed: ${outcome.reason}`;
           done(toSettled(outcome));
         });

@@ -17,7 +17,11 @@ export const deployMutants: readonly Mutant[] = [
     'timer-overtakes-inbox',
     'After a repair, the due timers fire before the messages that have waited longer.',
     [linkLaws.order],
-    ['applying/messageDelivery.ts', ', message.atMs);', ', context.logTimeMs);'],
+    [
+      'applying/messageDelivery.ts',
+      'this.#fireUntil(address, atMs)',
+      'this.#fireUntil(address, context.logTimeMs)',
+    ],
   ),
   mutant(
     'late-output-dropped',

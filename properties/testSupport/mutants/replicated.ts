@@ -398,9 +398,9 @@ const interfaceMutants: readonly Mutant[] = [
     'A paused instance keeps its messages in reverse.',
     ['Paused Instances Keep Their Messages'],
     [
-      'applying/messageDelivery.ts',
-      'const messages = inbox.take(instance);',
-      'const messages = inbox.take(instance).toReversed();',
+      'applying/inbox.ts',
+      'of outbox.parkedOf(instance.address))',
+      'of outbox.parkedOf(instance.address).toReversed())',
     ],
   ),
   mutant(

@@ -1,7 +1,6 @@
 /** Messages that cannot be delivered at once: those that return, and those that wait. */
 import { assign, createMachine, enqueueActions, forwardTo } from 'xstate';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
-import { inboxLengthMax } from '../../../services/replicated/applying/inbox.js';
 import { sendToInstance } from '../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
 import { attachSearch } from '../../../services/replicated/searchHooks.js';
@@ -17,7 +16,7 @@ import {
 import { checkPrerequisites } from '../actorSearch/storeChecks.js';
 import type { Dice } from '../runs/dice.js';
 
-const outboxLengthMax = 5_000;
+const [outboxLengthMax, inboxLengthMax] = [5_000, 20_000];
 
 const note = (read: (event: any) => unknown) =>
   assign(({ context, event }: any) => ({ notes: [...context.notes, read(event)] }));
@@ -192,6 +191,7 @@ export function mailScenario(dice: Dice): ClientScenario {
     servers: 1,
     limits: {
       eventLengthMax: 2 * inboxLengthMax,
+      inboxLengthMax,
       outboxLengthMax,
       outboxLengthForRepliesMax: outboxLengthMax,
       reservedLengthPerShard: 1,

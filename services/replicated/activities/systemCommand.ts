@@ -83,8 +83,7 @@ export type SystemCommand =
   | { readonly kind: 'erase'; readonly machine: string; readonly key: string }
   /** Calls `AppliedEntry.purge`, or does nothing without `resultsUntil`. It needs level 7. */
   | { readonly kind: 'purge'; readonly resultsUntil?: number }
-  /** Has no effect. A group whose log is below `level` rejects it as an invalid command. */
-  | { readonly kind: 'requireLevel'; readonly level: number }
+  | CatchUpCommand
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -159,6 +158,13 @@ export interface SealCommand {
 }
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
+/** Continues a repair (`../applying/inbox.ts`), or does nothing without a key. It needs level 8. */
+export interface CatchUpCommand {
+  readonly kind: 'catchUp';
+  readonly machine?: string;
+  readonly key?: string;
+}
+
 export interface OperatorCommand {
   readonly kind: 'retry' | 'forget';
   readonly machine: string;
@@ -291,7 +297,7 @@ const parsers: {
       ? command
       : undefined,
   flush: (command) => command,
-  requireLevel: (command) => (isCount(command.level) ? command : undefined),
+  catchUp: (command) => command,
   erase: (command) =>
     typeof command.machine === 'string' && typeof command.key === 'string' ? command : undefined,
   purge: (command) =>

@@ -35,6 +35,7 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import type { RepairCommand } from '../activities/systemCommand.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
+import { awaitCatchUp } from '../client/awaitCatchUp.js';
 import { missingReason, obstacleOf, type RepairReply } from '../listing/instanceSummary.js';
 import {
   countStates,
@@ -352,7 +353,7 @@ async function executeRepair(
     sendRequest(connection, 'execute', toStored(next));
   try {
     let reply = await execute(command);
-    // A long inbox takes several entries, during which the instance may leave the filter's state.
+    // Below feature level 8, a long inbox takes several calls, and may change the filtered state.
     const { where: _, ...unconditional } = command;
     for (let before = Number.POSITIVE_INFINITY; reply.remaining !== undefined; ) {
       if (reply.remaining >= before) {
@@ -360,11 +361,14 @@ async function executeRepair(
         return { machine, key, outcome: 'rejected', reason: `${reason}; try again` };
       }
       before = reply.remaining;
-      reply = await execute({ ...unconditional, operation: 'resume' });
-      // The instance may have caught up by itself meanwhile.
-      if (reply.outcome === 'skipped') reply = { outcome: 'done', value: reply.value! };
+      reply = await execute(unconditional);
     }
-    const { outcome, reason, value } = reply;
+    const latest = await awaitCatchUp(reply, () =>
+      sendRequest(connection, 'execute', toStored({ kind: 'catchUp', machine, key })),
+    );
+    const { backlog } = latest ?? reply;
+    const { outcome, reason = backlog && `it has yet to handle ${backlog} messages` } = reply;
+    const value = (latest?.snapshot.value as RepairReply['value']) ?? reply.value;
     return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
   } catch (error) {
     return failedOutcome(command, error);

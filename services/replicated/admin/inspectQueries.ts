@@ -22,7 +22,7 @@ import type { Packed } from '../packing/pack.js';
 import { type PackedActor, packError, unpackError } from '../packing/packedState.js';
 import { type Activity, addressOf, type Instance, parseAddress } from '../state/instance.js';
 import { instanceLine } from '../state/instancesSnapshot.js';
-import { type Message, sentAtMs } from '../state/outbox.js';
+import { type Message, waitsSinceMs } from '../state/outbox.js';
 import { parkedEventsOf } from '../upgrades/droppedConversions.js';
 import type { Diagnostics } from './diagnostics.js';
 import { parseHistory } from './historyRecorder.js';
@@ -77,9 +77,7 @@ export function inspect(
   if (query.inspect === 'messages') {
     const messages = store.outbox.messagesOf(query.address, store.serves, describedMessagesMax);
     return {
-      inspected: messages.map((message) =>
-        describeMessage(message, message.atMs ?? sentAtMs(message)),
-      ),
+      inspected: messages.map((message) => describeMessage(message, waitsSinceMs(message))),
     };
   }
   const instance = store.get(addressOf(query.machine, query.key));

@@ -465,9 +465,9 @@ describe('an operator', () => {
     deliver([{}, {}]);
     lower({ workPerEntryMax: 1 });
     expect([
-      repair('resume').remaining,
+      repair('resume').backlog,
       apply({ duty: 'retry' }).reason,
-      repair('resume').remaining,
+      apply({ duty: 'catchUp' }).backlog,
       notes(),
     ]).toEqual([1, 'paused', undefined, 'note note']);
   });
@@ -1084,10 +1084,10 @@ describe('the bookkeeping', () => {
   it.each([
     ['refuses a long outcome for a failed parent', 1, { failure }, undefined, false],
     ['takes a short one', 0, { failure }, undefined, true],
-    ['takes one from an inbox', 1, { failure }, 0, true],
+    ['takes one from an inbox at feature level 7', 1, { failure }, 0, true],
     ['takes one for a running parent', 1, {}, undefined, true],
   ])('with full memory %s', (_, excess, fields, heldSinceMs, isDelivered) => {
-    const { store, errors, parts } = setUp();
+    const { store, errors, parts } = setUp(heldSinceMs === undefined ? newestRules : 7);
     put(store, 'm/k', fields);
     store.setServed(allShardsBut('m/far'));
     errors.set(inboxEvent.type, new Backpressure('full'));

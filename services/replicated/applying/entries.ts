@@ -8,6 +8,7 @@
  * subclasses in `../legacy` override them for the entries of earlier releases.
  */
 import { type AppliedEntry, CannotApply } from '../../../actors/applying/stateMachine.js';
+import { supports } from '../../../actors/capabilities.js';
 import {
   type Decision,
   invalidCommandError,
@@ -81,7 +82,7 @@ export class Entries {
   protected parse(request: unknown): SystemCommand | undefined {
     const command = parseSystemCommand(request);
     // Releases before 0.7.0 do not know this command, and must get the same result.
-    if (command?.kind === 'requireLevel' && command.level > this.parts.context.store.rules)
+    if (command?.kind === 'catchUp' && !supports(this.parts.context.store.rules, 'inboxes'))
       throw invalidCommandError(request);
     return command;
   }
@@ -159,8 +160,8 @@ export class Entries {
         return observer?.onLinkWait(command);
       case 'delivered':
         return messages.confirm(command.watermarks);
-      case 'requireLevel':
-        return undefined;
+      case 'catchUp':
+        return command.key === undefined ? undefined : repairs.continueRepair(command);
       case 'flush':
         return messages.flush();
       case 'expireIds':

@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { instance } from '../messages/instanceLogic.js';
@@ -10,7 +11,6 @@ import { attachSearch } from '../searchHooks.js';
 import { prerequisiteOf } from '../sharding/shardTransfer.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
-import { inboxLengthMax } from './inbox.js';
 
 const name = { machine: 'desk', key: 'k' };
 
@@ -47,6 +47,7 @@ function start(level?: number) {
       },
       on: {
         plan: { actions: plan },
+        remind: { actions: raise({ type: 'note', n: 21 }, { delay: 4_000 }) },
         tell: { actions: sendToInstance('desk', 'k', ({ event }: any) => event.message) },
         note: { actions: note },
         '@undelivered': { actions: note },
@@ -129,9 +130,16 @@ describe.each([
     expect(await seen()).toEqual(upTo(10));
   });
 
+  it("before a program's retry resolves", async () => {
+    const { deployment, desks } = await afterPlan('fail');
+    const { snapshot } = await deployment.settle<any>(desks().retry());
+    expect(snapshot.context.seen).toEqual(upTo(10));
+  });
+
   it('without its caller, through a restart, and before later messages', async () => {
-    const { deployment, desks, machines, seen, tell } = await afterPlan('fail');
-    await deployment.settle(Promise.all([desks().retry(), tell({ type: 'note', n: 11 })]));
+    const { deployment, machines, seen, tell } = await afterPlan('fail');
+    const retry = deployment.connection.execute({ duty: 'retry', ...name } as never);
+    await deployment.settle(Promise.all([retry, tell({ type: 'note', n: 11 })]));
     await deployment.deploy(machines);
     expect(await seen()).toEqual(upTo(11));
   });
@@ -171,12 +179,13 @@ it('an activity does not run again if its state has expired meanwhile', async ()
 
 it('an operator can pause an instance that is catching up', async () => {
   onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
-  const { deployment, desks, repair, seen, send, show, world } = start();
+  const { deployment, repair, seen, send, show, world } = start();
   world.broken.add(1);
   await send({ type: 'plan', count: 60 });
   await deployment.wait(7_000);
   world.broken.clear();
-  await deployment.settle(desks().retry());
+  // A client of an earlier release does not wait for the rest.
+  await deployment.settle(deployment.connection.execute({ duty: 'retry', ...name } as never));
   await expect(send({ type: 'note', n: 0 })).rejects.toMatchObject({
     outcome: 'notDone',
     message: expect.stringContaining('until it has handled its inbox'),
@@ -203,7 +212,19 @@ it.each([
   },
 );
 
+it('megabytes of messages precede a later timer', slow, async () => {
+  const { deployment, repair, seen, send, tell } = start();
+  await send({ type: 'remind' });
+  await repair('pause');
+  for (const n of upTo(20)) await tell({ type: 'note', n, padding: 'x'.repeat(200_000) });
+  await deployment.wait(5_000);
+  await repair('resume');
+  expect(await seen()).toEqual(upTo(21));
+});
+
 it('a full inbox still takes the outputs of children, and leaves other messages', async () => {
+  const inboxLengthMax = 10_000;
+  onTestFinished(overrideLimits({ inboxLengthMax }));
   const { deployment, repair, seen, send, store, tell } = start();
   await send({ type: 'plan', count: 8 });
   await repair('pause');

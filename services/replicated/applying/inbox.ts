@@ -13,15 +13,13 @@ import { withoutClaim } from '../activities/activityClaims.js';
 import { isNotice } from '../messages/links.js';
 import { limits } from '../sandbox/limits.js';
 import type { HeldMessage, Instance, Pause } from '../state/instance.js';
+import type { Backlog } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { type Message, sentAtMs } from '../state/outbox.js';
+import { type Message, messageLimits, waitsSinceMs } from '../state/outbox.js';
 import type { Delivery } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import type { EntryContext } from './entryContext.js';
 import type { OutgoingMessages } from './outgoingMessages.js';
-
-/** The length from which an inbox takes only notices. Other messages wait in their outboxes. */
-export const inboxLengthMax = 1024 * 1024;
 
 export interface InboxParts {
   readonly context: EntryContext;
@@ -40,50 +38,45 @@ export class Inbox {
   /** Appends a message that has just arrived. Returns false if the inbox is full. */
   add(message: Message): boolean {
     const { store, logTimeMs } = this.context;
-    if (!isNotice(message) && store.outbox.parkedLengthFor(message.to) >= inboxLengthMax)
-      return false;
-    this.put({ ...message, atMs: logTimeMs });
+    const isFull = store.outbox.parkedLengthFor(message.to) >= messageLimits.inboxLengthMax;
+    if (isFull && !isNotice(message)) return false;
+    store.outbox.park({ ...message, atMs: logTimeMs }, logTimeMs);
     return true;
   }
 
-  /** Appends a message that has waited before. */
-  put(message: HeldMessage): void {
-    this.context.store.outbox.park(message, this.context.logTimeMs);
-  }
-
-  /** Removes and returns the messages of an instance, oldest first. */
-  take({ address, pause }: Instance): readonly HeldMessage[] {
-    const { store } = this.context;
-    const times = store.outbox.parkedOf(address).map((it) => it.atMs ?? sentAtMs(it));
-    const messages = store.outbox.unpark(address).map((it, n) => ({ ...it, atMs: times[n]! }));
-    if (pause === undefined || pause.inbox.length === 0) return messages;
-    // Below feature level 8, the messages for a paused instance were stored in the instance.
-    const stored = store.get(address);
-    if (stored !== undefined)
-      store.change({ ...stored, pause: { ...pause, inbox: [] }, lastNumber: store.lastNumber });
-    return [...messages, ...pause.inbox].sort((a, b) => a.atMs - b.atMs);
+  /** Offers the messages to `handle`, oldest first, until it refuses one. Removes the others. */
+  drain(instance: Instance, handle: (message: Message, atMs: number) => boolean): void {
+    const { outbox } = this.context.store;
+    if (instance.pause?.inbox.length) this.#rewrite(instance, (message) => message);
+    let count = 0;
+    for (const { isParked: _, ...message } of outbox.parkedOf(instance.address)) {
+      if (!handle(message, waitsSinceMs(message))) break;
+      count++;
+    }
+    outbox.dropParked(instance.address, count);
   }
 
   /** Pauses an instance that has messages, until a later `catchUp` has delivered them. */
   catchUpLater(address: string, hasWakeUp = false): void {
     const { store, logTimeMs: atMs } = this.context;
     const instance = store.get(address)!;
-    if (instance.pause !== undefined || store.outbox.parkedLengthFor(address) === 0) return;
+    if (instance.pause ?? instance.failure) return;
+    if (store.outbox.parkedLengthFor(address) === 0) return;
     pauseInstance(store, instance, { atMs, inbox: [], isCatchingUp: true });
     if (!hasWakeUp)
       this.outgoing.push({ from: address, to: address, event: wakeUpEvent, isWakeUp: true });
   }
 
-  /** Returns the number of messages that an instance has left to a later `catchUp`. */
-  remainingFor(address: string): number {
+  /** Returns what the reply to a repair says about the messages that are left. */
+  backlogOf(address: string): Backlog {
     const { store } = this.context;
-    const { pause } = store.get(address) ?? {};
-    return pause === undefined ? 0 : store.outbox.parkedOf(address).length;
+    if (store.get(address)?.pause?.isCatchingUp !== true) return {};
+    return { backlog: store.outbox.parkedOf(address).length };
   }
 
   /** Returns the messages of an instance that has been removed to their senders. */
   discard(instance: Instance): void {
-    for (const message of this.take(instance)) {
+    for (const message of this.#take(instance)) {
       // A notice is not returned. Its next delivery reports that it has no receiver.
       if (isNotice(message)) this.outgoing.push({ ...message, from: instance.address });
       else this.outgoing.returnToSender(message, 'final');
@@ -92,14 +85,30 @@ export class Inbox {
 
   /** Gives an instance's version to its waiting messages that name none. */
   beforeMigration(instance: Instance): void {
-    for (const message of this.take(instance))
-      this.put(this.outgoing.withRelease(message, instance.release));
+    this.#rewrite(instance, (message) => this.outgoing.withRelease(message, instance.release));
   }
 
   /** One `retry` of a parent also counts for the failures of children that wait in its inbox. */
   markRetried(instance: Instance): void {
-    for (const message of this.take(instance))
-      this.put(message.link === undefined ? message : { ...message, isRetried: true });
+    this.#rewrite(instance, (it) => (it.link === undefined ? it : { ...it, isRetried: true }));
+  }
+
+  #rewrite(instance: Instance, change: (message: HeldMessage) => HeldMessage): void {
+    const { store, logTimeMs } = this.context;
+    for (const message of this.#take(instance)) store.outbox.park(change(message), logTimeMs);
+  }
+
+  /** Removes and returns all messages of an instance, oldest first. */
+  #take({ address, pause }: Instance): readonly HeldMessage[] {
+    const { store } = this.context;
+    const times = store.outbox.parkedOf(address).map(waitsSinceMs);
+    const messages = store.outbox.unpark(address).map((it, n) => ({ ...it, atMs: times[n]! }));
+    if (pause === undefined || pause.inbox.length === 0) return messages;
+    // Below feature level 8, the messages for a paused instance were stored in the instance.
+    const stored = store.get(address);
+    if (stored?.pause !== undefined)
+      store.change({ ...stored, pause: { ...pause, inbox: [] }, lastNumber: store.lastNumber });
+    return [...messages, ...pause.inbox].sort((a, b) => a.atMs - b.atMs);
   }
 }
 

@@ -192,45 +192,44 @@ export class MessageDelivery {
   /**
    * Ends the pause of an instance, if it has one, and lets it handle its inbox and its due timers
    * in the order of their times. If the entry's budget ends first, or a step must wait, a later
-   * entry continues.
+   * entry continues. If the instance fails, the rest waits for the next repair.
    */
   catchUp(address: string): void {
-    const { context, inbox, timers, steps, upgrader } = this.parts;
+    const { context, inbox, upgrader } = this.parts;
     const { store } = context;
     if (upgrader.tryAdapt(address) === 'waits') return;
     const instance = store.get(address);
     if (instance === undefined) return;
-    const messages = inbox.take(instance);
     if (instance.pause !== undefined)
       store.change({ ...instance, pause: undefined, lastNumber: store.lastNumber });
-    let [isBlocked, triedCount] = [false, 0];
-    for (const message of messages) {
-      // If the instance fails again, its notices stay. They must not use up the budget.
-      const stays = isBlocked || (isNotice(message) && store.get(address)?.failure !== undefined);
-      if (!stays) {
-        const hasBudget = triedCount++ === 0 || !store.isOverBudget;
-        isBlocked = !hasBudget || !this.deliver(this.admit(message, undefined)!, message.atMs);
-      }
-      if (stays || isBlocked) inbox.put(message);
-    }
-    if (isBlocked) return inbox.catchUpLater(address, instance.pause?.isCatchingUp);
+    let triedCount = 0;
+    inbox.drain(instance, (message, atMs) => {
+      if (triedCount++ > 0 && store.isOverBudget) return false;
+      return this.#fireUntil(address, atMs) && this.deliver(this.admit(message, undefined)!, atMs);
+    });
+    if (store.outbox.parkedLengthFor(address) > 0)
+      return inbox.catchUpLater(address, instance.pause?.isCatchingUp);
+    // An activity must not start again in a state whose deadline has passed.
+    this.#fireUntil(address, context.logTimeMs);
+  }
+
+  /** Fires an instance's timers. Returns false if one must wait, or if the instance has failed. */
+  #fireUntil(address: string, untilMs: number): boolean {
+    const { context, timers, steps } = this.parts;
     try {
-      // An activity must not start again in a state whose deadline has passed.
-      timers.fireBeforeEvent(address, context.logTimeMs);
+      timers.fireBeforeEvent(address, untilMs);
     } catch (thrown) {
-      if (!steps.mustWait(thrown)) throw thrown;
+      if (steps.mustWait(thrown)) return false;
+      throw thrown;
     }
+    return context.store.get(address)?.failure === undefined;
   }
 
   /** Adds a message to the inbox of its receiver. Returns false if the message must wait. */
-  protected hold(message: Message, heldSinceMs: number | undefined): boolean {
-    const { inbox } = this.parts;
-    if (heldSinceMs !== undefined) {
-      inbox.put({ ...message, atMs: heldSinceMs });
-      return true;
-    }
+  protected hold(message: Message, _heldSinceMs: number | undefined): boolean {
     const isSignal = isNotice(message) && message.event.length <= limits.signalBytesMax;
-    return (isSignal || this.hasMemoryToHold(message)) && inbox.add(this.withIdentity(message));
+    if (!isSignal && !this.hasMemoryToHold(message)) return false;
+    return this.parts.inbox.add(this.withIdentity(message));
   }
 
   /** A message from this group takes the same memory in an inbox as in the outbox. */

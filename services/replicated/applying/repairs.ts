@@ -1,6 +1,10 @@
 /** Applies an operator's commands for one instance: retry, forget, pause, resume and send. */
 import { withoutBackoff } from '../activities/activityClaims.js';
-import type { OperatorCommand, RepairCommand } from '../activities/systemCommand.js';
+import type {
+  CatchUpCommand,
+  OperatorCommand,
+  RepairCommand,
+} from '../activities/systemCommand.js';
 import { noActor, restoreFailed } from '../failure.js';
 import {
   matchesFilter,
@@ -13,7 +17,7 @@ import { Rejection } from '../rejection.js';
 import { seedOf } from '../sandbox/stepContext.js';
 import { contextOf, matchesContext } from '../state/fieldIndex.js';
 import { addressOf, type Instance, type InstanceFailure } from '../state/instance.js';
-import { type InstanceView, resolveAddress } from '../state/instanceCommand.js';
+import { type Backlog, type InstanceView, resolveAddress } from '../state/instanceCommand.js';
 import type { NextInstance } from '../state/instanceStore.js';
 import type { Draft } from '../stepResult.js';
 import type { ClientEvents } from './clientEvents.js';
@@ -47,6 +51,23 @@ export class Repairs {
     return this.#retry(instance, index);
   }
 
+  /** Lets an instance catch up, unless it has finished that or an operator has paused it. */
+  continueRepair(command: CatchUpCommand): InstanceView & Backlog {
+    const { context, messages } = this.parts;
+    const address = context.addressOf(command as never);
+    const instance = context.store.get(address);
+    if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
+    if (instance.pause?.isCatchingUp) messages.catchUp(address);
+    return this.#currentView(address);
+  }
+
+  #currentView(address: string): InstanceView & Backlog {
+    const { context, inbox } = this.parts;
+    const { version, state } = context.updateOf(address);
+    const tag = context.tagOf(context.store.get(address));
+    return { version, snapshot: state!, ...tag, ...inbox.backlogOf(address) };
+  }
+
   /** Applies a command of the administration interface. */
   applyRepair(command: RepairCommand, index: number): RepairReply {
     const { context, upgrader, timers } = this.parts;
@@ -72,19 +93,17 @@ export class Repairs {
   #repair(command: RepairCommand, instance: Instance | undefined, index: number): RepairReply {
     const { operation } = command;
     if (operation === 'send' || instance === undefined) return this.#send(command, index);
-    const { context, writer, messages } = this.parts;
+    const { context, writer, messages, inbox } = this.parts;
     const [{ store, logTimeMs: atMs }, { address }] = [context, instance];
     if (operation === 'forget') writer.forget(instance);
     else if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
     else {
-      if (operation !== 'resume' || !instance.pause!.isCatchingUp)
-        writer.record(address, operation);
+      writer.record(address, operation);
       if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
       else if (operation === 'pause') pauseInstance(store, instance, { atMs, inbox: [] });
       else messages.catchUp(address);
     }
-    const remaining = operation === 'pause' ? 0 : this.parts.inbox.remainingFor(address);
-    return remaining > 0 ? { outcome: 'done', remaining } : { outcome: 'done' };
+    return { outcome: 'done', ...inbox.backlogOf(address) };
   }
 
   #send(command: RepairCommand, index: number): RepairReply {
@@ -113,13 +132,14 @@ export class Repairs {
         this.parts.writer.recordRejection(address, 'retry', failure.event, thrown);
       throw thrown;
     }
-    this.afterRetry(instance);
-    return view;
+    return this.afterRetry(instance) ?? view;
   }
 
-  protected afterRetry(instance: Instance): void {
+  /** Returns the instance after all that it could handle in this entry. */
+  protected afterRetry(instance: Instance): InstanceView | undefined {
     this.parts.inbox.markRetried(instance);
     this.parts.messages.catchUp(instance.address);
+    return this.#currentView(instance.address);
   }
 
   #restore(instance: Instance, index: number): InstanceView {

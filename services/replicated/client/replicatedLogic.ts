@@ -82,6 +82,7 @@ import { activeTrace } from '../tracing.js';
 import { senderVersionOf } from '../upgrades/payloadVersions.js';
 import { previewMigration } from '../upgrades/previewMigration.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
+import { awaitCatchUp } from './awaitCatchUp.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
 import { withClusterTime } from './clusterTime.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
@@ -157,8 +158,9 @@ export interface ReplicatedLogic<
   ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
-   * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
-   * or had not failed.
+   * failed activity. Resolves once the instance has also handled what has waited for it. Rejects
+   * with RAFT_APPLY_THREW, and has no effect, if that event throws again or the instance had not
+   * failed.
    */
   retry(options?: CallOptions): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**
@@ -250,8 +252,11 @@ class InstanceProxy {
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
       retry: async (callOptions?: CallOptions) => {
-        const result = await this.#executeOperatorCommand('retry', callOptions);
-        return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
+        const deadline = new Deadline(this.#clock, callOptions);
+        const first = await this.#executeOperatorCommand('retry', callOptions);
+        const catchUp = async () => this.#executeOperatorCommand('catchUp', deadline.nextOptions());
+        const result = (await awaitCatchUp(first, catchUp)) ?? first;
+        return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
       },
       forget: async (callOptions?: CallOptions) => {
         await this.#executeOperatorCommand('forget', callOptions);
@@ -430,7 +435,7 @@ class InstanceProxy {
   }
 
   async #executeOperatorCommand(
-    kind: OperatorCommand['kind'],
+    kind: OperatorCommand['kind'] | 'catchUp',
     callOptions?: CallOptions,
   ): Promise<InstanceResult> {
     const command = toStored({ kind, ...this.#instanceQuery() });

@@ -5,7 +5,7 @@
  * A paused instance stores its messages itself. The notices for a failed one are parked, and
  * `retry` sends them again, behind all due timers. An outcome without a running actor is dropped.
  */
-import { Inbox, inboxLengthMax, pauseInstance } from '../applying/inbox.js';
+import { Inbox, pauseInstance } from '../applying/inbox.js';
 import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
 import { OutgoingMessages } from '../applying/outgoingMessages.js';
@@ -15,6 +15,9 @@ import { limits } from '../sandbox/limits.js';
 import type { Instance } from '../state/instance.js';
 import { lengthOf, type Message } from '../state/outbox.js';
 import type { Delivery } from '../stepResult.js';
+
+/** The length of the messages at which a paused instance takes no further one. */
+const inboxLengthMax = 1024 * 1024;
 
 class Level7OutgoingMessages extends OutgoingMessages {
   protected override lateOutputFields(): object {
@@ -39,8 +42,9 @@ class Level7Inbox extends Inbox {
     for (const message of this.context.store.outbox.unpark(address)) this.outgoing.push(message);
   }
 
-  override remainingFor(address: string): number {
-    return this.context.store.get(address)?.pause?.inbox.length ?? 0;
+  override backlogOf(address: string): object {
+    const remaining = this.context.store.get(address)?.pause?.inbox.length;
+    return remaining ? { remaining } : {};
   }
 
   override discard({ address, pause, failure }: Instance): void {
@@ -106,7 +110,7 @@ class Level7Delivery extends MessageDelivery {
 }
 
 class Level7Repairs extends Repairs {
-  protected override afterRetry({ address }: Instance): void {
+  protected override afterRetry({ address }: Instance): undefined {
     const { context, outgoing } = this.parts;
     for (const message of context.store.outbox.unpark(address))
       outgoing.push(message.link ? { ...message, isRetried: true } : message);

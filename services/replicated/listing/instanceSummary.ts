@@ -9,6 +9,7 @@ import type {
 import type { Packed } from '../packing/pack.js';
 import { type PackedState, unpackError } from '../packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
+import type { Backlog } from '../state/instanceCommand.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 
 /** Error messages in summaries, histories and activities are cut to this many characters. */
@@ -75,11 +76,11 @@ export function matchesFilter(summary: InstanceSummary, filter: AdminFilter): bo
   return state === undefined || matchesState(state as StateValue, summary.value as StateValue);
 }
 
-export interface RepairReply {
+export interface RepairReply extends Backlog {
   readonly outcome: 'done' | 'skipped' | 'rejected';
   readonly reason?: string;
   readonly value?: InstanceSummary['value'];
-  /** The number of messages that a `retry` or `resume` has left in the inbox. */
+  /** Below feature level 8, the number of messages that a `resume` has left to the next one. */
   readonly remaining?: number;
 }
 

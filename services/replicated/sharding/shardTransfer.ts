@@ -186,7 +186,7 @@ export function prerequisiteOf(
   if (!hasInbox && !hasNewerData(store, shards)) return undefined;
   const level = hasInbox ? capabilities.inboxes : capabilities.packedIds;
   const command: SystemCommand = hasInbox
-    ? { kind: 'requireLevel', level }
+    ? { kind: 'catchUp' }
     : { kind: 'expireIds', keptMs: 0, count: 0 };
   const texts = [`${command.kind}: ${earlierReleaseReason}`, `{"duty":"${command.kind}"`];
   const isUnmet = (error: unknown) => texts.some((text) => String(error).includes(text));

@@ -5,6 +5,8 @@ import { fromStored } from '../state/commandCodec.js';
 import { addressOf } from '../state/instance.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 
+const kindsWithKey = ['send', 'retry', 'forget', 'repair', 'catchUp', 'erase', undefined];
+
 /** Returns the shard of an instance, from 0 to 255. */
 export function shardOf(machine: string, key: string): number {
   return shardOfAddress(addressOf(machine, key));
@@ -27,9 +29,7 @@ export function shardsOfRequest(request: unknown): readonly number[] {
     );
     return [...new Set(shards)];
   }
-  const isGroupWide = !['send', 'retry', 'forget', 'repair', 'erase', undefined].includes(
-    command?.kind,
-  );
+  const isGroupWide = !kindsWithKey.includes(command?.kind);
   const { machine, key } = Object(request) as {
     readonly machine?: unknown;
     readonly key?: unknown;

@@ -155,7 +155,12 @@ export interface ReleaseTag {
   readonly awaitsMigration?: true;
 }
 
-export interface InstanceResult extends InstanceView {
+export interface Backlog {
+  /** @internal After a repair: the number of messages that the instance has yet to handle. */
+  readonly backlog?: number;
+}
+
+export interface InstanceResult extends InstanceView, Backlog {
   /** The log index of the event. */
   readonly index: number;
   /** The timestamp of the event's log entry, in ms. Absent below feature level 4. */

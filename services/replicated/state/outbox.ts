@@ -43,6 +43,8 @@ export const messageLimits = {
   outboxLengthForRepliesMax: 128 * 1024 * 1024,
   /** The length of the messages that a full outbox still accepts for each receiving shard. */
   reservedLengthPerShard: 256 * 1024,
+  /** The length from which an inbox takes only notices. Other messages wait in their channels. */
+  inboxLengthMax: 64 * 1024 * 1024,
   /** Maximum length of a chain of messages, each caused by the previous one, in one log entry. */
   chainLengthMax: 32,
   /** Maximum number of messages that one log entry delivers. */
@@ -63,6 +65,11 @@ export function createMessage(from: string, to: string, event: Packed): Message 
 /** Returns the log time at which a message entered the outbox, in ms. */
 export function sentAtMs({ number }: NumberedMessage): number {
   return Math.floor(number / 1_000);
+}
+
+/** Returns the log time at which a message entered an inbox, or else the outbox, in ms. */
+export function waitsSinceMs(message: NumberedMessage): number {
+  return message.atMs ?? sentAtMs(message);
 }
 
 /** Returns a number that identifies the channel of a message. */
@@ -173,11 +180,17 @@ export class Outbox {
 
   /** Removes and returns the parked messages of an instance, oldest first. */
   unpark(address: string): readonly Message[] {
-    const messages = this.#parkedFor(address);
-    this.#countParked(address, -this.parkedLengthFor(address));
-    if (this.#base === undefined) this.#parked.delete(address);
-    else this.#parked.set(address, []);
+    const messages = [...this.#parkedFor(address)];
+    this.dropParked(address, messages.length);
     return messages.map(({ isParked: _isParked, number: _number, ...message }) => message);
+  }
+
+  /** Removes the oldest parked messages of an instance. */
+  dropParked(address: string, count: number): void {
+    const messages = this.#parkedFor(address);
+    for (const it of messages.splice(0, count)) this.#countParked(address, -lengthOf(it));
+    if (messages.length === 0 && this.#base === undefined) this.#parked.delete(address);
+    else this.#parked.set(address, messages);
   }
 
   /** Returns the parked messages of an instance, oldest first. */
