@@ -372,6 +372,17 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     },
   ),
 
+  // Another client evicts a session, whose client stops between the responses to four commands.
+  'draining: stop line 1': threeServerSchedule(1_500, [], {
+    sessionsMax: 1,
+    load: [
+      { at: 600, client: 5, command: 1 },
+      { at: 750, client: 6, command: 1 },
+      ...[900, 902, 904, 906].map((at) => ({ at, client: 5, command: 1 })),
+      { at: 910, client: 5, stop: true },
+    ],
+  }),
+
   // A client stops, and its request to close the session gets no response.
   'closing: wake line 1': threeServerSchedule(
     1_500,

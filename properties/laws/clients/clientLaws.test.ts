@@ -198,7 +198,7 @@ describe('a client with a session', () => {
     expect(violations).toEqual([]);
     expect(sometimes['a session had expired']).toBeGreaterThan(0);
     const outcomes = history.filter(({ client }) => client === 5).map(({ outcome }) => outcome);
-    expect(outcomes).toEqual(['done', 'done', 'unknown', 'done']);
+    expect(outcomes).toEqual(['done', 'done', 'done', 'done']);
   });
 });
 

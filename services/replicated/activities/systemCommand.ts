@@ -158,17 +158,17 @@ export interface SealCommand {
 }
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
+export interface OperatorCommand {
+  readonly kind: 'retry' | 'forget';
+  readonly machine: string;
+  readonly key: string;
+}
+
 /** Continues a repair (`../applying/inbox.ts`), or does nothing without a key. It needs level 8. */
 export interface CatchUpCommand {
   readonly kind: 'catchUp';
   readonly machine?: string;
   readonly key?: string;
-}
-
-export interface OperatorCommand {
-  readonly kind: 'retry' | 'forget';
-  readonly machine: string;
-  readonly key: string;
 }
 
 /**

@@ -36,7 +36,12 @@ import {
 import type { RepairCommand } from '../activities/systemCommand.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
-import { missingReason, obstacleOf, type RepairReply } from '../listing/instanceSummary.js';
+import {
+  failedAgainReason,
+  missingReason,
+  obstacleOf,
+  type RepairReply,
+} from '../listing/instanceSummary.js';
 import {
   countStates,
   listInstances,
@@ -367,7 +372,9 @@ async function executeRepair(
       sendRequest(connection, 'execute', toStored({ kind: 'catchUp', machine, key })),
     );
     const { backlog } = latest ?? reply;
-    const { outcome, reason = backlog && `it has yet to handle ${backlog} messages` } = reply;
+    const rest = backlog && `it has yet to handle ${backlog} messages`;
+    const { outcome, reason = latest?.snapshot.status === 'error' ? failedAgainReason : rest } =
+      reply;
     const value = (latest?.snapshot.value as RepairReply['value']) ?? reply.value;
     return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
   } catch (error) {

@@ -121,9 +121,10 @@ describe.each([
   });
 
   it.each([4, 5])('if it fails again at number %i', async (n) => {
-    const { repair, seen, world } = await afterPlan('fail');
+    const { deployment, repair, seen, world } = await afterPlan('fail');
     world.broken.add(n);
-    await repair('retry');
+    const { instances } = await deployment.settle(actorAdmin(deployment.connection).retry(name));
+    expect(instances).toMatchObject([{ outcome: 'done', reason: expect.stringMatching('failed') }]);
     expect(await seen()).toEqual(upTo(n - 1));
     world.broken.clear();
     await repair('retry');

@@ -7,6 +7,7 @@ import type {
 } from '../activities/systemCommand.js';
 import { noActor, restoreFailed } from '../failure.js';
 import {
+  failedAgainReason,
   matchesFilter,
   missingReason,
   obstacleOf,
@@ -103,7 +104,12 @@ export class Repairs {
       else if (operation === 'pause') pauseInstance(store, instance, { atMs, inbox: [] });
       else messages.catchUp(address);
     }
-    return { outcome: 'done', ...inbox.backlogOf(address) };
+    const hasFailed = operation !== 'pause' && store.get(address)?.failure !== undefined;
+    return {
+      outcome: 'done',
+      ...(hasFailed && { reason: failedAgainReason }),
+      ...inbox.backlogOf(address),
+    };
   }
 
   #send(command: RepairCommand, index: number): RepairReply {

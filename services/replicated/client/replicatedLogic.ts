@@ -158,9 +158,9 @@ export interface ReplicatedLogic<
   ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
-   * failed activity. Resolves once the instance has also handled what has waited for it. Rejects
-   * with RAFT_APPLY_THREW, and has no effect, if that event throws again or the instance had not
-   * failed.
+   * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if that event throws again
+   * or the instance had not failed. Otherwise it waits, within its timeout, until the instance has
+   * handled its backlog, and resolves with the last snapshot that it has seen.
    */
   retry(options?: CallOptions): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**

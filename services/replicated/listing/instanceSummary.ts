@@ -85,6 +85,7 @@ export interface RepairReply extends Backlog {
 }
 
 export const missingReason = 'it does not exist';
+export const failedAgainReason = 'it has failed afterwards, and needs a retry';
 
 /** Returns why a repair does not apply to an instance, or undefined if it does. */
 export function obstacleOf(
