@@ -16,10 +16,15 @@ import path from 'node:path';
 /** The tests of a file that a mode runs. */
 export type Selection = 'none' | 'quick' | 'slow' | 'every';
 
-/** The slow files that test the tests, the deployment files, or the job queues of others. */
+/**
+ * The slow files that test the tests, the deployment files, the job queues of others, or a second
+ * upgrade from an earlier release. CI runs the searches themselves, with the seed of each commit.
+ */
 const releaseFiles = [
   /(?:[Mm]utants|\/removal)\.all\./u,
+  /^properties\/(?:testSupport\/|faultsCount\.)/u,
   /^tools\/deployTests\/\w+\.all\./u,
+  /^cli\/machines\/deploy\.all\./u,
   /^services\/kv\/faultTests\/(?:jobQueues|bullmqGroups)\.all\./u,
 ];
 
