@@ -271,7 +271,7 @@ describe('the search of replicated actors', () => {
         reminding: { invoke: { src: 'remind' } },
       },
     });
-    const { found, unreached } = searchActors({
+    const { found, unreached } = searchActors<{ order: typeof offer }>({
       machines: replicate({ order: offer }),
       command,
       activities: { remind: { error: false } },

@@ -47,7 +47,7 @@ function start(level?: number) {
       },
       on: {
         plan: { actions: plan },
-        remind: { actions: raise({ type: 'note', n: 21 }, { delay: 4_000 }) },
+        remind: { actions: raise({ type: 'note', n: 21 } as never, { delay: 4_000 }) },
         tell: { actions: sendToInstance('desk', 'k', ({ event }: any) => event.message) },
         note: { actions: note },
         '@undelivered': { actions: note },
