@@ -47,6 +47,12 @@ describe('the first WATCH of a missing key', () => {
     expect([watch(), proposed]).toEqual(['[:0]', []]);
   });
 
+  it('starts the record although a server has not connected', () => {
+    const { lead, watch, proposed } = server();
+    lead(0);
+    expect([watch(), proposed.length]).toEqual([expect.stringMatching(/^-TRYAGAIN/), 1]);
+  });
+
   it('is left to the leader', () => {
     const { lead, watch, proposed } = server();
     lead(4)();

@@ -3,8 +3,8 @@
  * watches a missing key.
  *
  * Servers below feature level 4 do not track creations, and would disagree on the result of EXEC.
- * So the leader enables tracking with a log entry that such servers refuse to read, and only once
- * all servers have level 4. Until the entry is applied, WATCH gets a `busy` redirect, which the
+ * So the leader enables tracking with a log entry that such servers refuse to read, unless it knows
+ * of such a server. Until the entry is applied, WATCH gets a `busy` redirect, which the
  * front ends of all releases retry. If no client ever watches a missing key, the group writes
  * nothing that prevents a downgrade.
  */
@@ -34,8 +34,11 @@ export function creationTrackingHooks({
 }: CreationTrackingOptions): GroupHooks {
   let leaderContext: LeaderContext<Uint8Array> | undefined;
   let isProposed = false;
-  const hasOlderServer = () =>
-    (leaderContext?.level?.() ?? Infinity) < capabilities.creationTracking;
+  const hasOlderServer = (): boolean => {
+    const level = leaderContext?.level?.() ?? 0;
+    // The level is 0 while a server has not connected. That must not weaken WATCH.
+    return level > 0 && level < capabilities.creationTracking;
+  };
   return {
     lead(context: LeaderContext<Uint8Array>) {
       leaderContext = context;
