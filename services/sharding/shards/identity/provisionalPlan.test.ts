@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type ShardConfiguration, unplanned } from '../shardConfiguration.js';
-import { hasProvisionalPlan, newestValidPlan, shouldAdopt } from './provisionalPlan.js';
+import { hasProvisionalPlan, mustAdopt, newestValidPlan, shouldAdopt } from './provisionalPlan.js';
 import { reconcileOwners } from './reconcileOwners.js';
 
 const older: ShardConfiguration = { number: 1, groups: { a: [], b: [] }, ranges: [], planner: 'a' };
@@ -22,6 +22,14 @@ it('after a recovery, a plan is provisional only in a group that has written it'
 
 it('a recovered planner keeps its plan if a peer has none', () => {
   expect(shouldAdopt('a', { plan: older, recovery, ancestors: [7] }, unplanned)).toBe(false);
+});
+
+it('of two plans of peers with one number, a recovered planner keeps the one with all groups', () => {
+  const joined = { ...older, groups: { ...older.groups, c: [] } };
+  const compared = { id: 'x', plan: 1, taken: {}, comparedWith: ['b'] };
+  const yields = (own: ShardConfiguration, other: ShardConfiguration) =>
+    mustAdopt(['a', { plan: own, recovery: compared }], ['b', { plan: other }]);
+  expect([yields(older, joined), yields(joined, older)]).toEqual([true, false]);
 });
 
 it('the newer plan of a group replaces the known one', () => {

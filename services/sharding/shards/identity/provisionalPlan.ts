@@ -70,7 +70,21 @@ export function mustAdopt(
   [group, ours]: NamedPlanStatus,
   [peer, theirs]: NamedPlanStatus,
 ): boolean {
+  if (ours.recovery?.comparedWith?.includes(peer) && winsTie(ours, theirs.plan)) return false;
   return !hasProvisionalPlan(peer, theirs) && shouldAdopt(group, ours, theirs.plan);
+}
+
+/**
+ * Whether a plan that was adopted from a peer is as good as `other`, which has the same number. A
+ * planner that ran from an old copy can have given two groups such plans. It must keep one of them
+ * instead of alternating for ever; its takeover then supersedes both.
+ */
+function winsTie({ plan: own, ancestors }: PlanStatus, other: ShardConfiguration): boolean {
+  const isTie =
+    own.number === other.number &&
+    own.planner === other.planner &&
+    own.takeovers?.length === other.takeovers?.length;
+  return isTie && ancestors === undefined && !omitsHistoryOf(own, other);
 }
 
 /** Returns the newest plan among `known` and the groups' plans, ignoring outdated ones. */

@@ -375,6 +375,27 @@ describe('a group that is restored from an old copy without a recovery', () => {
     expect(cluster.add(3, 0)).toBe(2);
   });
 
+  it('is repaired after it has given two groups different plans with one number', () => {
+    const { cluster, a, b, c } = setUp();
+    const length = a.logLength;
+    b.stop();
+    cluster.move(3, 'c');
+    cluster.run(300);
+    c.stop();
+    a.restoreTo(length);
+    b.restart();
+    cluster.move(6, 'b');
+    cluster.run(300);
+    expect(b.status.plan.number).toBe(c.status.plan.number);
+    expect(b.status.plan).not.toEqual(c.status.plan);
+    c.restart();
+    a.control({ order: 'recover', id: 'repair' });
+    cluster.run(5_000);
+    expectSettled(cluster);
+    expect([b.status.plan, c.status.plan]).toEqual([a.status.plan, a.status.plan]);
+    expect(sumsOf(cluster)).toEqual(allShards.map(() => 1));
+  });
+
   type Fault = (groups: ReturnType<typeof setUp>) => void;
   const faults: Record<string, Fault> = {
     noOwner({ cluster, b }) {
