@@ -1,4 +1,5 @@
 /** Removes a process of two groups while it coordinates transactions. */
+import { ReplyError } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { ioredisClient, singleConnection } from '../../../bench/harness/ioredisClient.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
@@ -9,7 +10,7 @@ import {
   testWorkspace,
 } from '../../testSupport/processes.fixture.js';
 
-it('a removed process completes its transactions through the other members', async () => {
+it('a removed process reports only true outcomes, and leaves no transaction half done', async () => {
   const workspace = testWorkspace();
   const processes = await Processes.reserve(workspace, 3);
   const { port, connect, servers } = processes;
@@ -27,16 +28,21 @@ it('a removed process completes its transactions through the other members', asy
     onTestFinished(() => client.disconnect());
     await eventually(() => client.connect());
     let count = 0;
+    let isUnanswered = false;
     // The tags `a` and `b` are in different halves of the slots.
     while (client.status === 'ready')
       await client.mset(key, count + 1, `{b}${key}`, count + 1).then(
         () => count++,
-        () => {},
+        (error: unknown) => (isUnanswered ||= !(error instanceof ReplyError)),
       );
-    return String(count);
+    // The members disconnect a removed server, so it cannot learn the outcome of a write in flight.
+    return { key, possible: isUnanswered ? [count, count + 1] : [count] };
   });
   await eventually(async () => expect(await reader.mget(keys)).not.toContain(null));
   await outputOf(workspace.run('member', 'remove', 's3', connect));
-  const acknowledged = await Promise.all(writers);
-  expect(await eventually(() => reader.mget(keys))).toEqual(acknowledged);
+  for (const { key, possible } of await Promise.all(writers)) {
+    const [first, second] = await eventually(() => reader.mget(key, `{b}${key}`));
+    expect(possible).toContain(Number(first));
+    expect(second).toBe(first);
+  }
 });
