@@ -11,16 +11,21 @@ const calm = {
   startsCheap: false,
 };
 
-it('a router sheds five times the capacity', async () => {
+it('a router refuses calls once its queue is full', async () => {
   expect(await playOverload(1, { ...calm, caller: 'routed', load: 5 })).toBeUndefined();
 });
 
 for (const caller of ['sessionless', 'direct', 'routed'] as const)
   it(`a ${caller} caller gets through a burst, and survives overload`, async () => {
-    for (const load of ['burst', 2] as const)
+    for (const load of ['burst', 'pages', 2] as const)
       for (const keyCount of [1, 40])
         expect(await playOverload(2, { ...calm, caller, load, keyCount })).toBeUndefined();
   });
+
+it('the pipelines of several servers take turns, and outlast the default timeout', async () => {
+  const load = { ...calm, caller: 'sessionless', load: 'burst', clientCount: 3 } as const;
+  for (const seed of [1, 2]) expect(await playOverload(seed, load)).toBeUndefined();
+});
 
 it('a transfer under a backlog keeps the order of a session', async () => {
   for (const seed of [1, 2, 3])
@@ -38,7 +43,7 @@ it('a router survives slow steps that follow cheap ones', async () => {
   expect(await playOverload(3, { ...load, startsCheap: true })).toBeUndefined();
 });
 
-it('a router sheds a load although lost responses stall it again and again', async () => {
+it('a router ends its calls although lost responses stall it again and again', async () => {
   const load = { ...calm, caller: 'routed', load: 5, keyCount: 1, stepMs: 13 } as const;
   expect(
     await playOverload(668837105, { ...load, hasFaults: true, hasDrift: true }),

@@ -290,6 +290,7 @@ describe('SessionClient with a session table and a faulty network', () => {
       'done',
       'done looked',
       'notDone aborted',
+      'notDone overloaded',
       'notDone timeout',
       'unknown aborted',
       'unknown sessionExpired',
@@ -298,22 +299,15 @@ describe('SessionClient with a session table and a faulty network', () => {
   });
 });
 
-it.each<ForwardAnswer>([done(8), { type: 'threw', message: 'no' }])(
-  'refuses queued commands unsent after three seconds of overload (results: $type)',
-  (response) => {
-    const { clock, calls, outcomes, ask } = scriptedClient({ requestsInFlightMax: 1 });
-    for (let n = 0; n < 35; n++) {
-      ask('command', `${n}`, 5_000);
-      if (n === 0) calls[0]!.done(done(7));
-      if (n % 5 === 4) calls.at(-1)!.done(response);
-      clock.advance(100);
-    }
-    const sent = calls.slice(1).map(({ request }) => Number(text(request.bytes)));
-    // Command 31 is the first that has waited for no more than 300 ms.
-    expect(sent).toEqual([0, 1, 2, 3, 4, 5, 6, 31]);
-    expect(outcomes.filter((outcome) => outcome.endsWith('notDone overloaded'))).toHaveLength(24);
-  },
-);
+it('refuses a queued command whose time is nearly up, and sends a more patient one', () => {
+  const { clock, calls, outcomes, ask } = scriptedClient({ requestsInFlightMax: 1 });
+  for (const timeoutMs of [5_000, 1_000, 2_000]) ask('command', `${timeoutMs}`, timeoutMs);
+  calls[0]!.done(done(7));
+  clock.advance(900);
+  calls[1]!.done(done(8));
+  expect(calls.slice(1).map(({ request }) => text(request.bytes))).toEqual(['5000', '2000']);
+  expect(outcomes.at(-1)).toContain('notDone overloaded');
+});
 
 it.each([
   [99, 1],

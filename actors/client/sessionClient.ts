@@ -9,8 +9,7 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
-import { overloadRefusal } from '../../machines/outcome.js';
-import { LoadShedder, shortTimeoutMs } from '../overload/loadShedder.js';
+import { overloadRefusal, rejectionLeadMs } from '../../machines/outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
@@ -43,7 +42,6 @@ const announcedMsMax = 2 ** 31 - 1;
 
 interface PendingCall {
   readonly done: OutcomeCallback;
-  readonly isCommand: boolean;
   readonly startMs: number;
   readonly timeoutMs: number;
   readonly admissionTimeoutMs: number;
@@ -54,7 +52,6 @@ export class SessionClient {
   readonly #clock: Clock;
   readonly #stepper: ClientStepper;
   readonly #calls = new SequenceMap<PendingCall>();
-  readonly #shedder = new LoadShedder();
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
   #lastRequestId = 0;
@@ -82,9 +79,8 @@ export class SessionClient {
     admissionTimeoutMs = timeoutMs,
   ): number {
     const requestId = ++this.#lastRequestId;
-    const [atMs, isCommand] = [this.#nowMs(), kind === 'command'];
-    this.#calls.set(requestId, { done, isCommand, startMs: atMs, timeoutMs, admissionTimeoutMs });
-    if (isCommand) this.#shedder.onArrival(atMs);
+    const atMs = this.#nowMs();
+    this.#calls.set(requestId, { done, startMs: atMs, timeoutMs, admissionTimeoutMs });
     this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs });
     return requestId;
   }
@@ -135,16 +131,14 @@ export class SessionClient {
         if (attempt > 1) this.#port.beforeRetry?.();
         if (call.kind !== 'command') return this.#port.request(call, respond);
         const pending = this.#calls.get(requestId)!;
-        if (attempt === 1 && this.#shedder.sheds(pending.startMs, pending.timeoutMs, nowMs))
+        const { startMs, timeoutMs } = pending;
+        // A command that has waited for nearly its whole timeout would end as unknown.
+        if (attempt === 1 && nowMs - startMs > timeoutMs - rejectionLeadMs(timeoutMs))
           return respond(overloadRefusal);
         return this.#port.request(this.#withTimeout(call, pending, nowMs), respond);
       }
-      case 'settle': {
-        const { type } = effect.outcome;
-        const pending = this.#calls.take(effect.number);
-        if (pending?.isCommand) this.#shedder.onDeparture(type === 'done' || type === 'threw');
-        return pending?.done(effect.outcome);
-      }
+      case 'settle':
+        return this.#calls.take(effect.number)?.done(effect.outcome);
       case 'wakeBy':
         return this.#scheduleWake(effect.atMs);
       default:
@@ -158,8 +152,7 @@ export class SessionClient {
     const { startMs, timeoutMs: totalMs, admissionTimeoutMs } = pending;
     const waitedMs = nowMs - startMs;
     const remainingMs = (waitedMs < admissionTimeoutMs ? admissionTimeoutMs : totalMs) - waitedMs;
-    const limitMs = this.#shedder.isOverloadedFor(totalMs, nowMs) ? shortTimeoutMs : announcedMsMax;
-    const timeoutMs = Math.min(limitMs, remainingMs);
+    const timeoutMs = Math.min(announcedMsMax, remainingMs);
     return { kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
   }
 

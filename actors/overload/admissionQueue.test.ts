@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { isOverloadRefusal } from '../../machines/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { slow } from '../../properties/testSupport/sampling.js';
 import type { Respond } from '../routing/queryEvaluator.js';
 import { AdmissionQueue } from './admissionQueue.js';
+import { noTimeoutMs } from './waitingCalls.js';
 
 const [close, urgent] = [98, 99];
 
@@ -18,7 +18,6 @@ function busyLeader() {
     isReplicationBehind: false,
     lagThrottle: { backlogMsMax: Infinity },
     admitted: { add() {}, delete: (): boolean => false },
-    requestClock: { isPaused: false, monotonicMs: () => clock.monotonicMs() },
     overload: { waiting: 0, refused: 0 },
     stateMachine: {
       shouldDelay: () => false,
@@ -57,7 +56,7 @@ function busyLeader() {
 }
 
 /** Sends long scripts at once, after many cheap commands, and runs the leader until it is idle. */
-function flood(count: number, costMs: number, cheapScriptId?: number) {
+function flood(count: number, costMs: number, timeoutMs: number, cheapScriptId?: number) {
   const { clock, server, pending, failures, send, drain } = busyLeader();
   const finish = () =>
     pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
@@ -68,8 +67,7 @@ function flood(count: number, costMs: number, cheapScriptId?: number) {
     finish();
   }
   server.stateMachine.scriptIdOf = () => 2;
-  server.requestClock = { isPaused: true, monotonicMs: () => 0 };
-  for (let n = 0; n < count; n++) send(1, 5_000, 0);
+  for (let n = 0; n < count; n++) send(1, timeoutMs, 0);
   const startMs = clock.monotonicMs();
   let loggedMax = 0;
   while (pending.length > 0) {
@@ -84,26 +82,13 @@ function flood(count: number, costMs: number, cheapScriptId?: number) {
 
 describe('costly scripts after cheap commands', () => {
   it.each([undefined, 1])('are refused in time in a flood (earlier script: %s)', (earlier) => {
-    const { loggedMax, elapsedMs, failures } = flood(2_000, 20, earlier);
+    const { loggedMax, elapsedMs, failures } = flood(2_000, 20, 5_000, earlier);
     expect([loggedMax, failures]).toEqual([21, ['1 overloaded']]);
     expect(elapsedMs).toBeLessThan(5_000);
   });
 
-  it('time out behind a series of very long ones', () => {
-    const { clock, server, failures, send } = busyLeader();
-    server.stateMachine.scriptIdOf = () => 1;
-    server.requestClock.isPaused = true;
-    for (let n = 0; n < 50; n++) send(1, 5_000, 0);
-    for (let n = 0; n < 7; n++) {
-      server.lastApplied++;
-      clock.advance(1_000);
-    }
-    expect(failures).toHaveLength(50);
-  });
-
-  it('may outlast their timeout in a small burst, for up to 30 s', slow, () => {
-    expect(flood(21 + 512, 20)).toMatchObject({ loggedMax: 21, failures: [] });
-    expect(flood(512, 150).elapsedMs).toBeLessThan(30_000);
+  it('all run if they have no timeout', () => {
+    expect(flood(600, 20, noTimeoutMs)).toMatchObject({ loggedMax: 21, failures: [] });
   });
 });
 
@@ -173,15 +158,6 @@ describe('the admission queue', () => {
     expect([log, failures]).toEqual([[1, 2], ['1 overloaded']]);
   });
 
-  it('does not count the wait for one very long entry', () => {
-    const { clock, server, log, send, drain } = busyLeader();
-    server.requestClock.isPaused = true;
-    send(1);
-    clock.advance(6_000);
-    drain();
-    expect(log).toEqual([1]);
-  });
-
   it.each([
     ['memory', [1]],
     ['replication', []],
@@ -216,14 +192,6 @@ describe('the admission queue', () => {
   );
 });
 
-/** Lets each of these times pass at once, and then lets the queue check its requests. */
-function jump(clock: ManualClock, ...durationsMs: readonly number[]): void {
-  for (const ms of durationsMs) {
-    clock.stall(ms);
-    clock.wake();
-  }
-}
-
 describe('a waiting command', () => {
   it('is not refused for its duplicate if it has no timeout', () => {
     const { log, failures, send, drain } = busyLeader();
@@ -240,63 +208,4 @@ describe('a waiting command', () => {
     clock.advance(1);
     expect([failures, clock.timers]).toEqual([['1 overloaded'], 0]);
   });
-
-  it('is shed long before its timeout after three seconds of overload', () => {
-    const { clock, server, pending, send } = busyLeader();
-    const hasRefused = [0, 1, 2, 3].map(() => {
-      for (let n = 0; n < 40; n++) send(1, 60_000, 0);
-      server.workMs += 150;
-      pending.shift()!({ type: 'done', index: ++server.lastApplied, bytes: new Uint8Array(0) });
-      jump(clock, 1_000);
-      return server.overload.refused > 0;
-    });
-    expect(hasRefused).toEqual([false, false, false, true]);
-  });
-
-  it.each([
-    [2, 201, 26, 0],
-    [3, 201, 25, 0],
-    [3, 201, 26, 26],
-    [1, 200, 1, 1],
-  ])(
-    'behind %i entries that are seen running for %i ms: of %i scripts, %i time out',
-    (entries, ms, scripts, refused) => {
-      const { clock, server, failures, send } = busyLeader();
-      server.stateMachine.scriptIdOf = () => 1;
-      server.requestClock.isPaused = true;
-      for (let n = 0; n < scripts; n++) send(1, 5_000, 0);
-      for (let n = 0; n < entries; n++) {
-        server.lastApplied++;
-        jump(clock, 1, ms, 6_000, 6_000);
-      }
-      expect(failures).toHaveLength(refused);
-    },
-  );
-
-  it.each([false, true])(
-    'needs as long as one that left the queue in a long entry (reentrant: %s)',
-    (isReentrant) => {
-      const { clock, server, failures, send, drain } = busyLeader();
-      const enqueue = (sequence: number) => {
-        server.isReplicationBehind = true;
-        send(sequence);
-      };
-      drain();
-      server.requestClock.isPaused = true;
-      enqueue(1);
-      jump(clock, 1, 201);
-      server.isReplicationBehind = false;
-      server.admitted.add = () => {
-        server.admitted.add = () => {};
-        if (isReentrant) enqueue(2);
-        server.isReplicationBehind = false;
-      };
-      jump(clock, 1, 1, 1_000);
-      server.requestClock.isPaused = false;
-      drain();
-      enqueue(3);
-      jump(clock, 1, 4_000);
-      expect(failures).toEqual(['3 overloaded']);
-    },
-  );
 });

@@ -2,19 +2,18 @@
  * Admission by expected wait: the queue in front of a leader's log.
  *
  * An entry in the log cannot be withdrawn or overtaken. So the leader keeps only a little work
- * there (`backlog.ts`), and further commands wait here, where sessions take turns. A command that
- * cannot finish within its timeout is refused as `notDone`, and so is one that `loadShedder.ts`
- * sheds. Commands that the state machine calls urgent do not wait. A command also waits while the
- * state machine cannot tell whether all entries in flight fit into memory, and while
- * the followers apply too slowly (`applyLag.ts`).
+ * there (`backlog.ts`, `scriptCosts.ts`), and further commands wait here, where their senders take
+ * turns. A command is refused, as `notDone`, only if it cannot finish within its timeout. Senders
+ * limit their commands without a timeout themselves (`waitingCalls.ts`).
  *
- * Each script has its own estimate too (`scriptCosts.ts`). A small burst that only this estimate
- * keeps out of the log waits as it would there: long entries do not count toward its timeout.
+ * Commands that the state machine calls urgent do not wait. A command also waits while the state
+ * machine cannot tell whether all entries in flight fit into memory, and while the followers apply
+ * too slowly (`applyLag.ts`).
  *
  * Invariants:
  * - A request that this queue refuses has not reached the log, and never will.
  *   No clock affects that.
- * - The commands of a session, and all those without one, keep their order unless they are urgent.
+ * - The commands of a session, or else of a connection, keep their order unless they are urgent.
  *   A refusal for overload is final. After any other one, the sender retries, so all waiting
  *   requests are rejected with it.
  * - A request runs only in the term in which it arrived. `forwardedCommands.ts` relies on that.
@@ -23,13 +22,11 @@ import { isCommandKind } from '../../machines/entry.js';
 import { overloadRefusal } from '../../machines/outcome.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { RequestClock } from '../time/requestClock.js';
 import type { ResponseCallback as Respond } from '../transport/pendingRequests.js';
-import type { ForwardRequest } from '../transport/transport.js';
+import type { Forwarded, ForwardRequest } from '../transport/transport.js';
 import { type AdmittedCommands, transitMs } from './admittedCommands.js';
 import type { ApplyLagThrottle } from './applyLag.js';
 import { Backlog } from './backlog.js';
-import { burstWaitMsMax, LoadShedder } from './loadShedder.js';
 import { ScriptCosts } from './scriptCosts.js';
 
 /** The work that the log may hold, in ms. It keeps the leader busy during a long round trip. */
@@ -38,21 +35,13 @@ const backlogMsMax = 200;
 const memoryWaitMsMax = 2_000;
 const checkIntervalMs = 1;
 const refusalIntervalMs = 20;
-/** The most scripts in the log, however cheap they seem, and in a burst whose timeouts pause. */
-const scriptCountMax = 512;
-/** A longer round trip than this raises that limit in proportion, or it would cap the rate. */
-const scriptRoundTripMs = 50;
-/** A queue that has seen more long entries and more scripts than this holds a flood. */
-const floodThreshold = { longEntries: 2, scripts: 25 } as const;
 
 export interface Leader {
   readonly term: number;
   readonly isLeader: boolean;
-  readonly lastApplied: number;
   readonly workMs: number;
   readonly isReplicationBehind: boolean;
   readonly diskFullReason?: string | undefined;
-  readonly requestClock: Pick<RequestClock, 'isPaused' | 'monotonicMs'>;
   readonly stateMachine: Pick<
     BytesStateMachine,
     'shouldDelay' | 'isUrgent' | 'scriptIdOf' | 'lookAhead'
@@ -68,11 +57,15 @@ interface Waiting {
   readonly arrivalMs: number;
   readonly deadlineMs: number;
   readonly scriptId: number | undefined;
-  /** For a request of a burst of scripts: its arrival by the server's `requestClock`. */
-  readonly burstArrivalMs: number | undefined;
 }
 
-/** The waiting requests of a session in their order, by sequence number or a negative serial. */
+/** A session's id, the connection of a request without a session, or 0 for this server. */
+type Sender = number | object;
+
+const senderOf = ({ sessionId, link }: ForwardRequest & Pick<Forwarded, 'link'>): Sender =>
+  sessionId === 0 ? (link ?? 0) : sessionId;
+
+/** The waiting requests of a sender in their order, by sequence number or a negative serial. */
 type Lane = Map<number, Waiting>;
 
 type Run = (request: ForwardRequest, respond: Respond) => void;
@@ -80,37 +73,24 @@ type Run = (request: ForwardRequest, respond: Respond) => void;
 export class AdmissionQueue {
   readonly #server: Leader;
   readonly #clock: Clock;
-  /** Stands still during one very long entry, since the requests behind it do not time out. */
-  readonly #waitClock: RequestClock;
   readonly #run: Run;
   readonly #backlog: Backlog;
-  readonly #shedder = new LoadShedder();
-  /** The lanes by session id. The first has its turn next, and none is empty. */
-  readonly #lanes = new Map<number, Lane>();
+  /** The first lane has its turn next, and none is empty. */
+  readonly #lanes = new Map<Sender, Lane>();
   #serial = 0;
-  readonly #scriptCosts = new ScriptCosts();
-  /** Since the queue was last empty: whether only `#scriptCosts` has made requests wait. */
-  #isScriptBurst = false;
-  /** Since the queue was last empty: how many scripts have entered it. */
-  #queuedScriptCount = 0;
-  /** Since the queue was last empty: how many very long entries have begun. */
-  #longEntryCount = 0;
-  #scriptCount = 0;
-  /** The shortest latency of a script since the log last had none, in ms. */
-  #scriptLatencyMs = 0;
+  readonly #scriptCosts: ScriptCosts;
   #lastResultIndex = 0;
   /** The term in which the waiting requests arrived. */
   #term = 0;
   /** How long the latest request took from this queue to its result, in ms, and its size. */
   #latest = { latencyMs: 0, bytes: 0 };
-  #progress = { lastApplied: 0, atMs: 0, isLong: false };
   #nextRefusalsMs = 0;
   #cancelCheck: Cancel | undefined;
 
   constructor(server: Leader, clock: Clock, run: Run) {
     this.#server = server;
     this.#clock = clock;
-    this.#waitClock = new RequestClock(clock);
+    this.#scriptCosts = new ScriptCosts(clock);
     this.#run = run;
     this.#backlog = new Backlog(server);
   }
@@ -131,10 +111,6 @@ export class AdmissionQueue {
     if (this.#lanes.size === 0 && !lacksMemory && this.#hasRoom(timeoutMs, scriptId))
       return this.#admit(request, scriptId, respond, timeoutMs);
     if (!lacksMemory && this.#isUrgent(request)) return respond;
-    if (this.#lanes.size === 0)
-      [this.#isScriptBurst, this.#queuedScriptCount, this.#longEntryCount] = [true, 0, 0];
-    this.#isScriptBurst &&= !lacksMemory && this.#hasRoom(timeoutMs);
-    if (scriptId !== undefined) this.#queuedScriptCount++;
     this.#enqueue(request, timeoutMs, respond, scriptId);
     return undefined;
   }
@@ -144,7 +120,7 @@ export class AdmissionQueue {
     this.#cancelCheck = undefined;
     const rejected: Waiting[] = [];
     for (const lane of this.#lanes.values())
-      for (const key of lane.keys()) rejected.push(this.#take(lane, key, false));
+      for (const key of lane.keys()) rejected.push(this.#take(lane, key));
     for (const { respond } of rejected) respond({ type: 'notDone', reason });
   }
 
@@ -161,8 +137,6 @@ export class AdmissionQueue {
   #hasRoom(remainingMs: number, scriptId?: number): boolean {
     if (scriptId !== undefined && this.#scriptCosts.backlogMsOf(scriptId) > backlogMsMax)
       return false;
-    const scriptFactor = Math.max(1, this.#scriptLatencyMs / scriptRoundTripMs);
-    if (this.#scriptCount >= scriptFactor * scriptCountMax) return false;
     const throttledMs = this.#server.lagThrottle.backlogMsMax;
     const limitMs = Math.min(backlogMsMax, throttledMs, Math.max(0, remainingMs / 4));
     return this.#backlog.ms <= limitMs && !this.#server.isReplicationBehind;
@@ -187,7 +161,7 @@ export class AdmissionQueue {
     const { bytes } = request;
     const { length } = bytes;
     const { stateMachine, admitted } = this.#server;
-    const endScript = scriptId === undefined ? undefined : this.#beginScript(scriptId);
+    const endScript = scriptId === undefined ? undefined : this.#scriptCosts.onAdmitted(scriptId);
     if (stateMachine.lookAhead !== undefined) admitted.add(bytes, remainingMs);
     this.#backlog.onAdmitted(length);
     return (response) => {
@@ -199,50 +173,33 @@ export class AdmissionQueue {
       const workMs = this.#backlog.onFinished(length, wasApplied);
       endScript?.(workMs);
       if (wasApplied && dequeuedMs !== undefined)
-        this.#latest = { latencyMs: this.#waitClock.monotonicMs() - dequeuedMs, bytes: length };
+        this.#latest = { latencyMs: this.#clock.monotonicMs() - dequeuedMs, bytes: length };
       respond(response);
       if (response.type === 'notDone') this.rejectAll(response.reason);
     };
   }
 
-  #beginScript(scriptId: number): (workMs: number | undefined) => void {
-    const cost = this.#scriptCosts.onAdmitted(scriptId);
-    const [isFirst, startMs] = [this.#scriptCount++ === 0, this.#clock.monotonicMs()];
-    return (workMs) => {
-      this.#scriptCosts.onFinished(cost, workMs);
-      this.#scriptCount--;
-      const ms = this.#clock.monotonicMs() - startMs;
-      if (isFirst || ms < this.#scriptLatencyMs) this.#scriptLatencyMs = ms;
-    };
-  }
-
   #enqueue(request: ForwardRequest, timeoutMs: number, respond: Respond, scriptId?: number): void {
     const { sessionId, sequence } = request;
-    const nowMs = this.#waitClock.monotonicMs();
-    const lane: Lane = this.#lanes.get(sessionId) ?? new Map();
-    this.#lanes.set(sessionId, lane);
+    const nowMs = this.#clock.monotonicMs();
+    const lane: Lane = this.#lanes.get(senderOf(request)) ?? new Map();
+    this.#lanes.set(senderOf(request), lane);
     this.#term = this.#server.term;
     const key = sessionId !== 0 && timeoutMs < Infinity ? sequence : --this.#serial;
     // A retry takes the place of its earlier attempt, which then cannot end as unknown.
     const earlier = lane.get(key);
     const arrivalMs = earlier?.arrivalMs ?? nowMs;
     const deadlineMs = nowMs + timeoutMs;
-    const burstArrivalMs = this.#isScriptBurst
-      ? this.#server.requestClock.monotonicMs()
-      : undefined;
-    lane.set(key, { request, respond, arrivalMs, deadlineMs, scriptId, burstArrivalMs });
+    lane.set(key, { request, respond, arrivalMs, deadlineMs, scriptId });
     this.#scheduleCheck();
     if (earlier !== undefined) return earlier.respond(overloadRefusal);
-    this.#shedder.onArrival(nowMs);
     this.#server.overload.waiting++;
   }
 
-  #take(lane: Lane, key: number, isServed: boolean): Waiting {
+  #take(lane: Lane, key: number): Waiting {
     const waiting = lane.get(key)!;
     lane.delete(key);
-    if (lane.size === 0) this.#lanes.delete(waiting.request.sessionId);
-    if (this.#lanes.size === 0) this.#waitClock.setPaused(false);
-    this.#shedder.onDeparture(isServed);
+    if (lane.size === 0) this.#lanes.delete(senderOf(waiting.request));
     this.#server.overload.waiting--;
     return waiting;
   }
@@ -250,55 +207,28 @@ export class AdmissionQueue {
   #scheduleCheck(): void {
     this.#cancelCheck ??= this.#clock.schedule(checkIntervalMs, () => {
       this.#cancelCheck = undefined;
-      this.#pauseDuringLongEntry();
       this.#checkLeadership();
       // A refusal for overload would hide this cause.
       if (this.#server.diskFullReason !== undefined) this.rejectAll(this.#server.diskFullReason);
-      const nowMs = this.#waitClock.monotonicMs();
+      const nowMs = this.#clock.monotonicMs();
       if (nowMs >= this.#nextRefusalsMs) this.#refuseLate(nowMs);
       this.#admitWaiting(nowMs);
       if (this.#lanes.size > 0) this.#scheduleCheck();
     });
   }
 
-  #pauseDuringLongEntry(): void {
-    const { lastApplied, requestClock } = this.#server;
-    const atMs = this.#clock.monotonicMs();
-    if (lastApplied !== this.#progress.lastApplied)
-      this.#progress = { lastApplied, atMs, isLong: false };
-    const isLong = requestClock.isPaused && atMs - this.#progress.atMs > backlogMsMax;
-    if (isLong && !this.#progress.isLong) this.#longEntryCount++;
-    this.#progress.isLong ||= isLong;
-    const isFlood =
-      this.#longEntryCount > floodThreshold.longEntries &&
-      this.#queuedScriptCount > floodThreshold.scripts;
-    this.#waitClock.setPaused(isLong && !isFlood && this.#lanes.size > 0);
-  }
-
   #refuseLate(nowMs: number): void {
     this.#nextRefusalsMs = nowMs + refusalIntervalMs;
     const refused: Waiting[] = [];
     for (const lane of this.#lanes.values())
-      lane.forEach((waiting, key) => {
-        const { request, arrivalMs, deadlineMs } = waiting;
-        const timeoutMs = deadlineMs - arrivalMs;
-        // The cap lets some requests through, which correct an estimate that is too high.
-        const isLate =
-          this.#remainingMs(waiting, nowMs) < Math.min(this.#neededMs(request), timeoutMs / 2);
-        if (isLate || this.#shedder.sheds(arrivalMs, timeoutMs, nowMs))
-          refused.push(this.#take(lane, key, false));
+      lane.forEach(({ request, arrivalMs, deadlineMs }, key) => {
+        const remainingMs = deadlineMs - nowMs;
+        // A request gets half of its time, so some run and correct an estimate that is too high.
+        if (remainingMs < nowMs - arrivalMs && remainingMs < this.#neededMs(request))
+          refused.push(this.#take(lane, key));
       });
     this.#server.overload.refused += refused.length;
     for (const { respond } of refused) respond(overloadRefusal);
-  }
-
-  #remainingMs({ arrivalMs, deadlineMs, burstArrivalMs }: Waiting, nowMs: number): number {
-    const remainingMs = deadlineMs - nowMs;
-    if (burstArrivalMs === undefined || this.#queuedScriptCount > scriptCountMax)
-      return remainingMs;
-    const countedMs = this.#server.requestClock.monotonicMs() - burstArrivalMs;
-    const cappedMs = arrivalMs + burstWaitMsMax - nowMs;
-    return Math.max(remainingMs, Math.min(deadlineMs - arrivalMs - countedMs, cappedMs));
   }
 
   /** A request that is smaller than the latest one needs less time. */
@@ -310,14 +240,14 @@ export class AdmissionQueue {
 
   #admitWaiting(nowMs: number): void {
     // A lane that has had its turn moves to the end, where this loop meets it again.
-    for (const [sessionId, lane] of this.#lanes) {
+    for (const [sender, lane] of this.#lanes) {
       const [key, waiting] = lane.entries().next().value!;
       const { request, respond, arrivalMs, scriptId } = waiting;
-      const remainingMs = this.#remainingMs(waiting, nowMs);
+      const remainingMs = waiting.deadlineMs - nowMs;
       if (!this.#hasRoom(remainingMs, scriptId)) return;
       if (nowMs < arrivalMs + memoryWaitMsMax && this.#lacksMemory(request)) return;
-      this.#take(lane, key, true);
-      if (this.#lanes.delete(sessionId)) this.#lanes.set(sessionId, lane);
+      this.#take(lane, key);
+      if (this.#lanes.delete(sender)) this.#lanes.set(sender, lane);
       this.#run(request, this.#admit(request, scriptId, respond, remainingMs, nowMs));
     }
   }

@@ -5,6 +5,8 @@
  * unless the leader is overloaded (`../overload/admissionQueue.ts`). The order of a session's
  * commands is that of their sequence numbers, since a client's retry arrives after later commands.
  *
+ * The router's timeout restarts for a command with `noTimeoutMs` while earlier ones get results.
+ *
  * While a known obstacle such as a full disk keeps a command here, it is rejected just before its
  * caller's timeout. The caller then knows the cause, and that the command has had no effect.
  *
@@ -16,9 +18,11 @@
  * produces the result from its own state.
  */
 
+import { minOf } from '../../machines/arrays.js';
 import type { ServerId } from '../../machines/entry.js';
 import { isOverloadRefusal, rejectionLeadMs } from '../../machines/outcome.js';
 import { RequestTimer } from '../observing/requestTimer.js';
+import { noTimeoutMs, WaitingCalls } from '../overload/waitingCalls.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
@@ -91,6 +95,7 @@ export class Router {
   readonly #localHandler: RequestHandler;
   readonly #queries: QueryEvaluator;
   readonly #forwarded: ForwardedCommands;
+  readonly #withoutTimeout = new WaitingCalls();
   #route: Route | undefined;
   #queue: RoutedRequest[] = [];
   #lastRequestId = 0;
@@ -134,8 +139,10 @@ export class Router {
   request(payload: ForwardRequest, done: Respond, whenWritable = noBackpressure): void {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
-    const deadlineMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs;
-    const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', done);
+    const nowMs = this.#options.actor.requestClock.monotonicMs();
+    const deadlineMs = nowMs + this.#timeoutMs;
+    const respond = payload.timeoutMs === noTimeoutMs ? this.#trackProgress(nowMs, done) : done;
+    const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', respond);
     const id = ++this.#lastRequestId;
     const request: RoutedRequest = { id, payload, done: timedDone, whenWritable, deadlineMs };
     this.#cancelExpiryCheck ??= this.#options.actor.requestClock.schedule(this.#timeoutMs, () =>
@@ -178,6 +185,21 @@ export class Router {
     this.#forwarded.abandonRecoveries('the server stopped');
     this.#rejectQueued();
     this.#queries.stop();
+  }
+
+  #trackProgress(nowMs: number, done: Respond): Respond {
+    const { requestClock } = this.#options.actor;
+    const call = this.#withoutTimeout.add(nowMs);
+    return (response) => {
+      const resultMs = response.type === 'done' ? requestClock.monotonicMs() : undefined;
+      this.#withoutTimeout.remove(call, resultMs);
+      done(response);
+    };
+  }
+
+  #deadlineMsOf({ payload, deadlineMs }: RoutedRequest): number {
+    if (payload.timeoutMs !== noTimeoutMs) return deadlineMs;
+    return Math.max(deadlineMs, this.#withoutTimeout.advancedMs + this.#timeoutMs);
   }
 
   #onLeaderChange(): void {
@@ -224,7 +246,8 @@ export class Router {
   }
 
   /** Whether a response must leave now to arrive within the caller's own timeout. */
-  #isCallerDue({ payload, deadlineMs }: RoutedRequest): boolean {
+  #isCallerDue(request: RoutedRequest): boolean {
+    const [{ payload }, deadlineMs] = [request, this.#deadlineMsOf(request)];
     const timeoutMs = payload.kind === 'openSession' ? openSessionTimeoutMs : payload.timeoutMs;
     if (timeoutMs === undefined) return false;
     const waitedMs = this.#options.actor.requestClock.monotonicMs() + this.#timeoutMs - deadlineMs;
@@ -264,7 +287,7 @@ export class Router {
     if (rejectedRequests.length > 0) this.#requeue(rejectedRequests.splice(0));
   }
 
-  /** Keeps the queue in order of arrival, which is also that of the deadlines. */
+  /** Keeps the queue in order of arrival. */
   #requeue(requests: readonly RoutedRequest[]): void {
     this.#queue = [...requests, ...this.#queue].sort((a, b) => a.id - b.id);
   }
@@ -348,9 +371,9 @@ export class Router {
 
   /** Computes a request's result locally, after the leader returned only a log index. */
   #completeLocally(index: number, request: RoutedRequest): void {
-    const { id: requestId, payload, done, deadlineMs } = request;
+    const { id: requestId, payload, done } = request;
     if (payload.kind === 'query') this.#queries.evaluateAt(index, request);
-    else this.#forwarded.respondWhenApplied(index, requestId, deadlineMs, done);
+    else this.#forwarded.respondWhenApplied(index, requestId, this.#deadlineMsOf(request), done);
   }
 
   /** Handles a rejected request: pauses its route, and retries it ahead of later requests. */
@@ -371,15 +394,17 @@ export class Router {
   }
 
   #isExpired(request: RoutedRequest): boolean {
-    return request.deadlineMs <= this.#options.actor.requestClock.monotonicMs();
+    return this.#deadlineMsOf(request) <= this.#options.actor.requestClock.monotonicMs();
   }
 
   #failExpired(): void {
     const route = this.#route;
     if (route !== undefined) this.#requeueRejected(route);
-    const expiredUnsent = this.#findExpired(this.#queue);
-    const expiredInFlight = this.#findExpired(route?.inFlight.all() ?? []);
-    this.#queue.splice(0, expiredUnsent.length);
+    const nowMs = this.#options.actor.requestClock.monotonicMs();
+    const isExpired = (request: RoutedRequest): boolean => this.#deadlineMsOf(request) <= nowMs;
+    const expiredUnsent = this.#queue.filter(isExpired);
+    const expiredInFlight = route?.inFlight.all().filter(isExpired) ?? [];
+    this.#queue = this.#queue.filter((request) => !isExpired(request));
     for (const { id: requestId } of expiredInFlight) {
       route!.inFlight.take(requestId);
       this.#forwarded.forget(requestId);
@@ -397,27 +422,12 @@ export class Router {
     this.#drainQueue();
   }
 
-  /** Returns the expired requests. They come first, since `requests` is ordered by deadline. */
-  #findExpired(requests: Iterable<RoutedRequest>): RoutedRequest[] {
-    const expired: RoutedRequest[] = [];
-    for (const request of requests) {
-      if (!this.#isExpired(request)) break;
-      expired.push(request);
-    }
-    return expired;
-  }
-
   #scheduleExpiryCheck(): void {
     const clock = this.#options.actor.requestClock;
-    const [inFlight] = this.#route?.inFlight.all() ?? [];
-    const [oldestQueued] = this.#queue;
-    const noDeadline = Number.POSITIVE_INFINITY;
-    const nextDeadlineMs = Math.min(
-      inFlight?.deadlineMs ?? noDeadline,
-      oldestQueued?.deadlineMs ?? noDeadline,
-    );
+    const requests = [...(this.#route?.inFlight.all() ?? []), ...this.#queue];
+    const nextDeadlineMs = minOf(requests.map((request) => this.#deadlineMsOf(request)));
     this.#cancelExpiryCheck =
-      nextDeadlineMs === noDeadline
+      nextDeadlineMs === Infinity
         ? undefined
         : clock.schedule(nextDeadlineMs - clock.monotonicMs(), () => this.#failExpired());
   }

@@ -406,6 +406,7 @@ class MemoryForwardStream implements ForwardStream {
       answerBytesMax,
       timeoutMs: request.timeoutMs,
       term: this.#term,
+      link: this,
       answer: (response) => {
         hasResponded = true;
         this.#receiverLatch.record(request, response);

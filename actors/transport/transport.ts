@@ -165,7 +165,7 @@ export interface ForwardRequest {
 export interface Forwarded extends ForwardRequest {
   /** Only the leader of this term may process the request. Undefined means any leader. */
   readonly term: number | undefined;
-  /** @internal Identifies the connection. Without it, no watch is kept open. */
+  /** @internal Identifies the connection, for its turn at the leader and for open watches. */
   readonly link?: object;
   /** Sends the response, unless one was sent already or the requester is gone. */
   answer(answer: ForwardAnswer): void;

@@ -24,8 +24,7 @@ export async function run(print: Print, seconds = 30): Promise<boolean> {
       cluster,
       call: (n) =>
         clients[n % 4]!.actor('counter', `c${n % 999}`)
-          // Two of the clients use the default, which restarts while their queues advance.
-          .execute({ type: 'add' }, n % 2 === 0 ? { timeoutMs: 5_000 } : {})
+          .execute({ type: 'add' }, { timeoutMs: 5_000 })
           .then(
             () => 'done',
             ({ outcome }: RaftError) => (outcome === 'notDone' ? outcome : 'unknown'),

@@ -3,7 +3,7 @@
  *
  * Capacity is the best rate that the servers ever reach: in closed loops before and after each run,
  * or in one half of a run. A load is repeated if it proves to be less than its multiple of that.
- * Every run is judged by its worse half, against the final capacity and the best idle latency.
+ * Every run is judged by its worse half, against the final capacity.
  * Each call is costly for the servers, so that they are the bottleneck.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -31,7 +31,6 @@ const runsMax = 5;
 const utilizationMax = 0.9;
 const closedLoopWidths = [32, 128, 512];
 const closedLoopMs = 3_000;
-const recoveryMs = 2_000;
 const header = [
   'load',
   'done/s',
@@ -42,7 +41,7 @@ const header = [
   'unready',
   'lost work',
   'operator ms',
-  'ms after 2 s',
+  'drain ms',
   'generator %',
 ];
 
@@ -64,7 +63,6 @@ export async function measureOverload(
   let capacity = await closedLoopRate(call);
   let isMet = totals.done === callCount;
   if (!isMet) print(`${callCount - totals.done} calls of the closed loops failed.`);
-  let normalMs = await meanLatencyMs(call);
   const runs: Run[] = [];
   const missingFactor = (): number | undefined =>
     loadFactors.find(
@@ -79,32 +77,30 @@ export async function measureOverload(
     const run = await runOpenLoop(target, call, { factor, capacity, seconds });
     runs.push(run);
     capacity = Math.max(capacity, run.bestRate, await closedLoopRate(call));
-    normalMs = Math.min(normalMs, await meanLatencyMs(call));
   }
-  print(`Capacity: ${formatNumber(capacity)} calls/s. Latency: ${formatNumber(normalMs)} ms.`);
+  print(`Capacity: ${formatNumber(capacity)} calls/s.`);
   const rows = runs.map((run) => [
     `${(run.offeredRate / capacity).toFixed(1)}x`,
     ...[run.worstRate, (100 * run.worstRate) / capacity, run.notDone, run.unknownPercent].map(
       formatNumber,
     ),
     ...run.incidents.map(String),
-    ...[run.operatorMs, run.afterMs, 100 * run.utilization].map(formatNumber),
+    ...[run.operatorMs, run.drainMs, 100 * run.utilization].map(formatNumber),
   ]);
   for (const line of tableLines(header, rows)) print(line);
   const isValid =
     missingFactor() === undefined && runs.every((run) => run.utilization < utilizationMax);
   if (!isValid) print('Invalid: the capacity kept rising, or the generator was the bottleneck.');
-  isMet &&= isValid && runs.every((run) => meetsTargets(run, capacity, normalMs));
+  isMet &&= isValid && runs.every((run) => meetsTargets(run, capacity));
   const applied = await target.countApplied();
   print(`${applied} calls took effect; ${totals.done} were done and ${totals.unknown} unknown.`);
   return isMet && totals.done <= applied && applied <= totals.done + totals.unknown;
 }
 
-function meetsTargets(run: Run, capacity: number, normalMs: number): boolean {
+function meetsTargets(run: Run, capacity: number): boolean {
   return (
     run.worstRate >= 0.8 * capacity &&
     run.unknownPercent < 1 &&
-    run.afterMs < 2 * normalMs &&
     run.incidents.every((count) => count === 0) &&
     run.operatorMs < Infinity
   );
@@ -147,9 +143,9 @@ async function runOpenLoop(
   const observing = observe(target, seconds);
   const [first, second] = [await offerHalf(), await offerHalf()];
   const { utilization } = performance.eventLoopUtilization(idleLoop);
-  await sleep(recoveryMs);
-  const afterMs = await meanLatencyMs(call);
+  const endMs = performance.now();
   const { length } = await Promise.all([...first.calls, ...second.calls]);
+  const drainMs = performance.now() - endMs;
   const { unreadyCount, operatorMs } = await observing;
   const elections = (await target.cluster.leader()).term - term;
   return {
@@ -161,7 +157,7 @@ async function runOpenLoop(
     unknownPercent: (100 * counts.unknown) / length,
     incidents: [elections, unreadyCount, target.countLostWork?.() ?? 0],
     operatorMs,
-    afterMs,
+    drainMs,
     utilization,
   };
 }
@@ -175,13 +171,6 @@ async function offer(call: () => Promise<void>, rate: number, seconds: number) {
     while (calls.length < dueCount) calls.push(call());
   }
   return calls;
-}
-
-/** A median would hide that the first call has waited for a backlog. Infinite on failure. */
-async function meanLatencyMs(call: Call, count = 50): Promise<number> {
-  const startMs = performance.now();
-  for (let n = 0; n < count; n++) if ((await call()) !== 'done') return Infinity;
-  return (performance.now() - startMs) / count;
 }
 
 /** Returns the failed readiness probes, and the operator's longest wait (infinite on failure). */

@@ -21,6 +21,8 @@ const client = await connect<typeof machines>(SERVERS, {
   timeoutMs: 60_000,
 });
 const app = Fastify();
+/** Under overload, a request gets a 503 after this time instead of waiting for its turn. */
+const timeoutMs = 5_000;
 
 function fail(statusCode: number, message: string): never {
   throw Object.assign(new Error(message), { statusCode });
@@ -71,7 +73,7 @@ app.put<{ Params: { key: string }; Body: Omit<Bill, 'customer'> }>(
     };
     const { snapshot, created } = await client
       .actor('invoice', request.params.key)
-      .start({ input });
+      .start({ input, timeoutMs });
     return snapshot.context.customer === input.customer
       ? { created }
       : fail(409, 'the key is taken');
@@ -84,7 +86,7 @@ for (const type of ['pay', 'cancel'] as const) {
     if ((await invoice.find())?.context.customer !== customer)
       fail(404, 'there is no such invoice');
     const id = request.headers['idempotency-key']?.toString();
-    const { snapshot, handled } = await invoice.execute({ type }, { id });
+    const { snapshot, handled } = await invoice.execute({ type }, { id, timeoutMs });
     return { state: snapshot.value, handled };
   });
 }

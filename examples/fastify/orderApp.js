@@ -19,7 +19,7 @@ export function orderApp({ server, machines, monitoring }) {
 
   app.post('/orders/:key/events', { schema: { body: eventSchema } }, async (request) => {
     const order = machines.actor(server, 'order', request.params.key);
-    const { index, snapshot } = await order.execute(request.body);
+    const { index, snapshot } = await order.execute(request.body, { timeoutMs: 5_000 });
     return { index, ...toResponse(snapshot) };
   });
 

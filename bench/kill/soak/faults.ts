@@ -159,34 +159,33 @@ async function move(site: Site): Promise<boolean> {
   return after.groups.find(({ ranges }) => rangeContaining(ranges, first))?.name === name;
 }
 
-/** Sends costly appends at a rising rate, until a leader refuses some. */
+/** Sends growing bursts of costly appends, until one outlasts the default timeout. */
 async function overload(site: Site, application: Application): Promise<boolean> {
-  const { cluster, timeline, ledger, newKey } = site;
-  const countRefusals = () => cluster.metric('requests_refused_total');
-  const refusalsBefore = await countRefusals();
+  const { timeline, ledger, newKey } = site;
   const journals: Journal[] = [];
+  let isOverloaded = false;
   const flood = async (client: JournalWriter): Promise<void> => {
-    const appends: Promise<unknown>[] = [];
-    const seen = { refusals: 0 };
-    const record = (outcome: AppendOutcome): void => {
-      if (outcome.type === 'notDone' && /overload/iu.test(outcome.reason)) seen.refusals++;
-    };
-    for (let round = 1; round <= 50 && seen.refusals === 0; round++) {
-      const journal = new Journal(newKey('flood'), 'costly', application.auditor, timeline);
-      journals.push(journal);
-      for (let n = 0; n < 100 + 20 * round; n++) appends.push(journal.append(client).then(record));
-      await sleep(200);
+    for (let size = 1; size <= 64 && !isOverloaded; size *= 2) {
+      const [startMs, appends]: [number, Promise<AppendOutcome>[]] = [performance.now(), []];
+      while (appends.length < 100 * size) {
+        const journal = new Journal(newKey('flood'), 'costly', application.auditor, timeline);
+        journals.push(journal);
+        for (let n = 0; n < 100; n++) appends.push(journal.append(client));
+      }
+      const { length } = (await Promise.all(appends)).filter(
+        (outcome) => outcome.type === 'notDone' && /overload/iu.test(outcome.reason),
+      );
+      timeline.note(`${length} of ${appends.length} appends were refused`);
+      timeline.count('refusals for overload', length);
+      isOverloaded = length > 0 || performance.now() - startMs > 5_000;
     }
-    await Promise.all(appends);
-    timeline.note(`${seen.refusals} of ${appends.length} appends were refused`);
-    timeline.count('refusals for overload', seen.refusals);
   };
   const successes = () => timeline.countOf('appends done');
   await timeline.excusing('all', () =>
     requireProgress(timeline, 'the flood', successes, () => application.withBulkClient(flood)),
   );
   await ledger.retire(journals);
-  return (await countRefusals()) > refusalsBefore;
+  return isOverloaded;
 }
 
 /** Adds large values until they are refused, keeps the memory full for a while, and frees it. */

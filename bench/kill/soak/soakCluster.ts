@@ -189,15 +189,6 @@ export class SoakCluster extends ProcessCluster {
     });
   }
 
-  /** Returns the sum of a metric over all members and groups. */
-  async metric(name: string): Promise<number> {
-    const pages = await this.until('the metrics', () =>
-      Promise.all(this.members.map((server) => this.#get(server, 'metrics'))),
-    );
-    const lines = pages.join('\n').matchAll(new RegExp(`^raftchart_${name}\\b.* (\\S+)$`, 'gmu'));
-    return [...lines].reduce((sum, [, value]) => sum + Number(value), 0);
-  }
-
   folderOf(server: ServerIndex): string {
     return join(this.#folder, serverIdOf(server));
   }

@@ -38,7 +38,6 @@ export function storeApplication(site: Site): Application {
       writers.flatMap(({ client, kind }) => (kind !== 'call' && client.port === port ? kind : [])),
     startClients: () => Promise.resolve(),
     async withBulkClient(use) {
-      // A single connection would get backpressure instead of refusals.
       const pool = Array.from({ length: 24 }, () => open(hangMs));
       let turn = 0;
       await use({ append: (...args) => pool[turn++ % pool.length]!.append(...args) });

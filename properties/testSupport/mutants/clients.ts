@@ -179,7 +179,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     id: 'overload-fills-log',
     bug: 'A leader admits commands however much work its log holds.',
-    breaks: ['Overload Is Shed', 'Accepted Work Goes First'],
+    breaks: ['Calls Wait Their Turn', 'Accepted Work Goes First'],
     text: replaceIn(
       'actors/overload/admissionQueue.ts',
       'this.#backlog.ms <= limitMs',
@@ -188,14 +188,10 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
-    id: 'overload-never-lasts',
-    bug: 'Lasting overload counts as a burst, so the queues stay long.',
-    breaks: ['Overload Is Shed'],
-    text: replaceIn(
-      'actors/overload/loadShedder.ts',
-      'this.#growingPeriods < growingPeriodsMin',
-      'true',
-    ),
+    id: 'advancing-queue-times-out',
+    bug: 'A command without a timeout ends after 5 s, although its queue advances.',
+    breaks: ['Calls Wait Their Turn'],
+    text: replaceIn('actors/overload/waitingCalls.ts', 'this.advancedMs = resultMs;', ''),
     searchSpace: 'sessions',
   },
   {

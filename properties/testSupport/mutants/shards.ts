@@ -188,8 +188,8 @@ const mutants: Readonly<Record<string, Omit<Mutant, 'id'>>> = {
     searchSpace: 'shards programs',
     text: replaceIn(
       routerFile,
-      '!batching || codec.transactions === undefined',
-      '!batching || call.options === undefined',
+      '!this.#isOrdered',
+      '!this.#isOrdered || call.options === undefined',
     ),
   },
   'watch-stays': {

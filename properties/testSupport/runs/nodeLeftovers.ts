@@ -26,7 +26,6 @@ const ofRequests: FieldsByClass = {
   DurabilityGate: '#heldMessages #pendingWrites',
   ForwardedCommands: '#commands #cancelLeaderCheck',
   GroupCommit: '#waiting #cancelTimeout',
-  LoadShedder: '#waitingCount',
   LocalSnapshots: '#writer #isInProgress',
   LookAhead: '#entriesToAppend',
   Mailbox: '#events #pendingProposals #isBusy #isFlushDeferred',
@@ -39,6 +38,7 @@ const ofRequests: FieldsByClass = {
   Snapshots: '#isDamaged #cancelReplacement #restoreTarget #isRequested',
   StepRunner: '#job #waiters #tickBudget #isRunning',
   TimeSlicer: '#sliceStartMs #isBudgetSpent #queue #queueHead',
+  WaitingCalls: '#oldest #newest',
   WritePause: '#backupIds #queuedCallbacks #isDraining',
   // ---- stores, transports and clients
   DeliveryQueue: '#receivers #messages #tasks #isDeliveryScheduled',

@@ -49,7 +49,7 @@ export async function playApplyLag(
   if (isHeavy && lagMs >= 1_500) return `A Majority Keeps Up: it lags by ${lagMs} ms`;
   const countMin = isHeavy ? (0.9 * durationMs) / options.followersMs[0] : durationMs / intervalMs;
   if (doneCount >= countMin) return undefined;
-  return `Overload Is Shed: ${doneCount} commands succeeded instead of ${countMin}`;
+  return `Calls Wait Their Turn: ${doneCount} commands succeeded instead of ${countMin}`;
 }
 
 async function runLoad(seed: number, { load, followersMs }: Options) {

@@ -1,7 +1,8 @@
 /**
  * The workload of the search `sessions` that overloads replicated actors. Steps take virtual time,
- * and calls arrive at a multiple of the capacity or in one burst. Every server and client has its
- * own clock. Throughput and waits are checked without faults. An election, or more than a few
+ * and calls arrive at a multiple of the capacity, or in a burst of one or many pages.
+ * Every server and client has its own clock.
+ * Throughput and waits are checked without faults. An election, or more than a few
  * unknown outcomes, need a fault near them. A run without faults ends with a transfer of leadership
  * under a backlog. A seed determines a run.
  */
@@ -10,6 +11,7 @@ import { assign, createMachine } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
+import { noTimeoutMs } from '../../../actors/overload/waitingCalls.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import { bootstrapServer, createServer, internalsOf, type Server } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
@@ -37,7 +39,7 @@ import { clusterName, inMemory } from './networks.js';
 
 const ids = ['s1', 's2', 's3'];
 const loadMs = 9_000;
-const endMs = 90_000;
+const endMs = 240_000;
 /** The work ahead of an urgent command, at the cost of the latest commands (guarantees.md). */
 const windowMsMax = 400;
 
@@ -71,7 +73,7 @@ export function drawOverload(seed: number) {
   return {
     /** The store's front end sends without a session. */
     caller: dice.pick(['sessionless', 'direct', 'routed'] as const),
-    load: dice.pick([2, 5, 'burst'] as const),
+    load: dice.pick([2, 5, 'burst', 'pages'] as const),
     stepMs: dice.between(10, 25),
     clientCount: dice.pick<number>([1, 3]),
     keyCount: dice.pick<number>([1, 40, 999]),
@@ -154,16 +156,16 @@ class OverloadRun {
     for (let n = 0; n < clientCount; n++) this.#addCaller(losesResponses);
     for (let n = 0; n < clientCount; n++) await this.#call();
     const stopWatching = this.#watchTerms();
-    // A load that is not shed delays the urgent command too, so its failure is reported first.
+    // A load that fills the log delays the urgent command too, so its failure is reported first.
     const results = await Promise.allSettled([
-      load === 'burst' ? this.#sendBurst() : this.#offer(load),
+      typeof load === 'number' ? this.#offer(load) : this.#sendBurst(load === 'pages'),
       hasFaults ? this.#injectFaults() : this.#sendUrgent(this.#dice.between(3_000, 5_000), 1_500),
     ]);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
     if (!hasFaults) await this.#overtakeQueue(1);
     if (!hasFaults && startsCheap) await this.#overtakeQueue(this.#dice.between(2, 4));
     stopWatching();
-    check(this.#unexplained.elections === 0, 'Overload Is Shed', 'an election has no cause');
+    check(this.#unexplained.elections === 0, 'Calls Wait Their Turn', 'an election has no cause');
     if (!hasFaults) await this.#transferUnderBacklog();
     await this.#checkLedger();
     await assertNothingLingers(this.#clock, () => this.#servers.map(internalsOf));
@@ -186,7 +188,7 @@ class OverloadRun {
 
   /** Checks a figure of the whole load, which any fault or a fast clock can spoil. */
   #expect(holds: boolean, problem: string): void {
-    check(holds || this.#options.hasFaults, 'Overload Is Shed', problem);
+    check(holds || this.#options.hasFaults, 'Calls Wait Their Turn', problem);
   }
 
   /** Returns a clock with another origin. With faults, it may run at another speed. */
@@ -242,7 +244,8 @@ class OverloadRun {
     const connection = caller === 'routed' ? shardedConnection(groups, clock) : client;
     this.#callers.push((key, id, timeoutMs = this.#options.timeoutMs) => {
       const event = { type: 'add', id };
-      if (caller === 'sessionless') return sendOnce(server, { machine: 'ledger', key, event });
+      if (caller === 'sessionless')
+        return sendOnce(server, { machine: 'ledger', key, event }, timeoutMs ?? noTimeoutMs);
       return this.#machines
         .actor(connection, 'ledger', key)
         .execute(event, { timeoutMs })
@@ -266,29 +269,48 @@ class OverloadRun {
     return this.#outcomes.filter((it) => it === outcome).length;
   }
 
-  async #sendBurst(): Promise<void> {
-    // A router's default timeout restarts while its burst advances.
-    const { caller, timeoutMs = caller === 'routed' ? 15_000 : 5_000, stepMs } = this.#options;
-    await Promise.all(Array.from({ length: (0.8 * timeoutMs) / stepMs }, () => this.#call()));
+  /** Undefined if calls wait for as long as their queue advances. */
+  get #timeoutMs(): number | undefined {
+    return this.#options.timeoutMs ?? (this.#options.caller === 'direct' ? 5_000 : undefined);
+  }
+
+  async #sendBurst(hasPages: boolean): Promise<void> {
+    const count = Math.floor((0.8 * (this.#timeoutMs ?? 15_000)) / this.#options.stepMs);
+    await Promise.all(await this.#spread(count, hasPages ? 4_000 : 0));
     const failedCount = this.#outcomes.length - this.#count('done');
     this.#expect(failedCount === 0, `${failedCount} calls of a burst failed`);
   }
 
-  async #offer(factor: number): Promise<void> {
-    const [clock, { stepMs }] = [this.#clock, this.#options];
-    const [calls, startMs]: [Promise<void>[], number] = [[], clock.monotonicMs()];
-    for (; clock.monotonicMs() < startMs + loadMs; await sleep(clock, 10))
-      while (calls.length < (factor * (clock.monotonicMs() - startMs)) / stepMs)
+  /** Makes calls at an even rate, and resolves when it has made the last one. */
+  async #spread(count: number, ms: number): Promise<Promise<void>[]> {
+    const [clock, calls]: [Clock, Promise<void>[]] = [this.#clock, []];
+    for (const startMs = clock.monotonicMs(); calls.length < count; await sleep(clock, 10))
+      while (calls.length < count && (calls.length / count) * ms <= clock.monotonicMs() - startMs)
         calls.push(this.#call());
-    const share = (this.#count('done') * stepMs) / loadMs;
+    return calls;
+  }
+
+  async #offer(factor: number): Promise<void> {
+    const [{ caller, stepMs }, timeoutMs] = [this.#options, this.#timeoutMs];
+    // At five times the capacity, the oldest call has waited for 10 s after 12.5 s at the latest.
+    const fillsQueue = caller === 'routed' && timeoutMs === undefined && factor === 5;
+    const ms = fillsQueue ? 14_000 : loadMs;
+    const calls = await this.#spread((factor * ms) / stepMs, ms);
+    const share = (this.#count('done') * stepMs) / ms;
     this.#expect(share >= 0.8, `only ${share} of the capacity succeeded`);
-    await sleep(clock, 2_000);
-    const pending = this.#count('pending');
-    this.#expect(pending === 0, `${pending} calls still wait 2 s after the load`);
+    if (timeoutMs === undefined) {
+      await Promise.all(calls);
+      const first = this.#outcomes.indexOf('notDone');
+      const isRight = fillsQueue ? first > (factor * 9_500) / stepMs : first < 0;
+      this.#expect(isRight, `the first refusal is at call ${first} of ${calls.length}`);
+    } else {
+      await sleep(this.#clock, timeoutMs + 500);
+      this.#expect(this.#count('pending') === 0, 'calls outlast their timeout');
+    }
     await Promise.all(calls);
     const { unknownCalls } = this.#unexplained;
     const problem = `${unknownCalls} of ${calls.length} calls are unknown without a cause`;
-    check(unknownCalls < calls.length / 100, 'Overload Is Shed', problem);
+    check(unknownCalls < calls.length / 100, 'Calls Wait Their Turn', problem);
   }
 
   /** Sessions take turns anyway, so only commands without one show the priority. */
@@ -378,8 +400,11 @@ class OverloadRun {
 }
 
 /** Sends a command without a session, and resolves with the type of its response. */
-function sendOnce(server: object, command: object): Promise<string> {
-  const request = proposal('command', jsonCodec.encode(command)) as ForwardRequest;
+function sendOnce(server: object, command: object, timeoutMs?: number): Promise<string> {
+  const request = {
+    ...proposal('command', jsonCodec.encode(command)),
+    timeoutMs,
+  } as ForwardRequest;
   return new Promise((resolve) =>
     internalsOf(server).port.request(request, ({ type }) => resolve(type)),
   );

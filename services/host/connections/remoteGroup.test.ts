@@ -63,6 +63,18 @@ const done = { type: 'done', index: 1, bytes: new Uint8Array() } as const;
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
 describe('RemoteGroup', () => {
+  it('lets writes outlast the timeout while earlier ones get results, and no longer', () => {
+    const { clock, log, execute, takeRequests } = setUp({ usesSession: true });
+    for (const name of 'abcde') execute(name);
+    takeRequests()[0]!.respond(done);
+    for (const { respond } of takeRequests().slice(0, 4)) {
+      clock.advance(900);
+      respond(done);
+    }
+    clock.advance(2_100);
+    expect(log).toEqual(['a done', 'b done', 'c done', 'd done', 'e unknown']);
+  });
+
   it('keeps track of the deadlines of 200,000 requests', slow, () => {
     const { clock, log, query, takeRequests } = setUp();
     query('a');

@@ -12,16 +12,18 @@
  * the log indexes reveal the swap, and one of the two writes ends as unknown.
  *
  * On a timeout the connection is closed. This ensures that no request arrives after being reported
- * as not done.
+ * as not done. The timeout of a client's write restarts while earlier ones get their results.
  */
 
 import { sessionLimits } from '../../../actors/applying/sessions.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
+import { noTimeoutMs, WaitingCalls } from '../../../actors/overload/waitingCalls.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs, defaultTimeoutMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
+import { minOf } from '../../../machines/arrays.js';
 import { proposal } from '../../../machines/entry.js';
 import { isOverloadRefusal } from '../../../machines/outcome.js';
 import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
@@ -76,6 +78,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   #lastSequence = 0;
   #queuedRequests: RemoteRequest[] = [];
   readonly #inFlight = new SequenceMap<RemoteRequest>();
+  readonly #writes = new WaitingCalls();
   #rejectedRequests: RemoteRequest[] = [];
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
@@ -96,7 +99,15 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const needsSession = this.#options.needsSession?.(bytes) === true;
     if (this.#isGroupLost({ needsSession }))
       return done({ type: 'notDone', reason: 'its group was given up' });
-    this.#enqueue(this.#options.kindOf(bytes), bytes, done, needsSession);
+    const { clock, kindOf } = this.#options;
+    const kind = kindOf(bytes);
+    if (!needsSession) return this.#enqueue(kind, bytes, done);
+    const write = this.#writes.add(clock.monotonicMs());
+    const onOutcome: OnOutcome = (outcome) => {
+      this.#writes.remove(write, outcome.type === 'done' ? clock.monotonicMs() : undefined);
+      done(outcome);
+    };
+    this.#enqueue(kind, bytes, onOutcome, true);
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable = (run: () => void) => run()): void {
@@ -174,8 +185,9 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     for (const request of this.#queuedRequests.splice(0, this.#countSendable())) {
       const { sequence, message, ticket } = request;
       this.#inFlight.set(sequence, request);
-      const remainingMs = request.deadlineMs - this.#options.clock.monotonicMs();
-      const timeoutMs = Math.min(defaultTimeoutMs, remainingMs);
+      const remainingMs = this.#deadlineMsOf(request) - this.#options.clock.monotonicMs();
+      // Without progress, the server ends the write after its own timeout, which must come first.
+      const timeoutMs = remainingMs < defaultTimeoutMs ? remainingMs : noTimeoutMs;
       connection.request(
         ticket?.session.number(message, ticket, timeoutMs) ?? message,
         (response) => this.#onResponse(request, response),
@@ -224,7 +236,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       if (response.type === 'done')
         this.#lastAppliedSequence = Math.max(this.#lastAppliedSequence, request.sequence);
     }
-    const mayWait = nowMs < request.deadlineMs && !this.#isClosed && !this.#isGroupLost(request);
+    const mayWait =
+      nowMs < this.#deadlineMsOf(request) && !this.#isClosed && !this.#isGroupLost(request);
     if (mayWait && isSafeToRetry(request, response)) this.#rejectedRequests.push(request);
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
@@ -244,6 +257,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#retrySoon();
     for (const overtaken of rejected.filter(isOvertaken))
       finish(overtaken, { type: 'notDone', reason: 'a later write may have overtaken it' });
+  }
+
+  #deadlineMsOf({ needsSession, deadlineMs }: RemoteRequest): number {
+    if (!needsSession) return deadlineMs;
+    return Math.max(deadlineMs, this.#writes.advancedMs + this.#timeoutMs);
   }
 
   #isGroupLost({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
@@ -266,7 +284,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   /** Fails expired requests, and schedules itself for the next deadline. */
   #expireRequests(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
+    const isExpired = (request: RemoteRequest) => this.#deadlineMsOf(request) <= nowMs;
     // Closing the connection fails its pending requests. Those not yet sent are never sent.
     const isOpeningOverdue = this.#isOpeningSession && this.#queuedRequests.some(isExpired);
     if (isOpeningOverdue || this.#inFlight.all().some(isExpired)) this.#disconnect();
@@ -274,10 +292,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#rejectedRequests = this.#rejectedRequests.filter((request) => !isExpired(request));
     this.#queuedRequests = this.#queuedRequests.filter((request) => !isExpired(request));
     const pending = [...this.#inFlight.all(), ...this.#rejectedRequests, ...this.#queuedRequests];
-    const nextDeadlineMs = pending.reduce(
-      (ms, { deadlineMs }) => Math.min(ms, deadlineMs),
-      Infinity,
-    );
+    const nextDeadlineMs = minOf(pending.map((request) => this.#deadlineMsOf(request)));
     const { clock } = this.#options;
     this.#cancelExpiry =
       pending.length === 0

@@ -8,6 +8,7 @@ import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
+import { noTimeoutMs } from '../../../actors/overload/waitingCalls.js';
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import { Router } from '../../../actors/routing/router.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
@@ -243,7 +244,10 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: OnOutcome): void {
-    this.#router.request(requestOf(this.#service.kindOf(bytes), bytes), respondTo(done));
+    this.#router.request(
+      requestOf(this.#service.kindOf(bytes), bytes, noTimeoutMs),
+      respondTo(done),
+    );
   }
 
   query(bytes: Uint8Array, done: OnOutcome, whenWritable?: Backpressure): void {
@@ -366,8 +370,12 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
 }
 
 /** Returns a request that belongs to no session. */
-function requestOf(kind: ForwardRequest['kind'], bytes: Uint8Array): ForwardRequest {
-  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+function requestOf(
+  kind: ForwardRequest['kind'],
+  bytes: Uint8Array,
+  timeoutMs?: number,
+): ForwardRequest {
+  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, timeoutMs };
 }
 
 function respondTo(done: OnOutcome): (response: ForwardAnswer) => void {

@@ -20,6 +20,9 @@
  * The host supplies the local and remote groups. `groupsSlotMap.ts` describes them to
  * cluster-aware clients.
  *
+ * A command waits for as long as its group's queue advances, and each connection limits its own
+ * pending commands. A full queue admits no further connections, and so bounds the total.
+ *
  * Invariant: the commands of a connection that share a slot take effect in submission order,
  * wherever the slot moves.
  *
@@ -27,8 +30,10 @@
  * and EXEC with a command on the whole keyspace, fail with CROSSSLOT.
  */
 
+import { WaitingCalls } from '../../../actors/overload/waitingCalls.js';
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { overloadRefusal } from '../../../machines/outcome.js';
 import {
   type GroupAccess,
   groupNamesOf,
@@ -87,6 +92,9 @@ export class GroupsPort implements CommandPort {
   };
   readonly #routingTable: RoutingTable;
   readonly #sentScripts = new SentScripts();
+  readonly #queues = new Map<string, WaitingCalls>();
+  /** The connections that have written. A refusal could leave a hole in their pipelines. */
+  readonly #admitted = new WeakSet<object>([this]);
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, executeOnce, clock, timeoutMs = 5_000 } = options;
@@ -131,9 +139,24 @@ export class GroupsPort implements CommandPort {
   }
 
   execute(command: Uint8Array, done: OnOutcome, connection: object = this): void {
-    const onOutcome = this.#sentScripts.track(command, done);
-    if (!this.#singleGroup.tryExecute(command, onOutcome, connection))
-      this.#routing.run('execute', command, onOutcome);
+    const queue = this.#queueOf(command);
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!this.#admitted.has(connection)) {
+      if (queue.isFull(nowMs)) return done(overloadRefusal);
+      this.#admitted.add(connection);
+    }
+    const call = queue.add(nowMs);
+    try {
+      const onOutcome = this.#sentScripts.track(command, (outcome) => {
+        queue.remove(call);
+        done(outcome);
+      });
+      if (!this.#singleGroup.tryExecute(command, onOutcome, connection))
+        this.#routing.run('execute', command, onOutcome);
+    } catch (error) {
+      queue.remove(call);
+      throw error;
+    }
   }
 
   executeOnce(command: Uint8Array, done: OnOutcome): void {
@@ -194,6 +217,13 @@ export class GroupsPort implements CommandPort {
 
   whenUnexpected(listener: (error: unknown) => void): void {
     this.#routing.onError = listener;
+  }
+
+  #queueOf(command: Uint8Array): WaitingCalls {
+    const slots = this.isSharded ? slotsOf(command) : 'all';
+    const hasKey = slots !== 'all' && slots.length > 0;
+    const group = hasKey ? this.#routingTable.groupOf(slots[0]!) : this.defaultLogName;
+    return this.#queues.get(group) ?? this.#queues.set(group, new WaitingCalls()).get(group)!;
   }
 
   /**

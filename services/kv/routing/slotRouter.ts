@@ -1,7 +1,6 @@
 /** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
 import { supports } from '../../../actors/capabilities.js';
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
-import { overloadRefusal } from '../../../machines/outcome.js';
 import { commandFromFields, firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1 } from '../../host/protocol/latin1.js';
@@ -21,7 +20,7 @@ export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
 
 export type SlotRouterOptions = Omit<
   ShardRouterOptions<Uint8Array, PortOutcome>,
-  'redirectOf' | 'annotate' | 'timedOut' | 'batching' | 'refusal'
+  'redirectOf' | 'annotate' | 'timedOut' | 'batching'
 >;
 
 export function slotRouter(options: SlotRouterOptions): SlotRouter {
@@ -34,7 +33,6 @@ export function slotRouter(options: SlotRouterOptions): SlotRouter {
         : outcome,
     timedOut,
     batching: storeBatching,
-    refusal: overloadRefusal,
   });
 }
 

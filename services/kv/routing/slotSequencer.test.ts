@@ -1,6 +1,4 @@
 import { expect, it } from 'vitest';
-import { overloadRefusal } from '../../../machines/outcome.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { CommandReader, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { array, bulkText } from '../../host/protocol/reply.js';
@@ -23,7 +21,6 @@ function setUp() {
   const deferred: (() => void)[] = [];
   const requests: ShardRequest<Uint8Array, PortOutcome>[] = [];
   const results: string[] = [];
-  const clock = new ManualClock();
   let seenCount = 0;
   const sequencer = new ShardSequencer({
     router: { route: (request) => requests.push(request) },
@@ -31,7 +28,6 @@ function setUp() {
     shardCount: 0,
     groupOf: (slot) => (slot === 0 ? undefined : `${slot < 5_000}`),
     clock: { defer: (run) => deferred.push(run) },
-    shedding: { clock, refusal: overloadRefusal },
   });
   const submit = (keys: string, opcode: number = operation.set, bytes = 1) => {
     for (const key of keys.split(' ')) {
@@ -50,7 +46,7 @@ function setUp() {
   };
   const completeBatch = (index: number, ...replies: string[]) =>
     requests[index]!.done({ type: 'done', index: 1, value: array(replies.map(bulkText)) });
-  return { clock, submit, sent, requests, completeBatch, results };
+  return { submit, sent, requests, completeBatch, results };
 }
 
 it('batches the commands of a slot, and sends no more until the batch completes', () => {
@@ -116,23 +112,4 @@ it.each([
   const { submit, sent } = setUp();
   submit(Array.from({ length }, (_, index) => `a${index + 1}`).join(' '), operation.set, bytes);
   expect(sent().map((keys) => keys.split(' ').length)).toEqual(lengths);
-});
-
-it('refuses the rest of a flood after 30 s, if each batch ends after one costly command', () => {
-  const { clock, submit, sent, completeBatch, results } = setUp();
-  for (let n = 0; n < 100; n++) submit('a1');
-  for (let index = 0; sent().length > 0; index++) {
-    clock.advance(1_000);
-    completeBatch(index, 'x');
-  }
-  expect(results).toEqual(Array.from({ length: 100 }, (_, n) => (n < 31 ? 'a1$x' : 'a1 notDone')));
-});
-
-it('keeps the commands behind one very long command', () => {
-  const { clock, submit, sent, completeBatch } = setUp();
-  submit('a1 b1 c1');
-  sent();
-  clock.advance(60_000);
-  completeBatch(0, 'x');
-  expect(sent()).toEqual(['b1 c1']);
 });

@@ -146,21 +146,18 @@ describe('concurrent commands', () => {
     expect(await results).toEqual(areResent ? [{}, {}, {}] : [{}, code, code]);
   });
 
-  it.each([
-    [100, {}],
-    [101, 'RAFT_OVERLOADED'],
-  ])('that a batch leaves over after %i of 300 ms end with %j', async (ms, expected) => {
+  it('that a batch leaves over are sent again', async () => {
     const { send, respond, settle, pending } = await setUp();
     const results = ['a', 'b', 'c'].map((key) => send(key, {}, { timeoutMs: 300 }));
     await respond('execute', {});
-    await settle(ms);
+    await settle(100);
     expect(await respond('execute', { results: ['b'] })).toEqual({
       duty: 'batch',
       commands: expect.anything(),
       workMsMax: 120,
     });
     pending.execute[0]?.end({});
-    expect(await Promise.all(results)).toEqual([{}, 'b', expected]);
+    expect(await Promise.all(results)).toEqual([{}, 'b', {}]);
   });
 });
 

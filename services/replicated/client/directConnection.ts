@@ -11,7 +11,8 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
-import { overloadError } from '../../sharding/shards/routing/callAdmission.js';
+import { rejectionLeadMs } from '../../../machines/outcome.js';
+import { overloadError } from '../../sharding/shards/routing/groupQueue.js';
 import { promiseOf, type Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
 import type { ActorConnection } from '../changes/followChanges.js';
@@ -39,8 +40,6 @@ interface Call {
   readonly deadline: Deadline;
   /** The calls of a batch. */
   readonly parts?: readonly Call[];
-  /** The time that the call probably needs, in ms, once a batch has ended before it. */
-  neededMs?: number;
 }
 
 const callsMax = 64;
@@ -159,25 +158,19 @@ export class DirectBatcher {
   }
 
   #sendQueued(call: Call, done: (outcome: Settled) => void): void {
-    const { command, deadline, parts, neededMs = 0 } = call;
+    const { command, deadline, parts, timeoutMs } = call;
     let options: CallOptions;
     try {
       options = deadline.nextOptions();
     } catch (error) {
       return done({ error });
     }
-    if ((options.timeoutMs ?? Infinity) < neededMs) return done({ error: overloadError() });
+    if (timeoutMs !== undefined && options.timeoutMs! < rejectionLeadMs(timeoutMs))
+      return done({ error: overloadError() });
     if (parts === undefined) return this.#send(command, options, done);
     const workMsMax = workShare * Math.min(defaultTimeoutMs, options.timeoutMs ?? Infinity);
-    const [batch, startMs] = [{ ...command, workMsMax }, this.#clock.monotonicMs()];
-    this.#send(batch, options, (outcome) => {
-      if ('value' in outcome) {
-        const { length } = (outcome.value as BatchResult).results;
-        const stepMs = (this.#clock.monotonicMs() - startMs) / Math.max(1, length);
-        for (const part of parts.slice(length)) part.neededMs = 2 * stepMs;
-      }
-      done(outcome);
-    });
+    const batch = { ...command, workMsMax };
+    this.#send(batch, options, done);
   }
 
   #send(command: Command, options: CallOptions | undefined, done: (outcome: Settled) => void) {

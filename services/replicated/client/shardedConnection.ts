@@ -4,6 +4,7 @@ import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { type Groups, RoutedConnection } from '../../sharding/shards/routing/routedConnection.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { shardsOfRequest } from '../sharding/shardsOfRequest.js';
+import { isClientCall } from '../state/commandCodec.js';
 
 export type ShardedConnection = RoutedConnection<any, any, any, any>;
 
@@ -13,6 +14,7 @@ export const actorRouting = {
   codec: jsonShardCodec,
   timeoutMs: defaultTimeoutMs,
   idleTimeoutMs: defaultTimeoutMs,
+  isUrgent: (command: unknown): boolean => !isClientCall(command),
   batching: true,
 } as const;
 

@@ -5,7 +5,7 @@
  */
 
 import { RaftError } from '../../../../actors/raftError.js';
-import { overloadError } from '../../../../services/sharding/shards/routing/callAdmission.js';
+import { overloadError } from '../../../../services/sharding/shards/routing/groupQueue.js';
 import { GroupSplit } from '../../../../services/sharding/shards/routing/groupSplit.js';
 import {
   MachineRouter,

@@ -7,9 +7,7 @@
 import { AdmissionQueue } from '../../../../actors/overload/admissionQueue.js';
 import { AdmittedCommands } from '../../../../actors/overload/admittedCommands.js';
 import { ApplyLagThrottle } from '../../../../actors/overload/applyLag.js';
-import { LoadShedder } from '../../../../actors/overload/loadShedder.js';
 import { ReplayHandOver } from '../../../../actors/overload/replayHandOver.js';
-import { RequestClock } from '../../../../actors/time/requestClock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
 import { configuration } from '../../../../machines/configuration.js';
 import type { ServerContext } from '../../../../machines/context.js';
@@ -30,7 +28,6 @@ interface Call {
 /** A leader whose log is a list. A command's first byte marks it as urgent (1) or a script (2). */
 class ModelLeader {
   readonly clock = new ManualClock();
-  readonly requestClock = new RequestClock(this.clock);
   readonly overload = { waiting: 0, refused: 0 };
   readonly lagThrottle = { backlogMsMax: Infinity };
   readonly stateMachine = {
@@ -182,7 +179,7 @@ export function playAdmission(dice: Dice): void {
 /** A burst of equal commands meets a leader that has learned their cost, or that of others. */
 export function playBurst(dice: Dice): void {
   const leader = new ModelLeader();
-  const { clock, log, refused, requestClock } = leader;
+  const { clock, log, refused } = leader;
   const [costMs, mark] = [dice.pick([5, 10, 20, 40]), dice.pick([0, 2])];
   const isNewScript = mark === 2 && dice.oneIn(2);
   for (let count = 0; count < 40; count++) {
@@ -194,17 +191,9 @@ export function playBurst(dice: Dice): void {
   const { length } = dice.list(42, 70, () => leader.submit(mark, timeoutMs));
   const lacking = (isNewScript ? 20 : 200 / costMs) + 1 - log.length;
   holds('the log takes 200 ms of work', lacking === 0 || (mark === 2 && lacking === 1), lacking);
-  const longCount = dice.pick([0, 0, 1, 2, 5]);
-  for (let count = 1; count <= longCount; count++) {
-    requestClock.setPaused(true);
-    leader.apply(longCount === 5 ? 450 : 900);
-    requestClock.setPaused(false);
-    if (count === 1 || isNewScript) same('a long entry expires no command', refused, []);
-  }
-  if (longCount === 5 && !isNewScript) same('many long entries count', leader.waiting, []);
-  if (longCount > 0 || isNewScript) {
+  if (isNewScript) {
     clock.advance(timeoutMs);
-    return same('time counts again', leader.waiting, []);
+    return same('no command outlasts its timeout', leader.waiting, []);
   }
   while (log.length > 0) leader.apply(costMs);
   const [elapsedMs, usefulMs] = [
@@ -245,29 +234,6 @@ export function playLateCommands(dice: Dice): void {
     );
   same('a refusal counts once', leader.overload.refused, Number(isLate));
   holds('an ended command is forgotten', !leader.admitted.refusesAsLate(bytes, 9_000));
-}
-
-/** Each second of load gets a letter, and patterns of letters state when overload is lasting. */
-export function playShedding(dice: Dice): void {
-  const shedder = new LoadShedder();
-  let [history, waiting, arrivals] = ['', 0, 6];
-  for (let nowMs = 0; nowMs < 30_000; nowMs += 1_000) {
-    const previous = arrivals;
-    if (dice.oneIn(6)) arrivals = dice.pick([6, 18, 24]);
-    dice.list(arrivals, arrivals, () => shedder.onArrival(nowMs));
-    // g: the queue grew. k: it kept up. s: it stalled. j: the arrivals jumped.
-    const isLasting = /(?:gs*){3}$/u.test(history.replaceAll(/(^|k)([gj]*)s/gu, '$1$2k'));
-    same(`overload lasts after ${history}`, shedder.isOverloadedFor(0, nowMs + 300), isLasting);
-    if (isLasting && history.endsWith('gg'))
-      holds('long waits are shed', shedder.sheds(nowMs - 301, 249 * waiting, nowMs));
-    holds('short waits are not shed', !shedder.sheds(nowMs - 300, 0, nowMs));
-    holds('patient calls are not shed', !shedder.sheds(0, 501 * waiting + 1, nowMs));
-    const letter = dice.pick(['g', 'g', 'g', 'g', 'g', 'k', 's']);
-    const served = { g: 4, k: arrivals, s: 0 }[letter];
-    dice.list(served, served, () => shedder.onDeparture(true));
-    waiting += arrivals - served;
-    history += (Math.abs(arrivals - previous) === 18 ? 'j' : '') + letter;
-  }
 }
 
 export function playFollowerLag(dice: Dice): void {

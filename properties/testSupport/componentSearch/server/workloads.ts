@@ -1,12 +1,6 @@
 /** The workloads for the components of a server. */
 import type { ComponentWorkload, ComponentWorkloads } from '../componentWorkload.js';
-import {
-  playAdmission,
-  playBurst,
-  playFollowerLag,
-  playLateCommands,
-  playShedding,
-} from './admission.js';
+import { playAdmission, playBurst, playFollowerLag, playLateCommands } from './admission.js';
 import { playApplier, playProgressNote, playReducer } from './applying.js';
 import { playDiskWrites, playRequestClock, playTimers, playWallClock } from './clocks.js';
 import { playDecoders } from './formats.js';
@@ -25,7 +19,7 @@ const oneOf =
 export const serverWorkloads: ComponentWorkloads = {
   serverClocks: oneOf(playWallClock, playTimers, playRequestClock, playDiskWrites),
   serverWaiters: oneOf(playProposals, playReads, playPauses, playWatches),
-  overloadControl: oneOf(playAdmission, playBurst, playLateCommands, playShedding, playFollowerLag),
+  overloadControl: oneOf(playAdmission, playBurst, playLateCommands, playFollowerLag),
   applier: oneOf(playApplier, playReducer, playProgressNote),
   logStores: playLogStores,
   snapshotFiles: playSnapshots,

@@ -4,6 +4,7 @@ import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
@@ -133,7 +134,8 @@ export class ActorService {
       ...this.#versionOf(request, machine, { events, start }),
       ...activeTrace(),
     };
-    const options = { signal, timeoutMs: request.timeoutMs };
+    // Without a timeout, the call could wait in a queue for longer than the page waits.
+    const options = { signal, timeoutMs: request.timeoutMs ?? defaultTimeoutMs };
     const result = await this.#execute(command, access, options);
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const snapshot = request.omitsState ? undefined : instance.resolve(result.snapshot, result);

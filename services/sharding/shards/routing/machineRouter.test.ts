@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { jsonShardCodec, type ShardCodec } from '../shardCodec.js';
-import { overloadError } from './callAdmission.js';
+import { overloadError } from './groupQueue.js';
 import { MachineRouter } from './machineRouter.js';
 import type { Settled } from './routedCall.js';
 import { RoutingTable } from './routingTable.js';
@@ -222,33 +222,40 @@ it('a batch has no signal, the longest timeout, and the shortest one for its adm
   expect(sentOptions).toEqual([{ timeoutMs: 9_000, admissionTimeoutMs: 2_000 }]);
 });
 
-it.each([
-  ['completes', { value: 1 }, 'value'],
-  ['refuses', { error: overloadError() }, 'error'],
-])(
-  'a refused command outlasts its idle timeout or ends, if its group %s others',
-  (_, other, ending) => {
-    const [refusal, command] = [{ error: overloadError() }, [1]];
-    let response: Settled = refusal;
-    const respond = (_group: string, request: unknown) => (request === command ? response : other);
-    const { router, done, clock, outcomes } = setUp(respond, {}, { idleTimeoutMs: 2_000 });
-    router.execute(command, done);
-    for (let n = 0; n < (ending === 'value' ? 6 : 3); n++) {
-      clock.advance(500);
-      router.execute([2], () => {});
-    }
-    response = { value: 1 };
-    expect(outcomes().flatMap((outcome) => Object.keys(outcome))).toEqual([ending]);
-  },
-);
+it('a refusal ends the least patient call of a batch, and the others wait on', () => {
+  let response: Settled = { error: overloadError() };
+  const { router, done, clock, outcomes } = setUp(() => response, {}, { idleTimeoutMs: 2_000 });
+  router.execute([1], done);
+  router.execute([1], done, { timeoutMs: 1_000 });
+  clock.advance(30_000);
+  response = { value: 1 };
+  expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_OVERLOADED' } }, { value: 1 }]);
+});
+
+it('refuses a command that arrives while 64 MiB wait, until they have ended', () => {
+  const machine = { shardsOf: () => [1] };
+  const { router, done, outcomes } = setUp(() => ({ value: 1 }), {}, { machine });
+  const command = new Uint8Array(8 * 2 ** 20) as never;
+  for (let n = 0; n < 9; n++) router.execute(command, done);
+  expect(outcomes().filter((it) => 'error' in it)).toMatchObject([
+    { error: { outcome: 'notDone' } },
+  ]);
+  router.execute(command, done);
+  expect(outcomes().at(-1)).toEqual({ value: 1 });
+});
 
 describe('a queue of commands that cannot be batched, and take 100 ms each,', () => {
   const invalid = new Error('invalid');
   const refuses = () => {
     throw invalid;
   };
-  const start = (response: Settled) =>
-    setUp(() => response, {}, { machine: { shardsOf: () => [1], refuses } }, 100);
+  const urgent = [1];
+  const options = {
+    machine: { shardsOf: (request: Request) => request, refuses },
+    idleTimeoutMs: 5_000,
+    isUrgent: (request: Request) => request === urgent,
+  };
+  const start = (response: Settled) => setUp(() => response, {}, options, 100);
   const isRefusal = (outcome: Settled) => Object(outcome).error?.code === 'RAFT_OVERLOADED';
 
   it.each([
@@ -261,17 +268,29 @@ describe('a queue of commands that cannot be batched, and take 100 ms each,', ()
   });
 
   it.each([
-    ['results', { value: 1 }, true],
-    ['errors of the machine', { error: { code: 'RAFT_APPLY_THREW' } }, true],
-    ['timeouts', { error: { code: 'RAFT_TIMEOUT' } }, false],
-  ])('tells overload from an outage when it grows and gets %s', (_, response, isOverloaded) => {
-    const { router, done, clock, sentOptions } = start(response);
-    for (let n = 0; n < 180; n++) {
-      router.execute([1], done);
-      clock.advance(25);
-    }
-    expect(done.mock.calls.flat().some(isRefusal)).toBe(isOverloaded);
-    expect(sentOptions.at(-1)).toEqual(isOverloaded ? { admissionTimeoutMs: 1_000 } : undefined);
+    ['a call after 9 s', 9_000, [1], undefined, 'waits'],
+    ['a call after 10 s', 10_000, [2], undefined, 'refused'],
+    ['a call with a timeout', 10_000, [1], 60_000, 'waits'],
+    ['a call to another group', 10_000, [0], undefined, 'done'],
+    ['an urgent call', 10_000, urgent, undefined, 'done'],
+    ['a call after the burst', 20_500, [1], undefined, 'done'],
+  ])('finishes a burst of 20 s, beside %s', (_, atMs, command, timeoutMs, expected) => {
+    const { router, done, clock } = start({ value: 1 });
+    for (let n = 0; n < 200; n++) router.execute([1], done);
+    clock.advance(atMs);
+    let state = 'waits';
+    router.execute(command, (it) => (state = isRefusal(it) ? 'refused' : 'done'), { timeoutMs });
+    clock.advance(200);
+    expect(state).toBe(expected);
+    clock.advance(20_000);
+    expect(done.mock.calls.flat()).toEqual(Array.from({ length: 200 }, () => ({ value: 1 })));
+  });
+
+  it('ends on time in an outage, and does not call it overload', () => {
+    const { router, done, clock } = start({ error: { code: 'RAFT_TIMEOUT' } });
+    for (let n = 0; n < 200; n++) router.execute([1], done, n % 2 ? { timeoutMs: 5_000 } : {});
+    clock.advance(5_100);
+    expect(done.mock.calls.flat().map(isRefusal)).toEqual(Array(200).fill(false));
   });
 });
 

@@ -12,7 +12,7 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs, scheduleRetry } from '../../../../actors/time/retry.js';
-import { maxOf } from '../../../../machines/arrays.js';
+import { maxOf, minOf } from '../../../../machines/arrays.js';
 import {
   parseRedirect,
   type Shardable,
@@ -35,7 +35,7 @@ import type {
   TransactionCommand,
 } from '../../transactions/transactionCommand.js';
 import type { ShardCodec } from '../shardCodec.js';
-import { CallAdmission, isRefusedForOverload } from './callAdmission.js';
+import { GroupQueue, isRefusedForOverload } from './groupQueue.js';
 import { GroupSplit } from './groupSplit.js';
 import { type IdleTimeout, type RequestKind, RoutedCall, type Settled } from './routedCall.js';
 import type { RoutingTable } from './routingTable.js';
@@ -50,10 +50,12 @@ export interface MachineRouterOptions<C, R, Q> {
   /** How long a request is retried, in ms. */
   readonly timeoutMs: number;
   /**
-   * A command without its own timeout ends if its shard gets no response for this many ms. By
+   * A command without its own timeout ends if its group does not respond for this many ms. By
    * default, only the group's connection ends it.
    */
   readonly idleTimeoutMs?: number;
+  /** Whether a command passes the waiting ones. Default: none does. */
+  readonly isUrgent?: (command: C) => boolean;
   /** Whether commands may share a log entry. If they may not, a shard move can reorder them. */
   readonly batching: boolean;
   /** Sends a request to one group. A failure is a `RaftError` if its outcome is known. */
@@ -93,14 +95,21 @@ export class MachineRouter<C, R, Q = never, A = never> {
   readonly #router: ShardRouter<Calls, CallOutcome>;
   readonly #livenessProbe: LivenessProbe<C, R>;
   readonly #validations: ReadValidationBatcher;
-  readonly #admission = new CallAdmission();
+  readonly #queues = new Map<string, GroupQueue>();
+  /** Whether commands wait in the queues of their shards, where no retry is overtaken. */
+  readonly #isOrdered: boolean;
   readonly #idleTimeout: IdleTimeout | undefined;
 
   constructor(options: MachineRouterOptions<C, R, Q>) {
     const { routingTable, clock, timeoutMs, idleTimeoutMs, codec, send } = options;
     this.#options = options;
+    this.#isOrdered = options.batching && codec.transactions !== undefined;
     if (idleTimeoutMs !== undefined)
-      this.#idleTimeout = { ms: idleTimeoutMs, responseMsByShard: new Map() };
+      this.#idleTimeout = {
+        ms: idleTimeoutMs,
+        responseMsByShard: new Map(),
+        ownerResponseMs: (shard) => this.#queueOf(routingTable.groupOf(shard)).responseMs,
+      };
     this.#router = new ShardRouter<Calls, CallOutcome>({
       routingTable,
       clock,
@@ -109,7 +118,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
       send: (group, { message }, done) => this.#send(group, message, done),
       redirectOf,
       timedOut: (redirect) => ({ error: timeoutError(new ShardElsewhere(redirect).message) }),
-      batching: codec.transactions && options.batching ? this.#batching() : undefined,
+      batching: this.#isOrdered ? this.#batching() : undefined,
     });
     this.#livenessProbe = new LivenessProbe(
       (group, command, onResponse) => this.#sendToParticipant(group, command, onResponse),
@@ -140,25 +149,21 @@ export class MachineRouter<C, R, Q = never, A = never> {
   ): RoutedCall {
     const [shards, idleTimeout] = [this.#shardsOf(request), this.#idleTimeout];
     const { clock } = this.#options;
-    const shedder = kind === 'execute' ? this.#admission.shedder : undefined;
-    const end = (outcome: Settled): void => {
-      shedder?.onDeparture(isFromGroup(outcome));
-      done(outcome);
-    };
-    const call = new RoutedCall({ kind, request, shards, options, idleTimeout, clock, done: end });
-    shedder?.onArrival(call.startMs);
-    return call;
+    return new RoutedCall({ kind, request, shards, options, idleTimeout, clock, done });
   }
 
   /** Sends a call to the group that owns its shards, and follows them if they move. */
   submit(call: RoutedCall): void {
-    const { codec, batching } = this.#options;
+    const { machine, routingTable, isUrgent } = this.#options;
     const { kind, shards } = call;
     const done = (outcome: CallOutcome): void =>
       call.settle('results' in outcome ? outcome.results[0]! : outcome);
-    if (kind !== 'execute' || !batching || codec.transactions === undefined)
-      this.#router.route({ kind, message: [call], shards, done });
-    else this.#router.execute([call], shards, done);
+    if (kind !== 'execute' || !this.#isOrdered || isUrgent?.(call.request as C) === true)
+      return this.#router.route({ kind, message: [call], shards, done });
+    call.bytes = batchedSizeOf(call.request as C, machine);
+    const queue = this.#queueOf(routingTable.groupOf(shards[0]!));
+    if (queue.admit(call, call.bytes < Infinity ? call.bytes : 0))
+      this.#router.execute([call], shards, done);
   }
 
   /** Runs the commands atomically, and returns their results in order. */
@@ -278,10 +283,13 @@ export class MachineRouter<C, R, Q = never, A = never> {
     return shards.length === 1 ? shards : [...new Set(shards)];
   }
 
+  #queueOf(group: string): GroupQueue {
+    return this.#queues.get(group) ?? this.#queues.set(group, new GroupQueue()).get(group)!;
+  }
+
   #batching(): Batching<Calls, CallOutcome> {
-    const { machine } = this.#options;
     return {
-      sizeOf: (calls) => (calls[0]!.bytes ??= batchedSizeOf(calls[0]!.request as C, machine)),
+      sizeOf: (calls) => calls[0]!.bytes!,
       mayBatch: () => true,
       mayMixShards: () => true,
       join: (messages) => messages.map((calls) => calls[0]!),
@@ -294,8 +302,8 @@ export class MachineRouter<C, R, Q = never, A = never> {
   #send(group: string, calls: Calls, done: (outcome: CallOutcome) => void): void {
     const { clock, codec, send } = this.#options;
     const nowMs = clock.monotonicMs();
-    const admission = calls[0]!.kind === 'execute' ? this.#admission : undefined;
-    admission?.refuseLate(calls, nowMs);
+    const queue = calls[0]!.kind === 'execute' ? this.#queueOf(group) : undefined;
+    queue?.refuseLate(calls, nowMs);
     const open = calls.filter((call) => call.checkOpen(nowMs));
     const [first] = open;
     if (first === undefined) return done(endedCall);
@@ -308,27 +316,27 @@ export class MachineRouter<C, R, Q = never, A = never> {
       request = codec.transactions!.order({ order: 'run', commands, isDivisible: true });
       options = undefined;
     }
-    if (deadlineMs !== undefined)
-      options = { ...options, timeoutMs: Math.ceil(deadlineMs - nowMs) };
-    const admissionTimeoutMs = admission?.timeoutMsOf(open, nowMs) ?? Infinity;
-    if (admissionTimeoutMs < (options?.timeoutMs ?? Infinity))
-      options = { ...options, admissionTimeoutMs };
+    const earliestMs = minOf(open.map((call) => call.admissionDeadlineMs));
+    if (deadlineMs !== undefined) {
+      const timeoutMs = Math.ceil(deadlineMs - nowMs);
+      options =
+        earliestMs < deadlineMs
+          ? { ...options, timeoutMs, admissionTimeoutMs: Math.ceil(earliestMs - nowMs) }
+          : { ...options, timeoutMs };
+    }
     const onResponse = (response: Settled): void => {
       let outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);
       const results = 'results' in outcome ? outcome.results : [];
-      const endsRefused =
-        admission !== undefined && isRefusedForOverload(results.at(-1) ?? response);
+      const endsRefused = queue !== undefined && isRefusedForOverload(results.at(-1) ?? response);
       const isRefused = endsRefused && results.length <= 1;
       if (endsRefused && !isRefused) outcome = { results: results.slice(0, -1) };
       const redirect = redirectOf(outcome);
-      let responseMs = isFromGroup(response) && !isRefused ? clock.monotonicMs() : undefined;
-      if (responseMs !== undefined) admission?.onResponse(group, nowMs, responseMs);
-      // A burst goes on while its group completes other parts of it.
-      if (isRefused) responseMs = admission.lastResponseMsByGroup.get(group);
+      const responseMs = isRefused || isFromGroup(response) ? clock.monotonicMs() : undefined;
+      if (responseMs !== undefined) queue?.onResponse(nowMs, responseMs);
       for (const call of open) call.onAttemptEnded(responseMs, redirect);
-      if (isRefused) {
+      if (isRefused && this.#isOrdered) {
         // The calls that have time left keep their places in their shards' queues.
-        admission.refuseLate(open, clock.monotonicMs(), true);
+        queue.onRefused(open, earliestMs);
         return void scheduleRetry(clock, 'proposal', () => this.#send(group, calls, done));
       }
       done(open.length === calls.length ? outcome : withEndedCalls(outcome, calls, open));

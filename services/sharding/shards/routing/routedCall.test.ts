@@ -1,12 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { timerMsMax } from '../../../../actors/client/deadline.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { CallAdmission } from './callAdmission.js';
 import { type RequestKind, RoutedCall, type RoutedCallOptions } from './routedCall.js';
 
 function start(options: RoutedCallOptions['options'], kind: RequestKind = 'execute') {
   const [clock, done] = [new ManualClock(), vi.fn()];
-  const idleTimeout = { ms: 5_000, responseMsByShard: new Map() };
+  const idleTimeout = { ms: 5_000, responseMsByShard: new Map(), ownerResponseMs: () => 0 };
   const call = new RoutedCall({ kind, request: 1, shards: [0], options, idleTimeout, clock, done });
   const errorAfter = (ms: number) => {
     clock.advance(ms);
@@ -57,17 +56,3 @@ it.each([true, false])('an abort ends a sent call at once only in a batch (%s)',
   controller.abort();
   expect([errorAfter(0) !== undefined, errorAfter(50).code]).toEqual([isShared, 'RAFT_ABORTED']);
 });
-
-it.each([
-  [1_000, undefined, undefined],
-  [999, undefined, 'RAFT_OVERLOADED'],
-  [999, { why: 'busy', shard: 0, to: 'b' }, undefined],
-] as const)(
-  'a refused call with %i ms left and the redirect %j gets %s',
-  (timeoutMs, redirect, code) => {
-    const { call, errorAfter } = start({ timeoutMs });
-    call.onAttemptEnded(0, redirect);
-    new CallAdmission().refuseLate([call], 0, true);
-    expect(errorAfter(0)?.code).toBe(code);
-  },
-);

@@ -8,7 +8,6 @@ import { timerMsMax } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { ShardElsewhere, type ShardObjection } from '../../shardable/shardable.js';
 import type { ShardRequest } from './shardRequest.js';
 
@@ -22,11 +21,13 @@ export function promiseOf<T>(start: (done: (outcome: Settled<T>) => void) => voi
 
 export type RequestKind = ShardRequest<unknown, unknown>['kind'];
 
-/** The timeout of a command without `timeoutMs`. It restarts while the command's queue advances. */
+/** The timeout of a command without `timeoutMs`. It restarts with each response of its group. */
 export interface IdleTimeout {
   readonly ms: number;
   /** When a group last responded to a command for each shard, in monotonic ms. */
   readonly responseMsByShard: Map<number, number>;
+  /** When a shard's current owner last responded to any command, in monotonic ms. */
+  ownerResponseMs(shard: number): number;
 }
 
 interface Attempt {
@@ -58,6 +59,8 @@ export class RoutedCall {
   readonly startMs: number;
   /** The encoded size of the request, in bytes. Undefined until it has been measured. */
   bytes: number | undefined;
+  /** Called once, before the caller gets the outcome. */
+  onEnded: (() => void) | undefined;
   /** The latest redirect, which explains a timeout. */
   #redirect: ShardObjection | undefined;
   readonly #clock: Clock;
@@ -92,9 +95,8 @@ export class RoutedCall {
     return this.#done !== undefined && this.options?.timeoutMs !== undefined;
   }
 
-  /** The call's timeout, or else the usual one, in ms. */
-  get timeoutMs(): number {
-    return this.options?.timeoutMs ?? this.#idleTimeout?.ms ?? defaultTimeoutMs;
+  get hasEnded(): boolean {
+    return this.#done === undefined;
   }
 
   /** Whether the call waits for a move or a lock. */
@@ -108,7 +110,16 @@ export class RoutedCall {
     if (timeoutMs !== undefined && this.kind !== 'watch') return this.startMs + timeoutMs;
     if (idle === undefined) return undefined;
     const responseMs = idle.responseMsByShard.get(this.shards[0]!) ?? this.startMs;
-    return Math.max(this.startMs, responseMs) + idle.ms;
+    return Math.max(this.startMs, responseMs, idle.ownerResponseMs(this.shards[0]!)) + idle.ms;
+  }
+
+  /**
+   * When the leader must have finished or refused the call, in monotonic ms. A call without a
+   * timeout of its own is resent after a refusal, so it can leave a wide margin against `unknown`.
+   */
+  get admissionDeadlineMs(): number {
+    const marginMs = this.hasOwnDeadline ? 0 : 0.4 * (this.#idleTimeout?.ms ?? 0);
+    return (this.deadlineMs ?? Infinity) - marginMs;
   }
 
   /** Whether the call may be sent. Ends a call that is over, since timers can be late. */
@@ -133,11 +144,13 @@ export class RoutedCall {
   /** Gives the caller its outcome, unless it has one. */
   settle(outcome: Settled): void {
     const done = this.#done;
+    if (done === undefined) return;
     this.#done = undefined;
     this.#cancelTimer?.();
     if (this.#onAbort !== undefined)
       this.options!.signal!.removeEventListener('abort', this.#onAbort);
-    done?.(outcome);
+    this.onEnded?.();
+    done(outcome);
   }
 
   #setTimer(ms: number, run: () => void): void {

@@ -96,18 +96,6 @@ it('a long queue of commands that fail at once does not overflow the stack', slo
   expect(done).toHaveBeenCalledOnce();
 });
 
-it('under lasting overload, each command is either sent or refused, in order', () => {
-  const { router, clock, sent } = start(() => 'done', { refusal: 'refused' }, 100);
-  const ended: [string, Outcome][] = [];
-  const names = Array.from({ length: 600 }, (_, n) => `${n}`);
-  for (const name of names) {
-    router.execute(name, [0], (outcome) => ended.push([name, outcome]));
-    clock.advance(25);
-  }
-  clock.advance(5_000);
-  expect(ended).toEqual(names.map((name) => [name, sent.includes(name) ? 'done' : 'refused']));
-});
-
 describe('a batch', () => {
   const batchingOf = (bytes: number, lengthMax = 1_000) => ({
     lengthMax,

@@ -16,7 +16,7 @@
  * - `shardSequencer.ts`: per-shard order and batching, for `execute`.
  * - `machineRouter.ts`: the router for any `Shardable`, with transactions and consistent reads.
  * - `routedCall.ts`: the deadline and the abort signal of one of its calls.
- * - `callAdmission.ts`: refuses its commands under overload.
+ * - `groupQueue.ts`: refuses its commands under overload.
  * - `routedConnection.ts`: that router with promises, on a changing set of groups.
  *
  * Invariant: commands given to `execute` that share a shard take effect in submission order,
@@ -72,8 +72,6 @@ export interface ShardRouterOptions<M, O> {
   readonly runAcrossGroups?: (request: ShardRequest<M, O>, tableVersion: number) => void;
   /** How commands are batched into log entries. By default, each command gets its own entry. */
   readonly batching?: Batching<M, O> | undefined;
-  /** The outcome of a command that is shed under lasting overload. By default, none is shed. */
-  readonly refusal?: O;
   /** Called after the commands of an event-loop tick have been sent. */
   readonly flush?: () => void;
 }
@@ -96,7 +94,7 @@ export class ShardRouter<M, O> {
   #retryQueue: RoutedRequest<M, O>[] = [];
 
   constructor(options: ShardRouterOptions<M, O>) {
-    const { routingTable, clock, batching, flush, refusal } = options;
+    const { routingTable, clock, batching, flush } = options;
     this.#options = options;
     this.#sequencer = new ShardSequencer({
       router: this,
@@ -108,7 +106,6 @@ export class ShardRouter<M, O> {
       batching,
       flush,
       clock,
-      shedding: refusal === undefined ? undefined : { clock, refusal },
     });
   }
 

@@ -16,7 +16,6 @@ function start(shardCount: number) {
       join: ({ length }) => length,
       split: (count) => Array<number>(count).fill(1),
     },
-    shedding: { clock, refusal: -1 },
     flush,
     clock,
   });
@@ -55,15 +54,4 @@ it('sends the successor of a command that has ended synchronously in the next ti
     clock.turn();
     expect(route).toHaveBeenCalledTimes(count);
   }
-});
-
-it('refuses an overdue command once, even if the rest of its batch is redirected', () => {
-  const [{ clock, route, submitToEach }, done] = [start(4), vi.fn()];
-  submitToEach(done);
-  clock.advance(30_001);
-  route.mock.lastCall![0].done(1);
-  submitToEach();
-  route.mock.lastCall![0].done(1);
-  route.mock.lastCall![0].onRedirect();
-  expect(done.mock.calls.flat()).toEqual([1, 1, -1, -1]);
 });

@@ -12,9 +12,7 @@
  *
  * This is the one batcher of all clients. Each supplies the format of its batches (`Batching`).
  */
-import { burstWaitMsMax, LoadShedder } from '../../../../actors/overload/loadShedder.js';
 import type { Clock } from '../../../../actors/time/clock.js';
-import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { filledArray, pushAll } from '../../../../machines/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
@@ -57,23 +55,16 @@ export interface ShardSequencerOptions<M, O> {
   readonly shardCount: number;
   readonly batching: Batching<M, O> | undefined;
   readonly clock: Pick<Clock, 'defer'>;
-  /** Sheds commands under lasting overload, since no leader sees the queues of the shards. */
-  readonly shedding?:
-    | { readonly clock: Pick<Clock, 'monotonicMs'>; readonly refusal: O }
-    | undefined;
 }
 
 interface QueuedCommand<M, O> {
   readonly command: M;
   readonly shards: readonly number[];
   readonly done: (outcome: O) => void;
-  readonly arrivalMs: number;
   /** The number of shard queues in which this command is still behind another command. */
   blockedCount: number;
   /** The maximum length of a batch that starts with this command. It shrinks after a rejection. */
   lengthMax: number;
-  /** How many batches have ended before this command, as batches of costly scripts do. */
-  leftOverCount: number;
   isCompleted: boolean;
 }
 
@@ -91,7 +82,6 @@ export class ShardSequencer<M, O> {
   /** The commands that wait for no earlier command, and are sent at the end of this tick. */
   #readyCommands: QueuedCommand<M, O>[] = [];
   #isSending = false;
-  readonly #shedder = new LoadShedder();
 
   constructor(options: ShardSequencerOptions<M, O>) {
     this.#options = options;
@@ -103,16 +93,12 @@ export class ShardSequencer<M, O> {
    * gives no shards for any command, so that its commands wait only for the end of the tick.
    */
   submit(command: M, shards: readonly number[], done: (outcome: O) => void): void {
-    const arrivalMs = this.#options.shedding?.clock.monotonicMs() ?? 0;
-    this.#shedder.onArrival(arrivalMs);
     const queued: QueuedCommand<M, O> = {
       command,
       shards,
       done,
-      arrivalMs,
       blockedCount: 0,
       lengthMax: batchLengthMax,
-      leftOverCount: 0,
       isCompleted: false,
     };
     for (const shard of shards) {
@@ -212,32 +198,8 @@ export class ShardSequencer<M, O> {
     return true;
   }
 
-  /** Returns the commands that are not shed. The others are the oldest of their shards. */
-  #shed(commands: readonly QueuedCommand<M, O>[]): readonly QueuedCommand<M, O>[] {
-    const { shedding } = this.#options;
-    if (shedding === undefined) return commands;
-    const nowMs = shedding.clock.monotonicMs();
-    for (const queued of commands) {
-      if (!isPending(queued)) continue;
-      const { arrivalMs, leftOverCount } = queued;
-      // Each batch gets a new timeout, so nothing else ends this wait. One long script is no flood.
-      const isOverdue = leftOverCount > 1 && nowMs - arrivalMs > burstWaitMsMax;
-      if (isOverdue || this.#shedder.sheds(arrivalMs, defaultTimeoutMs, nowMs))
-        this.#complete(queued, shedding.refusal, false);
-    }
-    return commands.every(isPending) ? commands : commands.filter(isPending);
-  }
-
-  #complete(queued: QueuedCommand<M, O>, outcome: O, isServed: boolean): void {
-    queued.isCompleted = true;
-    this.#shedder.onDeparture(isServed);
-    queued.done(outcome);
-  }
-
   /** Sends commands as one entry. */
-  #send(candidates: readonly QueuedCommand<M, O>[], shards: readonly number[]): void {
-    const commands = this.#shed(candidates);
-    if (commands.length === 0) return this.#advance(shards, batchLengthMax);
+  #send(commands: readonly QueuedCommand<M, O>[], shards: readonly number[]): void {
     const batching = commands.length > 1 ? this.#options.batching : undefined;
     const message =
       batching === undefined
@@ -248,17 +210,17 @@ export class ShardSequencer<M, O> {
       if (outcomes.length === 0) {
         for (const queued of commands) queued.lengthMax = commands.length >> 1;
       }
-      for (let index = 0; index < outcomes.length; index++)
-        this.#complete(commands[index]!, outcomes[index]!, true);
-      for (let index = outcomes.length; index < commands.length; index++)
-        commands[index]!.leftOverCount++;
+      for (let index = 0; index < outcomes.length; index++) {
+        commands[index]!.isCompleted = true;
+        commands[index]!.done(outcomes[index]!);
+      }
       // The rest of a batch goes out in parts that will fit, or it would queue again for each part.
       const isPartial = outcomes.length < commands.length;
       const lengthMax = isPartial ? Math.max(restLengthMin, outcomes.length) : batchLengthMax;
       if (shards.length > 0) this.#advance(shards, lengthMax);
       else this.#sendHeads(commands.slice(outcomes.length));
     };
-    const mixesShards = candidates.length > 1 && shards.length > 1;
+    const mixesShards = commands.length > 1 && shards.length > 1;
     const onRedirect = mixesShards ? () => this.#sendSeparately(shards) : undefined;
     this.#options.router.route({ kind: 'execute', message, shards, done, onRedirect });
   }

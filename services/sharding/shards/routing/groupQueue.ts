@@ -1,0 +1,83 @@
+/**
+ * A router's unfinished commands for one group. They wait in the queues of their shards
+ * (`shardSequencer.ts`), which no leader sees, so the router applies the rule for overload itself:
+ * it refuses a command that arrives while the queue is full, or whose timeout cannot be met.
+ */
+import { WaitingCalls } from '../../../../actors/overload/waitingCalls.js';
+import { RaftError } from '../../../../actors/raftError.js';
+import { defaultClientSettings } from '../../../../machines/client/clientContext.js';
+import { overloadRefusal, rejectionLeadMs } from '../../../../machines/outcome.js';
+import type { RoutedCall, Settled } from './routedCall.js';
+
+const tooOld = 'earlier calls of this client have waited for 10 s; keep fewer calls in flight';
+const tooLarge = 'this client has 64 MiB of unfinished calls; keep fewer calls in flight';
+
+export class GroupQueue {
+  /** When the group last responded to a command, in monotonic ms. A refusal is a response. */
+  responseMs = Number.NEGATIVE_INFINITY;
+  readonly #withoutTimeout = new WaitingCalls();
+  #bytes = 0;
+  /** How long the group took for its two latest responses. The longer time may be an outage. */
+  #serviceTimesMs: readonly [number, number] = [0, 0];
+  #error: RaftError | undefined;
+
+  /** Counts a call until it ends. If the queue is full, ends the call and returns false. */
+  admit(call: RoutedCall, bytes: number): boolean {
+    const { hasOwnDeadline, startMs } = call;
+    if (this.#bytes >= defaultClientSettings.unansweredBytesMax) this.#refuse(call, tooLarge);
+    else if (!hasOwnDeadline && this.#withoutTimeout.isFull(startMs)) this.#refuse(call, tooOld);
+    if (call.hasEnded) return false;
+    const waiting = hasOwnDeadline ? undefined : this.#withoutTimeout.add(startMs);
+    this.#bytes += bytes;
+    call.onEnded = () => {
+      this.#bytes -= bytes;
+      if (waiting !== undefined) this.#withoutTimeout.remove(waiting);
+    };
+    return true;
+  }
+
+  onResponse(sentMs: number, nowMs: number): void {
+    this.#serviceTimesMs = [nowMs - Math.max(sentMs, this.responseMs), this.#serviceTimesMs[0]];
+    this.responseMs = nowMs;
+    this.#error = undefined;
+  }
+
+  /** Ends the calls that have waited behind others for so long that they could end as unknown. */
+  refuseLate(calls: readonly RoutedCall[], nowMs: number): void {
+    const expectedMs = 1.5 * Math.min(this.#serviceTimesMs[0], this.#serviceTimesMs[1]);
+    for (const call of calls) {
+      // An outage or a move is no overload, so its calls end with their own error.
+      if (!call.hasOwnDeadline || this.responseMs < call.startMs || call.isRedirected) continue;
+      const timeoutMs = call.options!.timeoutMs!;
+      const neededMs = Math.max(rejectionLeadMs(timeoutMs), Math.min(expectedMs, timeoutMs / 2));
+      if (call.deadlineMs! - nowMs < neededMs) this.#refuse(call);
+    }
+  }
+
+  /** The leader has refused these calls, since it could not finish them by `deadlineMs`. */
+  onRefused(calls: readonly RoutedCall[], deadlineMs: number): void {
+    for (const call of calls)
+      if (call.hasOwnDeadline && call.deadlineMs! <= deadlineMs) this.#refuse(call);
+  }
+
+  /** Refusals share an error until the next response, since a stack trace is their main cost. */
+  #refuse(call: RoutedCall, reason: string = overloadRefusal.reason): void {
+    if (this.#error?.message !== reason) this.#error = overloadError(reason);
+    call.settle({ error: this.#error });
+  }
+}
+
+export function overloadError(reason: string = overloadRefusal.reason): RaftError {
+  return new RaftError('RAFT_OVERLOADED', 'notDone', reason);
+}
+
+/** Decodes a leader's refusal, which the wire carries as text. */
+export function isRefusedForOverload(response: Settled): boolean {
+  if (!('error' in response)) {
+    // A leader that logs results can refuse a command whose entry is in its log.
+    const result = response.value as { readonly reason?: unknown; readonly error?: unknown } | null;
+    return result?.reason === 'overloaded' && result.error === overloadRefusal.reason;
+  }
+  const { code, message } = Object(response.error) as Partial<RaftError>;
+  return code === 'RAFT_OVERLOADED' && String(message).includes(overloadRefusal.reason);
+}
