@@ -275,7 +275,10 @@ class OverloadRun {
   }
 
   async #sendBurst(hasPages: boolean): Promise<void> {
-    const count = Math.floor((0.8 * (this.#timeoutMs ?? 15_000)) / this.#options.stepMs);
+    const { caller, startsCheap, stepMs } = this.#options;
+    // A wrong estimate lets a whole pipeline into the log, where it has 5 s (limits.md).
+    const longestMs = caller === 'sessionless' && startsCheap && !hasPages ? 5_000 : 15_000;
+    const count = Math.floor((0.8 * (this.#timeoutMs ?? longestMs)) / stepMs);
     await Promise.all(await this.#spread(count, hasPages ? 4_000 : 0));
     const failedCount = this.#outcomes.length - this.#count('done');
     this.#expect(failedCount === 0, `${failedCount} calls of a burst failed`);
