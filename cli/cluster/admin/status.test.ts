@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
-import { CliError } from '../../cliError.js';
+import { ConnectionError, replyError } from '../client/redisClient.js';
 import { leaderReport, type ReportResult } from '../client/serverReports.js';
 import { statusDocument, statusTable, versionLines } from './status.js';
 
@@ -53,7 +53,7 @@ const leader = resultOf(2, {
 const down: ReportResult = {
   address: { host: 'h', port: 3 },
   report: undefined,
-  error: new CliError('no server at h:3'),
+  error: new ConnectionError('no server at h:3', 'connection refused'),
 };
 
 describe('the table of servers', () => {
@@ -69,6 +69,11 @@ describe('the table of servers', () => {
       ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15% <0.5.0 -'],
       ['h:3', '- down - - - - - - - - - - - -'],
     ]);
+  });
+
+  it('does not call a server down that asks for a password', () => {
+    const error = replyError(down.address, 'NOAUTH Authentication required.');
+    expect(statusTable([{ ...down, error }])[1]).toMatch(/^h:3 +- +unknown /u);
   });
 
   it('prefers the leader with the highest term', () => {

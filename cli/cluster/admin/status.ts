@@ -20,6 +20,7 @@ import {
   queryProcesses,
   unresponsiveGroupError,
 } from '../client/clusterView.js';
+import { ConnectionError } from '../client/redisClient.js';
 import {
   firstError,
   leaderReport,
@@ -152,9 +153,9 @@ const addressColumn = leftColumn('ADDRESS');
 /** Returns a table with a header and one line per server. Unknown values appear as dashes. */
 export function statusTable(results: readonly ReportResult[]): string[] {
   const leader = leaderReport(results);
-  const rows = results.map(({ address, report }) => [
+  const rows = results.map(({ address, report, error }) => [
     addressText(address),
-    ...cellsOf(report, leader),
+    ...cellsOf(report, leader, roleAfter(error)),
   ]);
   return textTable([addressColumn, ...columnsFor(results)], rows);
 }
@@ -166,7 +167,12 @@ function groupsTable({ seedProcesses, groups }: ClusterView): string[] {
     return servers.map(({ id, process, report }) => {
       // A group member whose address is unknown was not queried, so it may well be up.
       const isNotQueried = process === undefined && id !== undefined;
-      const cells = cellsOf(report, leader, id, isNotQueried ? 'unknown' : 'down');
+      const cells = cellsOf(
+        report,
+        leader,
+        isNotQueried ? 'unknown' : roleAfter(process?.error),
+        id,
+      );
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];
     });
   });
@@ -175,17 +181,26 @@ function groupsTable({ seedProcesses, groups }: ClusterView): string[] {
   );
   const unlistedRows = seedProcesses
     .filter((process) => !listedProcesses.has(process))
-    .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
+    .map(({ address, report, error }) => [
+      '-',
+      addressText(address),
+      ...cellsOf(report, undefined, roleAfter(error)),
+    ]);
   const columns = [leftColumn('GROUP'), addressColumn, ...columnsFor(seedProcesses)];
   return textTable(columns, [...rows, ...unlistedRows]);
+}
+
+/** A server that replies with an error, as it does without the password, may well be healthy. */
+function roleAfter(error: Error | undefined): string {
+  return error === undefined || error instanceof ConnectionError ? 'down' : 'unknown';
 }
 
 /** Returns a server's cells. `id` and `role` are shown if the server has not responded. */
 function cellsOf(
   report: KvReport | undefined,
   leader: KvReport | undefined,
+  role: string,
   id = '-',
-  role = 'down',
 ): readonly string[] {
   if (report === undefined) return [id, role, ...statusColumns.slice(2).map(() => '-')];
   return statusColumns.map((column) =>
