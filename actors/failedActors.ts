@@ -30,8 +30,8 @@ export type InstanceWarning =
   | { readonly type: 'machinesUnfit'; readonly reason: string }
   /** Memory is short, so the ids of events expire after `ms` instead of `idKeptMs`. */
   | { readonly type: 'idsExpireEarly'; readonly ms: number }
-  /** Accepted work waits for memory. `work` describes one step, attempt or message that waits. */
-  | { readonly type: 'workWaitsForMemory'; readonly work: string }
+  /** Accepted work waits for memory. `work` is one example, and `advice` says what to free. */
+  | { readonly type: 'workWaitsForMemory'; readonly work: string; readonly advice?: string }
   /** A worker lacks activities of the active charts, or in development has outdated code. */
   | { readonly type: 'workerDiffers'; readonly worker: string; readonly reason: string }
   /** Timers wait to fire, and the earliest was due `ms` ago. */

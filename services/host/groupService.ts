@@ -23,8 +23,6 @@ import type { SlowLog } from './redis/slowLog.js';
 export interface GroupService {
   /** The fields that identify the service in a backup. */
   readonly backup: Pick<BackupHeader, 'service' | 'hasMachines'>;
-  /** Tells the operator what a full server refuses, and what frees memory. Default: for keys. */
-  readonly whenFull?: string;
   readonly codec: AdminCodec;
   /** The first byte of a request with an identity stamp. No other request starts with it. */
   readonly stampOpcode: number;
@@ -96,6 +94,8 @@ export interface GroupStore {
   heldBytes(): number;
   /** Returns the part of `heldBytes` that is on the JavaScript heap. Default: 0. */
   heapBytes?(): number;
+  /** Tells the operator what a full server refuses, and what frees memory. Default: for keys. */
+  whenFull?(): string;
   /** Returns the number of keys, and the number of keys with an expiry. */
   counts(): { readonly keys: number; readonly expires: number };
 }

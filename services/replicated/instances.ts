@@ -72,7 +72,7 @@ import {
   measureShards,
   prerequisiteOf,
 } from './sharding/shardTransfer.js';
-import { type GroupMemory, MemoryGuard } from './speculation/memoryGuard.js';
+import { MemoryGuard } from './speculation/memoryGuard.js';
 import { isClientCall, type Stored, toStored } from './state/commandCodec.js';
 import { describeInstanceCommand } from './state/describeCommand.js';
 import { idStatistics } from './state/ids/idExpiry.js';
@@ -88,8 +88,10 @@ import type { InstanceStore } from './state/instanceStore.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './state/instancesSnapshot.js';
 import {
   cacheLengthMax,
+  describeUsage,
   fitIntoBudget,
   fitsBeside,
+  type GroupMemory,
   logBudgetOf,
   type StoreUsage,
 } from './state/memoryBudget.js';
@@ -151,10 +153,17 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   assumedCharts: ChartSet | undefined;
   /** Set by a process that limits the memory of its groups. */
   memory: GroupMemory | undefined;
-  readonly #memoryGuard = new MemoryGuard({
+  readonly #wallMs = (): number => this.#log?.clock.wallMs() ?? this.#context.logTimeMs;
+  readonly #memoryGuard: MemoryGuard = new MemoryGuard({
     getMemory: () => this.memory,
     getStore: this.#getStore,
-    onWait: (work) => this.#diagnostics.reportMemoryWait(work, this.#log?.clock.monotonicMs() ?? 0),
+    wallMs: this.#wallMs,
+    onWait: (work) =>
+      this.#diagnostics.reportMemoryWait(
+        work,
+        this.#log?.clock.monotonicMs() ?? 0,
+        this.#memoryGuard,
+      ),
   });
   /** The usage of the instances that a restore has dropped. It counts until the restore ends. */
   #droppedUsage: StoreUsage | undefined;
@@ -170,12 +179,12 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const interrupter = given && this.#interruptions.counting(given, report);
     this.#options = { ...options, interrupter };
     const { history = {} } = options;
-    const wallMs = (): number => this.#log?.clock.wallMs() ?? this.#context.logTimeMs;
+    const wallMs = this.#wallMs;
     const hasSeals = (): boolean => this.#gates !== undefined && this.#context.store.isBounded;
     this.#digests = new DigestChecks({ getStore: this.#getStore, hasSeals, wallMs });
     const replica = (this.#replica = new Replica(this.#options, this.#digests));
     const context = (this.#context = replica.context);
-    context.getRoom = () => roomFor(context.store, this.memory?.own);
+    context.getRoom = () => roomFor(context.store, this.memory, wallMs());
     context.observer = this.#createObserver();
     if (history !== false) context.history = new HistoryRecorder(context, history);
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
@@ -199,7 +208,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const deployment = new Deployment({
       ...host,
       checkInstance: (instance, target) => real.upgrader.checkInstance(instance, target),
-      getOwnMemory: () => this.memory?.own,
+      getMemory: () => this.memory,
       assumedCharts: this.assumedCharts,
       isReplaying: () => this.#isReplaying,
       onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
@@ -623,6 +632,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** The digest of all instances, equal on servers that have applied the same entries. */
   digest(): string {
     return formatDigest(this.#context.store.digest);
+  }
+
+  /** Says what takes the most memory, and how to free it. */
+  describeUsage(): string {
+    return describeUsage(this.#context.store, this.memory?.own);
   }
 
   /** The memory that the instances take. */

@@ -5,7 +5,7 @@ import type { Instances } from '../../../services/replicated/instances.js';
 import { instance } from '../../../services/replicated/messages/instanceLogic.js';
 import { reply } from '../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
-import type { GroupMemory } from '../../../services/replicated/speculation/memoryGuard.js';
+import type { GroupMemory } from '../../../services/replicated/state/memoryBudget.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,

@@ -356,7 +356,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       usedBytes: heldBytes,
       heapBytesMax: platform.heapBytesMax,
       heapBytes: host.heapBytes,
-      whenFull: host.service.whenFull,
+      whenFull: () => this.#store.whenFull?.(),
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,
       clock: platform.clock,

@@ -50,8 +50,8 @@ export interface MemoryLimitOptions {
   /** A second limit, for the part of `usedBytes` that `heapBytes` returns. Default: none. */
   readonly heapBytesMax?: number | undefined;
   readonly heapBytes?: () => number;
-  /** See `GroupService.whenFull`. */
-  readonly whenFull?: string | undefined;
+  /** Says what a full server refuses, and what frees memory. Default: for keys. */
+  readonly whenFull?: () => string | undefined;
   /** Returns the groups that share this process's memory. */
   readonly hostedGroups?: () => readonly string[];
   readonly clock: Clock;
@@ -272,13 +272,14 @@ export class MemoryLimit implements DataMemory, GroupHooks {
   logIfNewlyFull(): void {
     const { maxBytes, limitBytes, usedBytes } = this;
     if (this.#isSelfFull && !this.#hasLoggedFull) {
-      const { report, whenFull = 'writes that add data are refused; delete keys' } = this.#options;
+      const { report, whenFull } = this.#options;
+      const advice = whenFull?.() ?? 'writes that add data are refused; delete keys';
       const [limit, setting] =
         limitBytes < maxBytes
           ? [`Node's heap lowers maxmemory to ${limitBytes}`, '--max-old-space-size']
           : [`maxmemory is ${maxBytes}`, 'it'];
       const usage = `the data takes ${usedBytes} bytes of memory, and ${limit}`;
-      report(`${usage}: ${whenFull}, or raise ${setting}`);
+      report(`${usage}: ${advice}, or raise ${setting}`);
       this.#hasLoggedFull = true;
     } else if (usedBytes < limitBytes * (1 - logHysteresis)) {
       this.#hasLoggedFull = false;

@@ -250,7 +250,7 @@ export interface InstanceDump {
   /** @internal By address, the types and versions of the events that wait for failed instances. */
   readonly parked?: Readonly<Record<string, unknown>>;
   /** @internal On the last page of a group: what a migration may add to its memory. */
-  readonly room?: { readonly bytes: number; readonly heapBytes: number };
+  readonly room?: { readonly bytes: number; readonly heapBytes: number; readonly usage?: string };
   readonly lastNumber: number;
   readonly atMs: number;
   readonly cursor?: string;

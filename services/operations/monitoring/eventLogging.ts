@@ -186,8 +186,8 @@ function logLineOf(event: RaftEvent): string | undefined {
       return `${summary}, and a later repetition applies again; raise --maxmemory`;
     }
     case 'workWaitsForMemory': {
-      const remedy = 'if this lasts, forget finished or growing instances, or add memory';
-      return `accepted work waits for memory, such as ${oneLine(event.work, 500)}; ${remedy}`;
+      const { work, advice = 'raise --maxmemory' } = event;
+      return `accepted work waits for memory, such as ${oneLine(work, 500)}; ${advice}`;
     }
     case 'workerDiffers':
       return oneLine(`worker ${event.worker} ${event.reason}`, 2_000);

@@ -100,7 +100,7 @@ it('keeps the stacks of the 1,000 latest errors', () => {
 
 it('warns of work that waits for memory once in 10 s', () => {
   const diagnostics = Object.assign(new Diagnostics(), { onWarning: vi.fn() });
-  for (const ms of [0, 9_999, 10_000]) diagnostics.reportMemoryWait(`${ms}`, ms);
+  for (const ms of [0, 9_999, 10_000]) diagnostics.reportMemoryWait(`${ms}`, ms, { advice: '' });
   expect(diagnostics.onWarning.mock.calls).toMatchObject([[{ work: '0' }], [{ work: '10000' }]]);
   expect(diagnostics.statistics(new InstanceStore(), 0, 0).memoryWaits).toBe(3);
 });

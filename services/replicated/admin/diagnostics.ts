@@ -95,11 +95,11 @@ export class Diagnostics {
     if (ms >= backlogWarningMs) this.onWarning({ type: 'messagesWaiting', count, ms });
   }
 
-  reportMemoryWait(work: string, nowMs: number): void {
+  reportMemoryWait(work: string, nowMs: number, guard: { readonly advice: string }): void {
     this.#memoryWaits++;
     if (nowMs - this.#memoryWarnedMs < backlogWarningMs) return;
     this.#memoryWarnedMs = nowMs;
-    this.onWarning({ type: 'workWaitsForMemory', work });
+    this.onWarning({ type: 'workWaitsForMemory', work, advice: guard.advice });
   }
 
   attemptStatistics(): Pick<InstanceStatistics, 'attempts' | 'attemptDurations'> {

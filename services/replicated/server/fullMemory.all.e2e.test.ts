@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
+import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { activity } from '../activities/activity.js';
@@ -101,6 +102,8 @@ it.each(['atomic', 'final'] as const)(
     await Promise.allSettled((await start(machines, server, 100)).map(close));
     const { byState } = await machines.count(server, patient);
     expect(20_000 * byState['closed']!).toBeLessThan(1.5 * dataBytesMax);
+    const advice = type === 'final' ? /\(finished inst.*finalKeptMs/u : /\(unfinished inst/u;
+    await expect(close('new')).rejects.toThrow(advice);
   },
 );
 
@@ -284,6 +287,23 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
   await deploy(manual);
   await expect(manual.upgrade(server, patient)).rejects.toThrow(reason);
   expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
+});
+
+it('old event ids make room for a burst of starts and a deploy, but recent ones do not', async () => {
+  const order = createMachine({ on: { look: {} } });
+  const first = replicate({ order });
+  const { server, options } = await localServer(first, { dataBytesMax });
+  const look = (_: unknown, n: number) =>
+    first.actor(server, 'order', 'o0').execute({ type: 'look' }, { ...patient, id: `${n}` });
+  await Promise.all(Array.from({ length: 3_600 }, look));
+  await expect(first.actor(server, 'order', 'o1').start(patient)).rejects.toThrow('event ids take');
+  onTestFinished(overrideLimits({ keptMsMin: 0 }));
+  expect(await start(first, server, 200)).toHaveLength(200);
+  await server.stop();
+  const migrate = (old: any) => ({ ...old, context: { terms: 'x'.repeat(300) } });
+  const second: Replicated<any> = replicate({ order }, { version: 2, migrate });
+  const actor = second.actor(stoppedLater(await serveMachines(second, options)), 'order', 'o1');
+  expect((await actor.execute({ type: 'look' }, patient)).snapshot.context.terms).toHaveLength(300);
 });
 
 it('a low limit shortens the log, and a full follower installs a snapshot', async () => {

@@ -79,7 +79,6 @@ const adminCodec: AdminCodec = {
 export function machineService(createInstances: (serverId: ServerId) => Instances): GroupService {
   return {
     backup: { service: 'program', hasMachines: true },
-    whenFull: 'new instances and events that add data are refused; end or forget instances',
     codec: adminCodec,
     stampOpcode: opcodes.stamp,
     frontEnd: adminFrontEnd(
@@ -126,6 +125,7 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     peek: (query) => codec.encode(stateMachine.query!(query)),
     heldBytes: () => instances.usage.heldBytes,
     heapBytes: () => instances.usage.heapBytes,
+    whenFull: () => `new work is refused unless old ids can expire; ${instances.describeUsage()}`,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
 }

@@ -15,7 +15,6 @@
 
 import type { AnyStateNode } from 'xstate';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { LinkWait } from '../activities/systemCommand.js';
 import type { MachineCode } from '../machineCode.js';
 import { isMessageEvent } from '../messages/encodeMessage.js';
@@ -23,28 +22,22 @@ import type { MessageEvent } from '../messages/sendToInstance.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
-import { overdraftFraction } from '../state/ids/idExpiry.js';
+import { expirableIdBytes, expiryLagBytesMax, overdraftFraction } from '../state/ids/idExpiry.js';
 import { type Activity, type Message, parseAddress } from '../state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../state/instanceBytes.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { reserveFraction } from '../state/memoryBudget.js';
+import {
+  describeUsage,
+  type GroupMemory,
+  isHeapShort,
+  reserveFraction,
+} from '../state/memoryBudget.js';
 import { headOf } from '../state/stateText.js';
 import type { Draft, DraftBase } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import { LinkWaits } from './linkWaits.js';
 import { type LoanRequest, MemoryLoans, sizeOf } from './memoryLoans.js';
-
-export interface GroupMemory {
-  /** The memory of this process's data, without histories. */
-  readonly usedBytes: number;
-  /** The most groups that share the memory of any of this group's servers. */
-  readonly groupCountMax: number;
-  /** The least memory that a server of the group has left. It is negative above the limit. */
-  readonly leastFreeBytes: number;
-  /** Undefined if this process has no limit. */
-  readonly own?: ProcessMemory | undefined;
-}
 
 /** An instance may always end with this much growth, which covers the timer that removes it. */
 const endingBytesMax = 512;
@@ -63,6 +56,7 @@ interface StepSource {
 export interface GuardHost {
   readonly getMemory: () => GroupMemory | undefined;
   readonly getStore: () => InstanceStore;
+  readonly wallMs: () => number;
   /** Called whenever accepted work must wait. `work` describes it. */
   readonly onWait: (work: string) => void;
 }
@@ -104,7 +98,7 @@ export class MemoryGuard {
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
     if (reserveUsed > 0 && !this.#admits(draft, base, source, reserveUsed))
-      throw shortageOf(draft.address);
+      throw this.#refusal(`${draft.address} cannot grow`);
     // One entry can start several generations of children, before the outbox shows any of them.
     if (draft.emitted.length > 0) store.uncommittedBytes += sentBytesOf(startsOf(draft));
     const parent = this.#loans && parentOf(draft.address, source);
@@ -117,10 +111,8 @@ export class MemoryGuard {
    */
   reserveReply(address: string, json: string, store: InstanceStore): void {
     if (json.length <= limits.signalBytesMax) return;
-    if (this.#reserveUsed(store) > overdraftFraction / reserveFraction) {
-      const problem = `a server is above maxmemory, so no id can keep the reply of ${address}`;
-      throw new Backpressure(`${problem}; try again later`);
-    }
+    if (this.#reserveUsed(store) > overdraftFraction / reserveFraction)
+      throw this.#refusal(`no id can keep the reply of ${address}`);
     store.uncommittedBytes += json.length;
   }
 
@@ -129,7 +121,7 @@ export class MemoryGuard {
     if (this.#reserveUsed(store) <= 0 || !this.#hasBacklog(store)) return;
     const condition = store.get(address)?.failure === undefined ? 'paused' : 'failed';
     this.#host.onWait(`a message for the ${condition} instance ${address}`);
-    throw shortageOf(address);
+    throw this.#refusal(`${address} cannot grow`);
   }
 
   /** A migration cannot wait, so clients must leave it the memory that its rest will need. */
@@ -170,6 +162,18 @@ export class MemoryGuard {
     this.#waits?.stop();
     this.#waits = undefined;
     this.#forgetLoans();
+  }
+
+  /** What takes the most memory, and what an operator can do. */
+  get advice(): string {
+    const own = this.#host.getMemory()?.own;
+    const flag = isHeapShort(own) ? 'max-old-space-size' : 'maxmemory';
+    return `${describeUsage(this.#host.getStore(), own)}, or raise --${flag}`;
+  }
+
+  #refusal(consequence: string): Backpressure {
+    const problem = `a server is above maxmemory, so ${consequence}`;
+    return new Backpressure(`${problem} (${this.advice}); try again later`);
   }
 
   #forgetLoans(): void {
@@ -281,7 +285,11 @@ export class MemoryGuard {
   #reserveUsed(store: InstanceStore, pendingBytes = 0): number {
     const memory = this.#host.getMemory();
     const freeBytes = memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
-    const excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
+    let excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
+    if (excessBytes > 0 && !isHeapShort(memory!.own)) {
+      const idBytes = expirableIdBytes(this.#host.getStore(), memory, this.#host.wallMs());
+      excessBytes -= Math.min(idBytes, pendingBytes + expiryLagBytesMax);
+    }
     const share =
       excessBytes <= 0
         ? 0
@@ -309,13 +317,6 @@ function parentOf(address: string, { store, message }: StepSource): string | und
   const stored = store.get(address);
   if (stored !== undefined) return stored.parent?.address;
   return message?.link?.kind === 'start' ? message.from : undefined;
-}
-
-function shortageOf(address: string): Backpressure {
-  const remedy = 'end or forget instances, or give the servers more memory';
-  return new Backpressure(
-    `a server is above maxmemory, so ${address} cannot grow (${remedy}); try again later`,
-  );
 }
 
 function canEnd(machine: string, { code }: StepSource): boolean {

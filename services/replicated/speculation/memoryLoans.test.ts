@@ -140,7 +140,12 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
     Object.defineProperty(store, 'backlogBytes', { value: backlogBytes });
     for (const key of [1, 2]) store.change(instanceOf(`m/${key}`));
     const memory = { usedBytes, groupCountMax: 1, leastFreeBytes: 100_000 - usedBytes };
-    const guard = new MemoryGuard({ getMemory: () => memory, getStore: () => store, onWait });
+    const guard = new MemoryGuard({
+      getMemory: () => memory,
+      getStore: () => store,
+      wallMs: () => 0,
+      onWait,
+    });
     const passes = (check: () => void) => {
       try {
         check();

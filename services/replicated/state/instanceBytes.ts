@@ -41,6 +41,12 @@ export function heapBytesOf(instance: SizedInstance | undefined): number {
   return recordBytesOf(instance) + (isShort ? instance.text.length : 0);
 }
 
+/** Returns 0 unless the instance is in a final state. */
+export function finishedBytesOf(instance: SizedInstance | undefined): number {
+  const head = instance instanceof IdleInstance ? instance.label : instance?.text;
+  return head?.startsWith('{"status":"done"') ? bytesOf(instance) : 0;
+}
+
 function recordBytesOf({
   address,
   timers,

@@ -73,7 +73,7 @@ function derivedFrom(store: InstanceStore) {
   const { instanceCount, digest, heldBytes, heapBytes, backlogBytes, failed, activities, index } =
     store;
   return {
-    sums: [instanceCount, digest, heldBytes, heapBytes, backlogBytes],
+    sums: [instanceCount, digest, heldBytes, heapBytes, backlogBytes, store.finishedBytes],
     failed,
     timers: [...store.timerQueue.inOrder()].map(({ timer }) => timer),
     activities: new Set(activities.numbers()),

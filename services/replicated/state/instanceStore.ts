@@ -25,7 +25,7 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
-import { bytesPerCharacter, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
+import { bytesPerCharacter, finishedBytesOf, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import {
@@ -316,6 +316,8 @@ export class InstanceStore {
   #idle: IdleInstances | undefined;
   #instanceHeapBytes = 0;
   protected inboxBytes: number;
+  /** The memory of the instances that wait for `finalKeptMs` to pass. */
+  finishedBytes = 0;
   /** Called after each change of an instance. */
   onChange: ((address: string) => void) | undefined;
   /** Set for the empty store that stands in for dropped instances during a restore. */
@@ -558,6 +560,7 @@ export class InstanceStore {
     this.fieldIndex?.change(before, instance);
     this.#instanceHeapBytes += heapBytesOf(instance) - heapBytesOf(before);
     this.inboxBytes += inboxBytesOf(instance.pause) - inboxBytesOf(before?.pause);
+    this.finishedBytes += finishedBytesOf(instance) - finishedBytesOf(before);
     this.idle.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
@@ -575,6 +578,7 @@ export class InstanceStore {
     // The instance may have become idle since the caller read it.
     const stored = this.#table.get(instance.address);
     this.#table.remove(instance);
+    this.finishedBytes -= finishedBytesOf(stored);
     this.idle.change(stored, undefined);
     this.histories.delete(instance.address);
     this.failed.delete(instance.address);

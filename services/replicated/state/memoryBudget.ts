@@ -1,13 +1,26 @@
 /**
  * What each server decides for itself about its memory: how much is left for histories, caches,
  * the log and a snapshot that it installs.
- * `../speculation/memoryGuard.ts` has the leader's decisions.
+ *
+ * When memory runs out, histories give way first (here), then old event ids (`ids/idExpiry.ts`), and
+ * then new work (`../speculation/memoryGuard.ts`).
  */
 import type { LogBudget } from '../../../actors/applying/stateMachine.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import { recentLengthMax } from './idleInstances.js';
 import { bytesPerCharacter } from './instanceBytes.js';
 import type { InstanceStore } from './instanceStore.js';
+
+export interface GroupMemory {
+  /** The memory of this process's data, without histories. */
+  readonly usedBytes: number;
+  /** The most groups that share the memory of any of this group's servers. */
+  readonly groupCountMax: number;
+  /** The least memory that a server of the group has left. It is negative above the limit. */
+  readonly leastFreeBytes: number;
+  /** Undefined if this process has no limit. */
+  readonly own?: ProcessMemory | undefined;
+}
 
 /** The share of the limit that accepted work may add to it. */
 export const reserveFraction = 1 / 4;
@@ -21,6 +34,26 @@ const entryHeapBytes = 320;
 const logBudgetMin: LogBudget = { bytes: 2 * 1024 * 1024, entries: 4_096 };
 
 export type StoreUsage = Pick<InstanceStore, 'bytes' | 'heldBytes' | 'heapBytes'>;
+
+export function isHeapShort(memory: ProcessMemory | undefined): boolean {
+  return memory !== undefined && memory.used.heapBytes > 0.94 * memory.limit.heapBytes;
+}
+
+/** Says what takes the most memory in a group, and how to free it. */
+export function describeUsage(store: InstanceStore, memory: ProcessMemory | undefined): string {
+  const { heldBytes, finishedBytes, backlogBytes, receipts } = store;
+  const unfinishedBytes = heldBytes - finishedBytes - backlogBytes - receipts.bytes;
+  const idBytes = isHeapShort(memory) ? receipts.heapBytes : receipts.bytes;
+  const holders: [bytes: number, name: string, remedy: string][] = [
+    [unfinishedBytes, 'unfinished instances', 'end or forget instances'],
+    [finishedBytes, 'finished instances', 'forget them and lower finalKeptMs'],
+    [backlogBytes, 'waiting messages', 'check their receivers'],
+    [idBytes, 'event ids', 'send fewer ids or shorter replies'],
+  ];
+  const [bytes, name, remedy] = holders.reduce((a, b) => (b[0] > a[0] ? b : a));
+  const percent = Math.min(100, Math.round((100 * bytes) / (heldBytes || 1)));
+  return `${name} take ${percent} % of the group's data: ${remedy}`;
+}
 
 /** The logs of all groups together get a quarter of the limit, and an eighth of the heap's. */
 export function logBudgetOf({ limit, groupCount }: ProcessMemory): LogBudget {

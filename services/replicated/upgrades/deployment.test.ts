@@ -39,7 +39,7 @@ function setUp(release: number, peer: object | undefined, hasUnfit = false) {
     releases,
     getStore: () => store,
     onUnfit: () => {},
-    getOwnMemory: () => undefined,
+    getMemory: () => undefined,
     isReplaying: () => true,
     checkInstance: () => {
       throw new Error('unfit');
@@ -283,11 +283,12 @@ describe('a check of 150 instances', () => {
 
   it.each(['shortage', 'instance'])('passes only once the %s in its way is gone', (obstacle) => {
     const { check, clock, store, instances, tryInstance, shortageOf } = startCheck();
-    if (obstacle === 'shortage') shortageOf.mockReturnValueOnce('no memory');
+    if (obstacle === 'shortage') shortageOf.mockReturnValue('no memory');
     else tryInstance.mockImplementationOnce(() => JSON.parse('{'));
     clock.settle();
     expect(check.hasPassed).toBe(false);
-    store.version = ++instances[100]!.version;
+    if (obstacle === 'shortage') shortageOf.mockReturnValue(undefined);
+    else store.version = ++instances[100]!.version;
     check.update(true);
     clock.advance(0);
     expect(check.hasPassed).toBe(true);
@@ -410,7 +411,7 @@ describe('a server with other charts', () => {
       releases,
       getStore: () => store,
       onUnfit: vi.fn(),
-      getOwnMemory: vi.fn(),
+      getMemory: vi.fn(),
       isReplaying: vi.fn(() => false),
       checkInstance: vi.fn(),
     };
@@ -560,11 +561,11 @@ describe('a server with other charts', () => {
   });
 
   it('refuses a migration that needs more than the reserve of its memory', () => {
-    const { deployment, servers, clock, checkInstance, getOwnMemory, statusAfter } = startServer();
+    const { deployment, servers, clock, checkInstance, getMemory, statusAfter } = startServer();
     const size = { bytes: 1e6, heapBytes: 1e6 };
     Object.assign(servers.get('s1')!, { fittedCharts: setOf('new').id });
     checkInstance.mockReturnValue(size);
-    getOwnMemory.mockReturnValue({ limit: size, used: size, groupCount: 1 });
+    getMemory.mockReturnValue({ own: { limit: size, used: size, groupCount: 1 } });
     deployment.plan();
     clock.advance(30);
     expect([deployment.plan(), statusAfter(0).blockedBy]).toEqual([

@@ -22,10 +22,9 @@ import type {
   VersionStatus,
   VersionsByServer,
 } from '../../../actors/versionStatus.js';
-import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { reserveFraction } from '../state/memoryBudget.js';
+import { type GroupMemory, reserveFraction } from '../state/memoryBudget.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
 import { FitCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
@@ -41,7 +40,7 @@ export interface DeploymentHost {
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
   getStore(): InstanceStore;
-  getOwnMemory(): ProcessMemory | undefined;
+  getMemory(): GroupMemory | undefined;
   /** Whether the server is applying the entries that it had at its start. */
   isReplaying(): boolean;
   onUnfit(reason: string): void;
@@ -206,7 +205,7 @@ export class Deployment {
     if (fit === undefined || !isInformed) return undefined;
     if (!fit.hasResult) return 'wait';
     // No member may have the active code, so a migration that has fitted before gets the reserve.
-    const room = roomFor(store, this.#host.getOwnMemory(), reserveFraction);
+    const room = roomFor(store, this.#host.getMemory(), log.clock.wallMs(), reserveFraction);
     if (describeShortage(fit.growth, room) !== undefined) return undefined;
     const isSafe = (hasMajority || set.version === store.release) && (fits || !holder);
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
@@ -305,7 +304,8 @@ export class Deployment {
         (instance) => checkInstance(instance, this.#code),
         (growth) => fit.addGrowth(growth),
       ),
-      shortageOf: (growth) => describeShortage(growth, roomFor(store, this.#host.getOwnMemory())),
+      shortageOf: (growth) =>
+        describeShortage(growth, roomFor(store, this.#host.getMemory(), log.clock.wallMs())),
       isNeeded: () => this.#check?.fit === fit && this.#host.getStore() === store,
       onPassEnded: () => {
         const problem = describeObstacles(fit.unfit.values()).describe(this.#code.version);

@@ -80,13 +80,14 @@ export class FitCheck {
     return this.#unfit;
   }
 
-  /** Schedules a pass if instances have changed. An urgent pass starts without a pause. */
+  /** Schedules a pass if instances have changed, or a shortage has ended. If urgent, at once. */
   update(isUrgent: boolean): void {
     if (this.#slow !== undefined && this.store.get(this.#slow.address) === undefined) {
       this.#slow = undefined;
       this.#checkedVersion = -1;
     }
-    if (this.isCurrent || this.#isRunning || (this.#cancelPause && !isUrgent)) return;
+    if (this.#isRunning || (this.#cancelPause && !isUrgent)) return;
+    if (this.isCurrent && (!this.shortage || this.#host.shortageOf(this.growth))) return;
     this.#cancelPause?.();
     const hasPause = this.hasResult && !isUrgent;
     this.#isRunning = !hasPause;

@@ -9,7 +9,7 @@ import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import { decodeRejection } from '../rejectionCodec.js';
 import { rejectionTextOf, sendRequest } from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';
-import { addGrowth, describeShortage, noGrowth } from './migrationGrowth.js';
+import { addGrowth, describeShortage, noGrowth, type Room } from './migrationGrowth.js';
 
 /** A query that scans one batch of the instance table for instances that block an upgrade. */
 export interface UpgradeQuery {
@@ -27,7 +27,7 @@ export interface UpgradeCheckResult extends Incompatibilities {
   readonly isAdapting?: true;
   /** What the upgrade adds to the memory of this batch, and what it may add to the whole group. */
   readonly growth?: MemorySize;
-  readonly room?: MemorySize | undefined;
+  readonly room?: Room | undefined;
 }
 
 /**

@@ -11,6 +11,7 @@ import { LinkWaits } from '../../../../services/replicated/speculation/linkWaits
 import { MemoryGuard } from '../../../../services/replicated/speculation/memoryGuard.js';
 import { MemoryLoans } from '../../../../services/replicated/speculation/memoryLoans.js';
 import { SpeculativeStore } from '../../../../services/replicated/speculation/speculativeStore.js';
+import { receiptLimits } from '../../../../services/replicated/state/ids/receipts.js';
 import { type Instance } from '../../../../services/replicated/state/instance.js';
 import { roughBytesOf } from '../../../../services/replicated/state/instanceBytes.js';
 import { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
@@ -46,6 +47,7 @@ class Group {
       leastFreeBytes: limitBytes - this.usedBytes,
       groupCountMax: 1,
     }),
+    wallMs: () => receiptLimits.keptMsMin,
     onWait: () => {},
   });
   /** What the workload has added past the guard, in place of removed instances. */
@@ -108,8 +110,13 @@ function checkStage(dice: Dice): void {
     { from: 'm/x', to: 'm/y', event: 'x'.repeat(limitBytes / 32 - 106 + Number(hasBacklog)) },
     0,
   );
-  group.fill(dice.pick([1, 1.125, 1.25, 1.4]) * limitBytes + dice.between(0, 1));
-  const share = group.usedBytes / limitBytes;
+  const at = dice.between(0, 1);
+  for (let index = dice.pick([0, 0, 0, 90]); index > 0; index--)
+    store.receipts.add({ address, id: `${index}`, at, index, outcomes: [] });
+  const oldIdBytes = at === 0 ? Math.max(0, store.receipts.bytes - limitBytes / 10) : 0;
+  const usedBytes = dice.pick([1, 1.125, 1.25, 1.4]) * limitBytes + dice.between(0, 1);
+  const share = usedBytes / limitBytes;
+  group.fill(usedBytes + oldIdBytes);
   const text = JSON.stringify({
     status: target === 'end' ? 'done' : 'active',
     value: target,
@@ -151,7 +158,7 @@ function checkStage(dice: Dice): void {
     parent: { address: 'm/parent', id: '' },
   });
   const output = JSON.stringify({ status: 'done', value: 'end', output: reply.slice(2) });
-  group.fill(Math.round(share * limitBytes));
+  group.fill(usedBytes + oldIdBytes);
   checkEqual(
     'whether a child may end',
     group.admits(child, { text: output }),

@@ -4,7 +4,11 @@
  * short memory, must keep the retention that the manual states.
  */
 import { createHash } from 'node:crypto';
-import { IdExpiry, idStatistics } from '../../../../services/replicated/state/ids/idExpiry.js';
+import {
+  expirableIdBytes,
+  IdExpiry,
+  idStatistics,
+} from '../../../../services/replicated/state/ids/idExpiry.js';
 import { hashOfId } from '../../../../services/replicated/state/ids/idHash.js';
 import { type Receipt } from '../../../../services/replicated/state/ids/receiptRecord.js';
 import { Receipts, receiptLimits } from '../../../../services/replicated/state/ids/receipts.js';
@@ -235,7 +239,9 @@ function playExpiry(dice: Dice): void {
     expiry.reconcile();
     pass(true);
     const [startMs, wasFull] = [clock.wallMs(), isAbove(9 / 8)];
+    const keptBytes = getMemory().usedBytes - expirableIdBytes(store, getMemory(), startMs);
     times(4, () => pass(false));
+    check(getMemory().usedBytes <= Math.max(limitBytes, keptBytes), 'ids that count as free stay');
     check(
       startMs - receipts.oldestMs(store.serves) < (isAbove(0.97) ? keptMsMin : idKeptMs),
       'an id does not expire',

@@ -2,17 +2,18 @@
  * The leader's task that expires ids. It puts each decision into the log, so only the leader's
  * retention and its knowledge of the servers' memory count.
  *
- * If memory is nearly full, the oldest ids expire early, down to `keptMsMin`. If it is full
- * nevertheless, new ids are refused. Neither happens while the ids take a small share of the limit,
- * because that would risk duplicates and free almost nothing.
+ * If memory is nearly full, the oldest ids expire early, down to `keptMsMin`. So their memory counts
+ * as free for instances and migrations. If it is full nevertheless, new ids are refused. Neither
+ * happens while the ids take a small share of the limit, because that would risk duplicates and free
+ * almost nothing.
  */
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { supports } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import type { ProcessMemory } from '../../../operations/memory/processMemory.js';
 import type { IdStatistics } from '../../../operations/monitoring/machineOverview.js';
 import type { InstanceStore } from '../instanceStore.js';
+import { type GroupMemory, isHeapShort } from '../memoryBudget.js';
 import { type ExpireIdsCommand, type Receipts, receiptLimits } from './receipts.js';
 
 export const idKeptMsDefault = 24 * 60 * 60 * 1_000;
@@ -21,20 +22,15 @@ export const idKeptMsDefault = 24 * 60 * 60 * 1_000;
 const freeFraction = 0.03;
 /** New ids are accepted this far above the limit, like the events that finish accepted work. */
 export const overdraftFraction = 1 / 8;
+/** New data may take this much of the memory of old ids before they have expired. */
+export const expiryLagBytesMax = 32 * 1024 * 1024;
 /** The part of the limit that the ids of all groups may always take. */
 const protectedFraction = 0.1;
 /** The limit for the ids of a group whose process has no `maxmemory`, as under `createServer`. */
 const embeddedBytesMax = 1024 * 1024 * 1024;
 const warningIntervalMs = 10 * 60 * 1_000;
 
-interface IdMemory {
-  readonly usedBytes: number;
-  /** The least memory that a server of the group has left. It is negative above the limit. */
-  readonly leastFreeBytes: number;
-  /** How many groups share the memory. */
-  readonly groupCountMax?: number;
-  readonly own?: ProcessMemory | undefined;
-}
+type IdMemory = Pick<GroupMemory, 'usedBytes' | 'leastFreeBytes'> & Partial<GroupMemory>;
 
 export interface IdExpiryOptions {
   readonly leaderContext: LeaderContext<ExpireIdsCommand>;
@@ -81,7 +77,9 @@ export class IdExpiry {
     const oldestMs = (): number => getStore().receipts.oldestMs(getStore().serves);
     const nowMs = Math.floor(clock.wallMs());
     const ageMs = nowMs - oldestMs();
-    const command = nextExpiry(getStore().receipts, ageMs, idKeptMs, getMemory());
+    const [store, memory] = [getStore(), getMemory()];
+    const expirableBytes = expirableIdBytes(store, memory, nowMs);
+    const command = nextExpiry(store.receipts, ageMs, idKeptMs, memory, expirableBytes);
     const rest = (): void => {
       this.#isBusy = false;
       this.reconcile();
@@ -101,25 +99,42 @@ export class IdExpiry {
   }
 }
 
+/** Returns the memory that early expiry would free if other data needed it. */
+export function expirableIdBytes(
+  { receipts, serves }: InstanceStore,
+  memory: IdMemory | undefined,
+  nowMs: number,
+): number {
+  const bytes = memory === undefined ? 0 : unprotectedBytesOf(receipts.bytes, memory);
+  return bytes > 0 ? Math.min(bytes, receipts.oldBytes(nowMs, serves)) : 0;
+}
+
+/** Ids are outside the heap, so their expiry does not help if instances have filled that. */
+function limitBytesOf({ usedBytes, leastFreeBytes, own }: IdMemory): number {
+  return isHeapShort(own) ? own!.limit.bytes : usedBytes + leastFreeBytes;
+}
+
+function unprotectedBytesOf(idBytes: number, memory: IdMemory): number {
+  return idBytes - (protectedFraction * limitBytesOf(memory)) / (memory.groupCountMax ?? 1);
+}
+
 /** Returns the command that is due, if any. `ageMs` is the age of the oldest id. */
 export function nextExpiry(
   { bytes, count, shortage }: Pick<Receipts, 'bytes' | 'count' | 'shortage'>,
   ageMs: number,
   idKeptMs: number,
   memory: IdMemory = { usedBytes: bytes, leastFreeBytes: embeddedBytesMax - bytes },
+  expirableBytes = 0,
 ): ExpireIdsCommand | undefined {
   const { keptMsMin, expiredPerEntryMax } = receiptLimits;
-  const { usedBytes, own, groupCountMax = 1 } = memory;
-  // Ids are outside the heap, so their expiry does not help if instances have filled that.
-  const isHeapShort = own && own.used.heapBytes > (1 - 2 * freeFraction) * own.limit.heapBytes;
-  const leastFreeBytes = isHeapShort ? own.limit.bytes - usedBytes : memory.leastFreeBytes;
-  const limitBytes = usedBytes + leastFreeBytes;
-  const unprotectedBytes = bytes - (protectedFraction * limitBytes) / groupCountMax;
+  const [limitBytes, unprotectedBytes] = [limitBytesOf(memory), unprotectedBytesOf(bytes, memory)];
+  const leastFreeBytes = limitBytes - memory.usedBytes;
   const excessBytes =
     unprotectedBytes > 0 && count > 0
       ? Math.min(unprotectedBytes, freeFraction * limitBytes - leastFreeBytes)
       : 0;
-  const isFull = excessBytes > 0 && -leastFreeBytes > overdraftFraction * limitBytes;
+  const overdraftBytes = -leastFreeBytes - Math.min(expirableBytes, expiryLagBytesMax);
+  const isFull = excessBytes > 0 && overdraftBytes > overdraftFraction * limitBytes;
   const usual = { kind: 'expireIds', keptMs: idKeptMs, count: expiredPerEntryMax, isFull } as const;
   if (excessBytes > 0 && ageMs >= keptMsMin && idKeptMs > keptMsMin) {
     const excessCount = Math.min(expiredPerEntryMax, Math.ceil((excessBytes * count) / bytes));

@@ -298,7 +298,7 @@ describe('the task that expires ids', () => {
   });
 
   it('warns of early expiry once in ten minutes, and ends a refusal after the last id', () => {
-    const { clock, end, commit, receipts, onEarlyExpiry } = lead(600_000, -100);
+    const { clock, end, commit, receipts, onEarlyExpiry } = lead(600_000, -150);
     for (const ms of [1_000, 599_000, 1_000]) {
       end(false);
       clock.stall(ms);
@@ -405,7 +405,7 @@ it('a restore finds a receipt that follows a record of 4 MiB in its line', () =>
 
 it.each([
   [0, 0],
-  [-100, 1],
+  [-150, 1],
 ])('with %i bytes free, %i early expiries follow one at once', (leastFreeBytes, count) => {
   const [store, leader] = [emptyStore(), scriptedLeader()];
   for (const id of 'ab') store.receipts.add(receiptOf(id));

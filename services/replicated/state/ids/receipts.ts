@@ -107,6 +107,14 @@ export class Receipts {
     return bytes;
   }
 
+  /** Estimates the memory of the packed receipts that are old enough to expire early. */
+  oldBytes(nowMs: number, serves: Serves): number {
+    let bytes = 0;
+    for (const [shard, queue] of this.#queues)
+      if (serves(shard)) bytes += queue.bytesUntil(nowMs - receiptLimits.keptMsMin);
+    return bytes;
+  }
+
   get(address: string, id: string): Receipt | undefined {
     const record = this.#queueOf(shardOfAddress(address))?.find(hashOfId(address, id));
     return record === undefined ? this.texts.get(address, id) : decodeReceipt(record, address, id);
