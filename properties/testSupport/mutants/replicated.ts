@@ -343,13 +343,13 @@ const interfaceMutants: readonly Mutant[] = [
     'clients-use-reserve',
     'Clients may use the memory that is reserved for work in progress.',
     ['Full Memory Stops Growth'],
-    ['speculation/memoryGuard.ts', '!isFromClient && reserveUsed', 'reserveUsed'],
+    ['speculation/memoryGuard.ts', '(isFromClient ? 0 : 1)', '1'],
   ),
   mutant(
     'full-refuses-outcome',
     'Full memory refuses the outcome of an activity.',
     ['Full Memory Keeps Outcomes'],
-    ['speculation/memoryGuard.ts', 'base.activities.length < stored.activities.length', 'false'],
+    ['speculation/memoryGuard.ts', 'base.activities.length < activities.length', 'false'],
   ),
   mutant(
     'full-fills-inbox',

@@ -2,7 +2,8 @@
  * Admission control for `maxmemory`. The leader decides inside a step, so the log records a refusal
  * like any other result, and the servers may have different limits.
  *
- * Accepted work must end to free memory, but may need more of it first. So there are three stages:
+ * Histories and old event ids give way first, so their memory counts as free. Accepted work must end
+ * to free memory, but may need more of it first. So there are three stages:
  *
  * 1. Above the limit, clients cannot create instances, or add data to one that stays in its state.
  *    A machine that can end still takes small events, since it may need them to end.
@@ -39,7 +40,7 @@ import { Backpressure } from '../stepRunner.js';
 import { LinkWaits } from './linkWaits.js';
 import { type LoanRequest, MemoryLoans, sizeOf } from './memoryLoans.js';
 
-/** An instance may always end with this much growth, which covers the timer that removes it. */
+/** The growth with which an instance or its child may always end. It covers the removal timer. */
 const endingBytesMax = 512;
 /** The memory of a waiting message besides its event. */
 const messageBytes = 200;
@@ -52,6 +53,9 @@ interface StepSource {
   readonly message?: Message | undefined;
   readonly code: Pick<MachineCode, 'release'>;
 }
+
+/** `outcome` is the end of an activity, and an `Activity` is one that reports progress. */
+type StepCause = 'client' | 'timer' | 'message' | 'outcome' | Activity;
 
 export interface GuardHost {
   readonly getMemory: () => GroupMemory | undefined;
@@ -97,7 +101,7 @@ export class MemoryGuard {
     const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.release;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
-    if (reserveUsed > 0 && !this.#admits(draft, base, source, reserveUsed))
+    if (reserveUsed > (isFromClient ? 0 : 1) && !this.#admits(draft, base, source, reserveUsed))
       throw this.#refusal(`${draft.address} cannot grow`);
     // One entry can start several generations of children, before the outbox shows any of them.
     if (draft.emitted.length > 0) store.uncommittedBytes += sentBytesOf(startsOf(draft));
@@ -181,15 +185,13 @@ export class MemoryGuard {
   }
 
   #admits(draft: Draft, base: DraftBase, source: StepSource, reserveUsed: number): boolean {
-    const { store, isFromClient } = source;
-    if (!isFromClient && reserveUsed <= 1) return true;
-    const { address } = draft;
+    const [{ store }, { address }] = [source, draft];
     const stored = store.get(address);
+    const cause = causeOf(base, stored, source);
     const outputBytes = parentOf(address, source) === undefined ? 0 : outputBytesOf(draft);
     const [sent, fansOut] = [draft.emitted.filter(isMessageEvent), startsOf(draft).length > 1];
     const sentBytes = fansOut || this.#hasBacklog(store) ? sentBytesOf(sent) + outputBytes : 0;
-    // The base of a step lacks the timer or the activity that causes it.
-    if (stored !== undefined && base.activities.length < stored.activities.length) {
+    if (cause === 'outcome') {
       this.#loans?.onSent(address, sentBytes);
       return true;
     }
@@ -198,29 +200,24 @@ export class MemoryGuard {
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
     const growth = sizeOf(next) - sizeOf(stored ?? base);
-    const growthMax = draft.state.status === 'active' ? 0 : endingBytesMax;
-    const isTimer = stored !== undefined && base.timers.length < stored.timers.length;
-    const reporter = stored && reporterOf(base, stored);
-    const message = isTimer ? undefined : source.message;
+    const message = cause === 'message' ? source.message : undefined;
+    const isChildOutcome = message?.link?.kind === 'outcome';
+    if (isChildOutcome) this.#loans?.onOutcome(address);
     // The step of a message takes one message out of the backlog.
-    const addsToBacklog =
-      sentBytes > 0 && (isFromClient || isTimer || reporter !== undefined || fansOut);
-    if (message?.link?.kind === 'outcome') {
-      this.#loans?.onOutcome(address);
-      // A short outcome takes less memory than its child frees.
-      if (sent.length === 0 && growth <= endingBytesMax) return true;
-    }
-    if (!isNew && !addsToBacklog && growth <= growthMax) return true;
+    const backlogGrowth = cause === 'message' && !fansOut ? 0 : sentBytes;
+    const isEnding = draft.state.status !== 'active' || (isChildOutcome && sent.length === 0);
+    if (!isNew && backlogGrowth === 0 && growth <= (isEnding ? endingBytesMax : 0)) return true;
     const [from, to] = [labelOfInstance(base), labelOfInstance(draft)];
     const { machine } = parseAddress(address);
-    if (reporter !== undefined) {
-      const stream = this.#requestFor([machine, reporter.source].join(), address, store);
-      if (this.#loans!.admitProgress(stream, reporter, sentBytes)) return true;
-      this.#host.onWait(`the progress of the activity ${reporter.source} of ${address}`);
+    if (typeof cause === 'object') {
+      const stream = this.#requestFor([machine, cause.source].join(), address, store);
+      if (this.#loans!.admitProgress(stream, cause, sentBytes)) return true;
+      this.#host.onWait(`the progress of the activity ${cause.source} of ${address}`);
       return false;
     }
-    if (isFromClient) {
-      const isSignal = !addsToBacklog && growth <= limits.signalBytesMax && canEnd(machine, source);
+    if (cause === 'client') {
+      const isSignal =
+        sentBytes === 0 && growth <= limits.signalBytesMax && canEnd(machine, source);
       if (isNew || (from === to && !isSignal)) return false;
       if (reserveUsed <= 1) return true;
       // The rest of a migration has the first claim on the memory.
@@ -228,7 +225,7 @@ export class MemoryGuard {
     }
     // Unlike a concatenation, `join` copies the labels, which are slices of whole states.
     const request = this.#requestFor([machine, from, to].join(), address, store, message);
-    if (this.#loans!.admitStep(request, next, addsToBacklog ? sentBytes : 0)) return true;
+    if (this.#loans!.admitStep(request, next, backlogGrowth)) return true;
     this.#host.onWait(`the step of ${address} to ${JSON.stringify(headOf(draft.text).value)}`);
     return false;
   }
@@ -306,11 +303,15 @@ export class MemoryGuard {
   }
 }
 
-/** Returns the activity whose progress causes a step. Only the step's base counts that report. */
-function reporterOf(base: DraftBase, stored: DraftBase): Activity | undefined {
-  return base.activities.find(
-    ({ claim }, n) => (claim?.reports ?? 0) > (stored.activities[n]?.claim?.reports ?? 0),
-  );
+/** The base of a step lacks the timer or activity that causes it, or counts one more report. */
+function causeOf(base: DraftBase, stored: DraftBase | undefined, source: StepSource): StepCause {
+  const { timers, activities } = stored ?? base;
+  if (source.isFromClient) return 'client';
+  if (base.activities.length < activities.length) return 'outcome';
+  if (base.timers.length < timers.length) return 'timer';
+  const isReporting = ({ claim }: Activity, n: number): boolean =>
+    (claim?.reports ?? 0) > (activities[n]?.claim?.reports ?? 0);
+  return base.activities.find(isReporting) ?? 'message';
 }
 
 function parentOf(address: string, { store, message }: StepSource): string | undefined {

@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { limits } from '../sandbox/limits.js';
@@ -39,29 +38,8 @@ function createLender(count: number) {
       { work, address, store, freeBytes: free() },
       store.get(address)!.activities[0]!,
     );
-  return { store, loans, addresses, free, grow, attempt };
+  return { store, loans, addresses, grow, attempt };
 }
-
-it('workflows with loops all end in bounded memory, beside instances that never end', slow, () => {
-  for (let seed = 0; seed < 8; seed++) {
-    const dice = new Dice(seed);
-    const { store, addresses, free, grow } = createLender(100);
-    const bytes = dice.pick([10, 300, 2_000]);
-    for (const address of addresses.splice(50)) grow(address, 'stay', bytes);
-    const path = Array.from({ length: 6 }, () => dice.pick(['a', 'b', 'c']));
-    const positions = new Map(addresses.map((address) => [address, 0]));
-    for (let round = 0; round < 400; round++) {
-      for (const [address, position] of positions) {
-        if (position === path.length) {
-          positions.delete(address);
-          store.remove(store.get(address)!);
-        } else if (grow(address, path[position]!, bytes)) positions.set(address, position + 1);
-      }
-      if (positions.size > 0) expect(-free()).toBeLessThan(3 * path.length * bytes);
-    }
-    expect({ seed, left: positions.size }).toEqual({ seed, left: 0 });
-  }
-});
 
 it('an instance whose account is used up can still do other work', () => {
   const { addresses, grow } = createLender(10);
@@ -146,101 +124,24 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
       wallMs: () => 0,
       onWait,
     });
-    const passes = (check: () => void) => {
+    const admits = (cause: string, draft: { address: string }) => {
+      const stored = store.get(draft.address) ?? { ...instanceOf(draft.address), text: '' };
+      const base = cause === 'outcome' ? { ...stored, activities: [] } : stored;
       try {
-        check();
+        guard.assertFits(draft as never, base, {
+          store,
+          isFromClient: cause === 'client',
+          message: cause === 'child' ? ({ link: { kind: 'outcome' } } as never) : undefined,
+          code: { release: () => ending } as never,
+        });
         return true;
       } catch (error) {
         expect(String(error)).toContain('above maxmemory');
         return false;
       }
     };
-    const admits = (cause: string, draft: { address: string }) => {
-      const stored = store.get(draft.address) ?? { ...instanceOf(draft.address), text: '' };
-      const base = cause === 'outcome' ? { ...stored, activities: [] } : stored;
-      return passes(() =>
-        guard.assertFits(draft as never, base, {
-          store,
-          isFromClient: cause === 'client',
-          message: cause === 'child' ? ({ link: { kind: 'outcome' } } as never) : undefined,
-          code: { release: () => ending } as never,
-        }),
-      );
-    };
-    return { guard, store, memory, onWait, passes, admits };
+    return { guard, store, memory, onWait, admits };
   }
-
-  it.each([
-    ['a new instance at the limit', 100_000, 'client', instanceOf('m/3'), true],
-    ['a new instance above it', 100_001, 'client', instanceOf('m/3'), false],
-    ['a signal', 125_000, 'client', instanceOf('m/2', 'a', limits.signalBytesMax), true],
-    [
-      'more data in the same state',
-      125_000,
-      'client',
-      instanceOf('m/2', 'a', limits.signalBytesMax + 1),
-      false,
-    ],
-    ['a transition in the reserve', 125_000, 'client', instanceOf('m/2', 'b', 30_000), true],
-    ['a transition beyond it', 125_001, 'client', instanceOf('m/2', 'b', 30_000), false],
-    ['a message in the reserve', 125_000, 'message', instanceOf('m/2', 'b', 30_000), true],
-    ['a message beyond it', 125_001, 'message', instanceOf('m/2', 'b', 30_000), false],
-    ['a step without growth', 200_000, 'client', instanceOf('m/2', 'b'), true],
-    ['the outcome of an activity', 200_000, 'outcome', instanceOf('m/2', 'b', 30_000), true],
-  ])(
-    'admits or refuses %s, after another instance has grown',
-    (_, usedBytes, cause, draft, isAdmitted) => {
-      const { admits, onWait } = startGuard(usedBytes);
-      expect(admits('message', instanceOf('m/1', 'b', 30_000))).toBe(true);
-      expect(admits(cause, draft)).toBe(isAdmitted);
-      expect(onWait).toHaveBeenCalledTimes(Number(!isAdmitted && usedBytes > 125_000));
-    },
-  );
-
-  it.each([
-    [100_000, 65_537, true],
-    [100_001, 65_536, true],
-    [100_001, 65_537, false],
-  ])(
-    'with %i bytes in use and a backlog of %i, takes further messages: %s',
-    (usedBytes, backlogBytes, isAdmitted) => {
-      const { guard, store, admits, passes, onWait } = startGuard(usedBytes, backlogBytes);
-      const sending = { ...instanceOf('m/1'), emitted: message };
-      expect([
-        admits('client', sending),
-        passes(() => guard.assertInboxFits('m/1', store)),
-        onWait.mock.calls.length === 0,
-      ]).toEqual(Array(3).fill(isAdmitted));
-    },
-  );
-
-  it.each([
-    ['runs', {}, undefined, true],
-    ['has failed', { failure: { timers: [], activities: [] } }, undefined, false],
-    ['is paused', { pause: { atMs: 0, inbox: [] } }, undefined, false],
-    ['is in a group that takes no outcomes', {}, 'outcome', false],
-  ] as const)(
-    'decides on the work of a child whose parent %s',
-    (_, condition, kind, isAdmitted) => {
-      const { guard, store, admits } = startGuard(125_001, 65_537);
-      store.change({ ...instanceOf('m/1'), ...condition });
-      const child = store.change({ ...instanceOf('m/2'), parent: { address: 'm/1', id: 'a' } });
-      if (kind !== undefined) {
-        vi.spyOn(store, 'isServed').mockReturnValue(false);
-        store.outbox.add(
-          { from: 'm/3', to: 'm/1', event: 'x'.repeat(300_000), link: { kind, id: 'b' } },
-          0,
-        );
-      }
-      const ends = (length: number) => {
-        const state = { status: 'done', value: 'z', context: '', output: 'x'.repeat(length) };
-        const draft = { ...instanceOf('m/2'), state, text: JSON.stringify(state) };
-        return admits('message', draft);
-      };
-      const attempts = !guard.awaitsParent(child.address, store);
-      expect([attempts, ends(10), ends(1_000)]).toEqual([isAdmitted, true, isAdmitted]);
-    },
-  );
 
   it('lets a first finisher end although outputs wait for its parent', () => {
     const { guard, store, admits } = startGuard(150_000, 65_537);

@@ -1,6 +1,6 @@
 /**
  * The leader's admission control. Random steps at the borders of the stages must be treated as the
- * manual's section on memory says. Beyond the reserve, random workflows and trees of children must
+ * internals' section on the reserve says. Beyond the reserve, random workflows and trees of children must
  * end in bounded memory, beside instances that never end, and with few attempts at once.
  */
 import { createMachine } from 'xstate';
@@ -48,8 +48,9 @@ class Group {
       groupCountMax: 1,
     }),
     wallMs: () => receiptLimits.keptMsMin,
-    onWait: () => {},
+    onWait: () => this.waitCount++,
   });
+  waitCount = 0;
   /** What the workload has added past the guard, in place of removed instances. */
   refilledBytes = 0;
   #otherBytes = 0;
@@ -144,6 +145,8 @@ function checkStage(dice: Dice): void {
     !thrownBy(() => guard.assertInboxFits(address, store)),
     share <= 1 || !hasBacklog,
   );
+  const waits = [addsData && !isNewWork && share > 1.25, share > 1 && hasBacklog];
+  checkEqual('the reported waits', group.waitCount, sumOf(waits, Number));
   const [reply, view] = ['x'.repeat(around(dice, 512)), new SpeculativeStore(store)];
   checkEqual(
     'whether ids keep two replies',
