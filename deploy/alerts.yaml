@@ -168,7 +168,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.group }} rejects writes because of maxmemory"
+          summary: "{{ $labels.group }} rejects writes: free what its log names, or raise --maxmemory"
           runbook: docs/2-guides/operations/troubleshooting.md#memory
       - alert: RaftchartProcessMemoryHigh
         expr: >-
