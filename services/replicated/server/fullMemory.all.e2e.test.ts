@@ -289,7 +289,7 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
   expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
 });
 
-it('old event ids make room for a burst of starts and a deploy, but recent ones do not', async () => {
+it('old event ids make room for starts and a deploy, but recent ones do not', async () => {
   const order = createMachine({ on: { look: {} } });
   const first = replicate({ order });
   const { server, options } = await localServer(first, { dataBytesMax });

@@ -2,8 +2,8 @@
  * Admission control for `maxmemory`. The leader decides inside a step, so the log records a refusal
  * like any other result, and the servers may have different limits.
  *
- * Histories and old event ids give way first, so their memory counts as free. Accepted work must end
- * to free memory, but may need more of it first. So there are three stages:
+ * Histories and old event ids give way first, so their memory counts as free. Accepted work must
+ * end to free memory, but may need more of it first. So there are three stages:
  *
  * 1. Above the limit, clients cannot create instances, or add data to one that stays in its state.
  *    A machine that can end still takes small events, since it may need them to end.

@@ -2,8 +2,8 @@
  * What each server decides for itself about its memory: how much is left for histories, caches,
  * the log and a snapshot that it installs.
  *
- * When memory runs out, histories give way first (here), then old event ids (`ids/idExpiry.ts`), and
- * then new work (`../speculation/memoryGuard.ts`).
+ * When memory runs out, histories give way first (here), then old event ids (`ids/idExpiry.ts`),
+ * and then new work (`../speculation/memoryGuard.ts`).
  */
 import type { LogBudget } from '../../../actors/applying/stateMachine.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';

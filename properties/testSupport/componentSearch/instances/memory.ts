@@ -1,6 +1,6 @@
 /**
  * The leader's admission control. Random steps at the borders of the stages must be treated as the
- * internals' section on the reserve says. Beyond the reserve, random workflows and trees of children must
+ * page of internals says. Beyond the reserve, random workflows and trees of children must
  * end in bounded memory, beside instances that never end, and with few attempts at once.
  */
 import { createMachine } from 'xstate';

@@ -2,10 +2,10 @@
  * The leader's task that expires ids. It puts each decision into the log, so only the leader's
  * retention and its knowledge of the servers' memory count.
  *
- * If memory is nearly full, the oldest ids expire early, down to `keptMsMin`. So their memory counts
+ * If memory is nearly full, the oldest ids expire early, down to `keptMsMin`. So they count
  * as free for instances and migrations. If it is full nevertheless, new ids are refused. Neither
- * happens while the ids take a small share of the limit, because that would risk duplicates and free
- * almost nothing.
+ * happens while the ids take a small share of the limit, because that would risk duplicates and
+ * free almost nothing.
  */
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { supports } from '../../../../actors/capabilities.js';
