@@ -277,7 +277,7 @@ export class MemoryLimit implements DataMemory, GroupHooks {
       const [limit, setting] =
         limitBytes < maxBytes
           ? [`Node's heap lowers maxmemory to ${limitBytes}`, '--max-old-space-size']
-          : [`maxmemory is ${maxBytes}`, 'it'];
+          : [`maxmemory is ${maxBytes}`, '--maxmemory'];
       const usage = `the data takes ${usedBytes} bytes of memory, and ${limit}`;
       report(`${usage}: ${advice}, or raise ${setting}`);
       this.#hasLoggedFull = true;
