@@ -1,5 +1,6 @@
 /** The HTTP listener of `--http`, `--web`, the development server and the playground. */
-import { createServer, type RequestListener, type Server } from 'node:http';
+import type { RequestListener, Server } from 'node:http';
+import { createRequire } from 'node:module';
 import type { AddressInfo, Socket } from 'node:net';
 import { type Address, addressText } from '../../../actors/transport/address.js';
 
@@ -19,6 +20,10 @@ export class HttpListener {
       requestTimeout: requestTimeoutMs,
       connectionsCheckingInterval: 1_000,
     };
+    // An `import` evaluates the module's lazy exports, and so loads Node's whole `fetch` client.
+    const { createServer } = createRequire(import.meta.url)(
+      'node:http',
+    ) as typeof import('node:http');
     this.server = createServer(requestTimeoutMs === undefined ? {} : timeouts, respond);
     if (connectionsMax !== undefined) limitConnections(this.server, connectionsMax);
   }
