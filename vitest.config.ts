@@ -39,6 +39,8 @@ function excludedIn(mode: string): string[] {
 /** The longest files of each command, from the list at the end of its run. */
 const longestFiles = [
   /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u,
+  /\/(?:backup|billing|instancesInCluster|mapReduceInput|processes|smallHeap|upgrade)\.all\./u,
+  /\/(?:assertRaft|hostileCommands|idleTime)\.all\./u,
   /\/(?:raft|tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
 ];
 

@@ -17,10 +17,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TempWorkspace } from '../cli/testSupport/commandRun.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+/** Reading and checking the default libraries would take most of each build. */
+const libraryOptions = { lib: ['es5'], skipLibCheck: true, types: [] };
 const compilerOptions = {
   target: 'es2023',
   module: 'nodenext',
-  types: [],
+  ...libraryOptions,
   rootDir: '.',
   outDir: '.build',
   incremental: true,
@@ -54,7 +56,7 @@ beforeEach(() => {
   writeFileSync(
     pathOf('tsconfig.declarations.json'),
     JSON.stringify({
-      compilerOptions: { ...declarationOptions, types: [], rootDir: '.', outDir: 'dist' },
+      compilerOptions: { ...declarationOptions, ...libraryOptions, rootDir: '.', outDir: 'dist' },
       include: ['sim'],
     }),
   );

@@ -6,7 +6,7 @@
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
@@ -58,6 +58,7 @@ async function buildInto(folder: string, commit: string): Promise<void> {
     await rm(archive);
     const link = path.join(staging, 'node_modules');
     await symlink(modules, link, 'junction');
+    await skipTypeCheck(path.join(staging, 'tsconfig.build.json'));
     await run(process.execPath, ['tools/buildCheckout.js'], { cwd: staging });
     await rm(link);
     await mkdir(cache, { recursive: true });
@@ -67,4 +68,12 @@ async function buildInto(folder: string, commit: string): Promise<void> {
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
+}
+
+/** The types of a release were checked before it was published. */
+async function skipTypeCheck(configFile: string): Promise<void> {
+  const config = JSON.parse(await readFile(configFile, 'utf8')) as { compilerOptions: object };
+  const unchecked = { noCheck: true, incremental: false, tsBuildInfoFile: null };
+  config.compilerOptions = { ...config.compilerOptions, ...unchecked };
+  await writeFile(configFile, JSON.stringify(config));
 }

@@ -1,19 +1,15 @@
 /** Renders random charts with Mermaid, Graphviz and PlantUML, and reads the pictures. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import process from 'node:process';
-import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { needs } from '../../properties/testSupport/programs.js';
+import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { type Chart, chartOf, statesOf } from '../chart.js';
 import { toSvg } from '../drawing/toSvg.js';
 import { awkwardWords, randomMachines } from '../testSupport/randomCharts.fixture.js';
 import { toDot } from './toDot.js';
 import { toMermaid } from './toMermaid.js';
 import { toPlantUml } from './toPlantUml.js';
-
-const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 
 /** Each transition has an event of its own, so its text shows that the transition arrived. */
 const charts = randomMachines(60, {
@@ -47,18 +43,15 @@ function textOf(svg: string): string {
 }
 
 describe('every state and transition of a random chart, in any script', () => {
-  it(
-    'is drawn by Mermaid',
-    needs({ name: 'chromium', isInstalled: existsSync(executablePath) }),
-    async () => {
-      const browser = await chromium.launch({ executablePath });
-      onTestFinished(() => browser.close());
-      const page = await browser.newPage();
-      const path = createRequire(import.meta.url).resolve('mermaid/dist/mermaid.min.js');
-      await page.addScriptTag({ path });
-      for (const [i, chart] of charts.entries()) {
-        const text = toMermaid(chart);
-        const { shown, arrows } = await page.evaluate<{ shown: string; arrows: number }>(`
+  it('is drawn by Mermaid', needs(chromiumProgram), async () => {
+    const browser = await launchChromium();
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage();
+    const path = createRequire(import.meta.url).resolve('mermaid/dist/mermaid.min.js');
+    await page.addScriptTag({ path });
+    for (const [i, chart] of charts.entries()) {
+      const text = toMermaid(chart);
+      const { shown, arrows } = await page.evaluate<{ shown: string; arrows: number }>(`
         mermaid.render('chart${i}', ${JSON.stringify(text)}).then(({ svg }) => {
           document.body.innerHTML = svg;
           document.querySelector('svg style').remove();
@@ -66,11 +59,10 @@ describe('every state and transition of a random chart, in any script', () => {
           const arrows = paths.filter((path) => path.getTotalLength() > 1).length;
           return { shown: document.body.textContent, arrows };
         }).catch((error) => ({ shown: error.message, arrows: error.message }))`);
-        expect.soft(missingTexts(chart, shown), text).toEqual([]);
-        expect.soft(arrows, text).toBe(text.split(' --> ').length - 1);
-      }
-    },
-  );
+      expect.soft(missingTexts(chart, shown), text).toEqual([]);
+      expect.soft(arrows, text).toBe(text.split(' --> ').length - 1);
+    }
+  });
 
   it('is drawn by Graphviz', needs('dot'), () => {
     for (const chart of charts) {

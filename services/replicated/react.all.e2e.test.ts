@@ -2,12 +2,8 @@
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../properties/testSupport/programs.js';
-import {
-  browserProgram,
-  buildPage,
-  type OpenPage,
-  openPage,
-} from './testSupport/reactPage.fixture.js';
+import { chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
+import { buildPage, type OpenPage, openPage } from './testSupport/reactPage.fixture.js';
 
 const script = fileURLToPath(new URL('testSupport/reactHooks.jsx', import.meta.url));
 
@@ -16,7 +12,7 @@ interface Scenarios {
   runScenario(name: string, location: string): Promise<{ mountedFollowers: number } | undefined>;
 }
 
-describe('in React', needs(browserProgram), () => {
+describe('in React', needs(chromiumProgram), () => {
   let opened: OpenPage;
   beforeAll(async () => {
     opened = await openPage(await buildPage(script));

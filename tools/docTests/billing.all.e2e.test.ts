@@ -8,10 +8,7 @@ import { outputOf } from '../../cli/testSupport/processes.fixture.js';
 import { projectWith, save } from '../../cli/testSupport/project.fixture.js';
 import { eventually, hangTimeoutMs } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
-import {
-  browserProgram,
-  launchBrowser,
-} from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 
 const source = fileURLToPath(new URL('../../examples/billing', import.meta.url));
 
@@ -33,7 +30,7 @@ it('the billing application passes the strict type checker', async () => {
   expect(await outputOf(copyOfApp().runScript('node_modules/typescript/bin/tsc'))).toBe('');
 });
 
-it('it charges once through kills and a rolling deploy', needs(browserProgram), async () => {
+it('it charges once through kills and a rolling deploy', needs(chromiumProgram), async () => {
   const project = copyOfApp();
   const port = await freeBasePort(Array.from({ length: 18 }, (_, offset) => offset));
   // The bank never confirms the first request for a large amount.
@@ -62,7 +59,7 @@ it('it charges once through kills and a rolling deploy', needs(browserProgram), 
     });
   const charges = async () => (await (await fetch(url(1))).json()) as { requests: number }[];
   await app.printed(/Type one of/u);
-  const browser = await launchBrowser();
+  const browser = await launchChromium();
   onTestFinished(() => browser.close());
   const page = await browser.newPage();
   page.setDefaultTimeout(hangTimeoutMs);

@@ -6,11 +6,11 @@ import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import {
   type BuiltPage,
-  browserProgram,
   buildPage,
   type OpenPage,
   openPage,
 } from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
 
 const folder = fileURLToPath(new URL('../../examples/reference/react', import.meta.url));
 
@@ -28,7 +28,7 @@ describe('the bundle of the page', () => {
   });
 });
 
-describe('the page', needs(browserProgram), () => {
+describe('the page', needs(chromiumProgram), () => {
   let opened: OpenPage;
   let page: Page;
 

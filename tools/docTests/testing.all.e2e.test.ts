@@ -8,12 +8,8 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { needs } from '../../properties/testSupport/programs.js';
-import {
-  browserProgram,
-  buildPage,
-  chromiumPath,
-  openPage,
-} from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { buildPage, openPage } from '../../services/replicated/testSupport/reactPage.fixture.js';
+import { chromiumPath, chromiumProgram } from '../../ui/testSupport/browser.fixture.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
 
 /** Runs a file under Node's test runner. */
@@ -41,7 +37,7 @@ describe('the @xstate/test model of a counter', () => {
   });
 });
 
-describe('the search box', needs(browserProgram), () => {
+describe('the search box', needs(chromiumProgram), () => {
   it('follows its chart as a React component, and as a page under Playwright', () => {
     const { status, stdout } = runNodeTest('testing/search/searchUnderPlaywright.test.js');
     expect(stdout).toContain('cancel → xstate.done.actor.load: idle');
@@ -63,7 +59,7 @@ export async function test(_, body) {
   document.body.appendChild(document.createElement('pre')).textContent = result;
 }`;
 
-describe('the guide to testing user interfaces', needs(browserProgram), () => {
+describe('the guide to testing user interfaces', needs(chromiumProgram), () => {
   let folder: string;
 
   beforeAll(() => {

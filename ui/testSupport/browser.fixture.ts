@@ -15,20 +15,22 @@ import { hangTimeoutMs } from '../../properties/testSupport/eventually.js';
 import { type Program } from '../../properties/testSupport/programs.js';
 
 /** The headless shell is Chromium without its user interface, and takes less processor time. */
-const executablePath =
+export const chromiumPath =
   process.env['CHROMIUM'] ??
-  ['/usr/bin/chromium-headless-shell'].find((file) => existsSync(file)) ??
+  ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+    .map((name) => `/usr/bin/${name}`)
+    .find((file) => existsSync(file)) ??
   '/usr/bin/chromium';
 
 export const chromiumProgram: Program = {
   name: 'Chromium',
-  isInstalled: existsSync(executablePath),
+  isInstalled: existsSync(chromiumPath),
 };
 
 export function launchChromium(): Promise<Browser> {
   // Without a GPU, emulating one takes far more processor time than drawing in software.
   const args = ['--no-sandbox', '--disable-gpu', '--disable-gpu-rasterization'];
-  return chromium.launch({ executablePath, args });
+  return chromium.launch({ executablePath: chromiumPath, args });
 }
 
 type PageOptions = BrowserContextOptions & { readonly peers?: readonly string[] };

@@ -120,14 +120,17 @@ describe('raftchart start', () => {
     expect(await client(Number(leader.slice(1))).get('key')).toBe('after');
   });
 
-  it('recovers from an interrupted bootstrap', async () => {
+  it('recovers from an interrupted bootstrap, and leaves no server behind when killed', async () => {
     const first = start();
     await eventually(() =>
       expect(existsSync(path.join(workspace.folder, 'data', 's1'))).toBe(true),
     );
     first.signalGroup('SIGINT');
     await first.ended;
-    await waitUntilUp(start());
+    const second = start();
+    const { pids } = await waitUntilUp(second);
+    second.signal('SIGKILL');
+    await eventually(() => expect([...pids.values()].filter(isRunning)).toEqual([]));
   });
 
   it('kills a server that does not stop in time, and reports it', async () => {
@@ -140,13 +143,6 @@ describe('raftchart start', () => {
     expect(run.stdout).toContain(`killed ${stuck}`);
     expect(run.stderr).toBe(`raftchart: server ${stuck} did not stop in time\n`);
     expect([...pids.values()].filter(isRunning)).toEqual([]);
-  });
-
-  it('leaves no server behind when it is killed itself', async () => {
-    const run = start();
-    const { pids } = await waitUntilUp(run);
-    run.signal('SIGKILL');
-    await eventually(() => expect([...pids.values()].filter(isRunning)).toEqual([]));
   });
 
   it('passes the password to all servers, and never prints it', async () => {

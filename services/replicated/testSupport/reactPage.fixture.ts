@@ -2,26 +2,14 @@
  * Test fixture: builds a page with Vite, as a user would, and opens it in a real browser. It uses
  * React's development build, whose StrictMode mounts everything twice.
  */
-import { existsSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import process from 'node:process';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { build, createLogger } from 'vite';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
-import { type Program } from '../../../properties/testSupport/programs.js';
-
-export const chromiumPath = [
-  process.env['CHROMIUM'] ?? '/usr/bin/chromium',
-  '/usr/bin/chromium-browser',
-  '/usr/bin/google-chrome',
-].find((file) => existsSync(file));
-
-export const browserProgram: Program = {
-  name: 'Chromium',
-  isInstalled: chromiumPath !== undefined,
-};
+import { launchChromium } from '../../../ui/testSupport/browser.fixture.js';
 
 export interface BuiltPage {
   /** The content to serve, by URL path. */
@@ -75,10 +63,6 @@ export interface OpenPage {
   close(): Promise<void>;
 }
 
-export function launchBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: chromiumPath!, args: ['--no-sandbox'] });
-}
-
 /** Opens a page in a new browser. */
 export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPage> {
   const server = await serve(files);
@@ -89,7 +73,7 @@ export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPa
     await new Promise((resolve) => server.close(resolve));
   };
   try {
-    browser = await launchBrowser();
+    browser = await launchChromium();
     const page = await browser.newPage();
     page.setDefaultTimeout(hangTimeoutMs);
     const problems: string[] = [];

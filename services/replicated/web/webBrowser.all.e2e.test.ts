@@ -13,17 +13,12 @@ import { createCluster } from '../../../actors/cluster.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
 import { needs } from '../../../properties/testSupport/programs.js';
+import { chromiumProgram, launchChromium } from '../../../ui/testSupport/browser.fixture.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
-import {
-  type BuiltPage,
-  browserProgram,
-  buildPage,
-  launchBrowser,
-  serve,
-} from '../testSupport/reactPage.fixture.js';
+import { type BuiltPage, buildPage, serve } from '../testSupport/reactPage.fixture.js';
 import { createWebHandler } from './webHandler.js';
 
-describe('a React page in StrictMode', needs(browserProgram), () => {
+describe('a React page in StrictMode', needs(chromiumProgram), () => {
   let browser: Browser;
   let built: BuiltPage;
   let cluster: Awaited<ReturnType<typeof startCluster>>;
@@ -32,7 +27,7 @@ describe('a React page in StrictMode', needs(browserProgram), () => {
     built = await buildPage(
       fileURLToPath(new URL('../testSupport/journalPage.jsx', import.meta.url)),
     );
-    [browser, cluster] = await Promise.all([launchBrowser(), startCluster()]);
+    [browser, cluster] = await Promise.all([launchChromium(), startCluster()]);
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.stop()]));
 
