@@ -17,19 +17,21 @@ const patient = { timeoutMs: hangTimeoutMs };
 const source = `
   import { activity, replicate, sendToInstance } from 'raftchart';
   import { assign, createMachine } from 'xstate';
+  const charge = activity(async () => 1, { interruptionsMax: 99 });
   const order = createMachine({
     initial: 'open',
     states: {
       open: { on: { pay: 'waiting' } },
       waiting: { after: { 50: 'charging' } },
-      charging: { invoke: { src: activity(async () => 1, { interruptionsMax: 99 }), onDone: 'paid' } },
+      charging: { invoke: { src: charge, onDone: 'paid' } },
       paid: { entry: sendToInstance('total', 'all', { type: 'add' }), on: { pay: 'waiting' } },
     },
   });
   const add = { actions: assign(({ context }) => ({ count: context.count + 1 })) };
   const total = createMachine({ context: { count: 0 }, on: { add } });
   export const machines = replicate({ order, total });
-  export const access = { authorize: () => true, view: ({ snapshot: { context } }) => ({ context }) };`;
+  const view = ({ snapshot: { context } }) => ({ context });
+  export const access = { authorize: () => true, view };`;
 
 it(
   `actors work at each step of an upgrade from ${version}`,

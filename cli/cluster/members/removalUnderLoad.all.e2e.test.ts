@@ -10,7 +10,7 @@ import {
   testWorkspace,
 } from '../../testSupport/processes.fixture.js';
 
-it('a removed process reports only true outcomes, and leaves no transaction half done', async () => {
+it('a removed process reports only true outcomes of its transactions', async () => {
   const workspace = testWorkspace();
   const processes = await Processes.reserve(workspace, 3);
   const { port, connect, servers } = processes;

@@ -120,7 +120,7 @@ describe('raftchart start', () => {
     expect(await client(Number(leader.slice(1))).get('key')).toBe('after');
   });
 
-  it('recovers from an interrupted bootstrap, and leaves no server behind when killed', async () => {
+  it('recovers from an interrupted bootstrap, and leaves no server when killed', async () => {
     const first = start();
     await eventually(() =>
       expect(existsSync(path.join(workspace.folder, 'data', 's1'))).toBe(true),

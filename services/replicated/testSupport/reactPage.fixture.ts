@@ -5,7 +5,6 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import process from 'node:process';
 import type { Browser, Page } from 'playwright-core';
 import { build, createLogger } from 'vite';
 import { hangTimeoutMs } from '../../../properties/testSupport/eventually.js';

@@ -24,7 +24,7 @@ it('a recovered planner keeps its plan if a peer has none', () => {
   expect(shouldAdopt('a', { plan: older, recovery, ancestors: [7] }, unplanned)).toBe(false);
 });
 
-it('of two plans of peers with one number, a recovered planner keeps the one with all groups', () => {
+it('of two plans with one number, a recovered planner keeps the one with all groups', () => {
   const joined = { ...older, groups: { ...older.groups, c: [] } };
   const compared = { id: 'x', plan: 1, taken: {}, comparedWith: ['b'] };
   const yields = (own: ShardConfiguration, other: ShardConfiguration) =>
