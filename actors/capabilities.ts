@@ -95,6 +95,8 @@ export const capabilities = {
   inboxes: 8,
   /** The step that invokes an activity stores its idempotency key, which also gives its age. */
   invocationKeys: 8,
+  /** Replicated actors: a seal records where the leader has ended a turn of timers or messages. */
+  turns: 8,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -7,6 +7,7 @@ import { ResultGate, type ResultGateHost } from './results/resultGate.js';
 import { Seals } from './results/seals.js';
 import { SlowSteps } from './results/slowSteps.js';
 import { Sealer, type SealerHost } from './speculation/sealer.js';
+import type { Turns } from './speculation/turns.js';
 import { directRunner, type StepRunner } from './stepRunner.js';
 
 export type GatesHost = SealerHost & ResultGateHost;
@@ -14,6 +15,7 @@ export type GatesHost = SealerHost & ResultGateHost;
 export class EntryGates {
   readonly #host: GatesHost;
   readonly #slowSteps: SlowSteps;
+  readonly #turns: Turns;
   readonly #results: ResultGate;
   readonly #hashSeals: HashSealGate;
   /** The gate of the current entry. Undefined below feature level 5. */
@@ -24,6 +26,7 @@ export class EntryGates {
     const sealer = new Sealer(host, seals, slowSteps);
     this.#host = host;
     this.#slowSteps = slowSteps;
+    this.#turns = sealer.evaluator.turns;
     this.#results = new ResultGate(host, seals, slowSteps, sealer);
     this.#hashSeals = new HashSealGate(host, slowSteps);
     host.log.beforeAppend(sealer.sealEarly);
@@ -32,7 +35,9 @@ export class EntryGates {
   /** Returns whether the entry may be applied. If not, arranges for the next try. */
   admit(index: number): boolean {
     const { logsResults, isBounded } = this.#host.getStore();
-    this.#slowSteps.onEntry(this.#host.log.entryAt(index)!);
+    const entry = this.#host.log.entryAt(index)!;
+    this.#slowSteps.onEntry(entry);
+    this.#turns.onCommitted(entry);
     const legacy = isBounded ? this.#hashSeals : undefined;
     this.#current = logsResults ? this.#results : legacy;
     return this.#current?.admit(index) ?? true;

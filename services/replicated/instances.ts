@@ -54,7 +54,7 @@ import { DigestChecks } from './legacy/divergenceDetection.js';
 import { isSealedAsUnknown } from './legacy/legacyEntries.js';
 import { describeMachines } from './listing/describeMachines.js';
 import { publicNameOf } from './machineVersions.js';
-import { type RouteCommand } from './messages/outboxSender.js';
+import { type GroupOf, type RouteCommand } from './messages/outboxSender.js';
 import { withBufferPaths } from './packing/bufferPaths.js';
 import { Queries, type WireQuery } from './queries.js';
 import { Replica } from './replica.js';
@@ -146,6 +146,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
   #servesShard: ((shard: number) => boolean) | undefined;
   #route: RouteCommand | undefined;
+  #groupOf: GroupOf | undefined;
   /** Both are undefined unless the state machine can read ahead in its log. */
   #gates: EntryGates | undefined;
   #deployment: Deployment | undefined;
@@ -501,6 +502,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       workerFeed: this.#workerFeed,
       deployment: this.#deployment,
       route: this.#route,
+      groupOf: this.#groupOf,
       rulesMax: this.#rulesMax,
       idKeptMs: this.#options.idKeptMs,
       getMemory: () => this.memory,
@@ -553,8 +555,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#reconcile();
   }
 
-  whenRouting(route: RouteCommand<Stored<SystemCommand>>): void {
-    this.#route = (command, done) => route(toStored(command), done);
+  whenRouting(route: RouteCommand<Stored<SystemCommand>>, groupOf?: GroupOf): void {
+    this.#route = (command, done, group) => route(toStored(command), done, group);
+    this.#groupOf = groupOf;
   }
 
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece {

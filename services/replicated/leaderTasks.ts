@@ -6,7 +6,7 @@ import type { SystemCommand } from './activities/systemCommand.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
 import { type Heartbeat, workerLimits } from './activities/workerProtocol.js';
 import type { Diagnostics } from './admin/diagnostics.js';
-import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
+import { type GroupOf, OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import type { Replica } from './replica.js';
 import type { Interrupter } from './sandbox/interrupter.js';
 import type { SearchHooks } from './searchHooks.js';
@@ -31,6 +31,7 @@ export interface LeaderOptions
   readonly deployment: Deployment | undefined;
   /** Sends a command to the group that owns its shards. Undefined without shards. */
   readonly route: RouteCommand | undefined;
+  readonly groupOf?: GroupOf | undefined;
   /** The newest semantics that this state machine can use. */
   readonly rulesMax: number;
   readonly isDraining: () => boolean;
@@ -77,14 +78,24 @@ export class LeaderTasks {
       hasCode: () => deployment?.lacksCode !== true,
       getLogTimeMs: () => views.logTimeMs,
     });
-    const send: RouteCommand = (command, done) =>
-      route!(command, (isApplied, result) => {
-        // While the receivers take no messages, this group may apply no entry.
-        diagnostics.checkOutbox(views.store, leaderContext.clock.wallMs());
-        done(isApplied, result);
-      });
+    const send: RouteCommand = (command, done, group) =>
+      route!(
+        command,
+        (isApplied, result) => {
+          // While the receivers take no messages, this group may apply no entry.
+          diagnostics.checkOutbox(views.store, leaderContext.clock.wallMs());
+          done(isApplied, result);
+        },
+        group,
+      );
     const getPauseMs = () => replica.flushPauseMs;
-    this.#outboxSender = new OutboxSender(leaderContext, getStore, route && send, getPauseMs);
+    this.#outboxSender = new OutboxSender(
+      leaderContext,
+      getStore,
+      route && send,
+      getPauseMs,
+      options.groupOf,
+    );
     this.rollout = new Rollout({
       leaderContext,
       releases,

@@ -33,9 +33,13 @@ export interface MachineStep extends Step {
   readonly isImplicit?: boolean;
 }
 
+export type BackgroundWork = 'timers' | 'messages';
+
 export interface StepRunner {
   /** Returns or throws the result of a step: that of `compute`, or the one that the log records. */
   runStep<S extends Step>(step: S, compute: (step: S) => unknown): unknown;
+  /** Whether the leader leaves the rest of this work to later entries. Default: false. */
+  isTurnOver?(work: BackgroundWork): boolean;
 }
 
 /** Runs the machines on every server, for a call that has no seal. */

@@ -227,6 +227,20 @@ export const clientMutants: readonly Mutant[] = [
     searchSpace: 'sessions',
   },
   {
+    id: 'timers-keep-turn',
+    bug: 'Every entry fires due timers, however long they take.',
+    breaks: ['Work Takes Turns'],
+    text: replaceIn('services/replicated/speculation/turns.ts', 'this.#timersMs <= 0', 'false'),
+    searchSpace: 'sessions',
+  },
+  {
+    id: 'messages-keep-turn',
+    bug: 'An entry delivers messages, however long they take.',
+    breaks: ['Work Takes Turns'],
+    text: replaceIn('services/replicated/speculation/turns.ts', 'this.#messagesMs <= 0', 'false'),
+    searchSpace: 'sessions',
+  },
+  {
     id: 'repair-waits',
     bug: "An operator's repair counts as a new call of a client.",
     breaks: ['Accepted Work Goes First'],

@@ -96,7 +96,7 @@ const ofLastingWork: Readonly<Record<string, FieldsByClass>> = {
   },
   'Outbox.#channels': {
     Outbox: '#lengths',
-    OutboxSender: '#busyShards #unconfirmed #isConfirming #isFlushing #isScheduled',
+    OutboxSender: '#busyShards #busyGroups #unconfirmed #isConfirming #isFlushing #isScheduled',
   },
 };
 

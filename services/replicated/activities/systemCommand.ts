@@ -60,6 +60,8 @@ export type SystemCommand =
       readonly release?: number;
       /** The id of the sending group's active charts. */
       readonly charts?: string | undefined;
+      /** Whether the sender of `deliver` understands a result that confirms only some messages. */
+      readonly isDivisible?: boolean;
     }
   /** Removes messages from the outbox, because another group has applied them. */
   | { readonly kind: 'delivered'; readonly watermarks: readonly Watermark[] }
@@ -123,7 +125,12 @@ export interface ResultsCommand {
   readonly index: number;
   /** Lets the leader recognize the speculation that has produced the seal. */
   readonly run: number;
-  readonly entries: readonly (readonly [key: string, steps: readonly unknown[]])[];
+  /** `turnEnds` numbers the entry's calls of `StepRunner.isTurnOver` that return true, from 0. */
+  readonly entries: readonly (readonly [
+    key: string,
+    steps: readonly unknown[],
+    turnEnds?: readonly number[],
+  ])[];
   /** The charts that become active before the first entry. */
   readonly activation?: Activation;
   readonly wasSlow?: true;

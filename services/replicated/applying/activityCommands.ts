@@ -90,6 +90,7 @@ export class ActivityCommands {
     const { context, steps } = this.parts;
     const { number, unstorable } = outcome;
     this.#adaptOwnerOf(number);
+    this.fireOwnTimers(context.store.activities.get(number));
     const pending = findClaimedActivity(context.store, outcome);
     if (pending === undefined) return;
     invariant(pending.activity.claim?.token === outcome.token, 'OnlyLatestClaimSettles');
@@ -131,6 +132,7 @@ export class ActivityCommands {
     const { store } = this.parts.context;
     let reports = command.after;
     this.#adaptOwnerOf(command.number);
+    this.fireOwnTimers(store.activities.get(command.number));
     for (const report of command.reports) {
       const pending = findClaimedActivity(store, command);
       if (pending === undefined || (pending.activity.claim!.reports ?? 0) !== reports) break;
@@ -218,6 +220,7 @@ export class ActivityCommands {
     const { context, upgrader, outgoing, steps } = this.parts;
     const { store, logTimeMs } = context;
     upgrader.adapt(address);
+    this.fireOwnTimers(address);
     const instance = store.isServed(address) ? store.get(address) : undefined;
     if (instance === undefined || parseState(instance.text).status !== 'active') return;
     if (instance.pause) return holdDelivery(store, instance, delivery, logTimeMs);
@@ -232,6 +235,18 @@ export class ActivityCommands {
     scheduleRetry(this.parts.context.store, pending, notBeforeMs, error);
     const { source: activity, attempt = 1 } = pending.activity;
     this.parts.writer.record(pending.instance.address, 'attempt', { activity, attempt, error });
+  }
+
+  /** An outcome may free the memory for which a timer waits, so it overtakes such a timer. */
+  protected fireOwnTimers(address: string | undefined): void {
+    const { context, timers, steps } = this.parts;
+    const { store, logTimeMs } = context;
+    if (address === undefined || !store.hasDueTimer(logTimeMs) || !store.isServed(address)) return;
+    try {
+      timers.fireBeforeEvent(address);
+    } catch (thrown) {
+      if (!steps.mustWait(thrown)) throw thrown;
+    }
   }
 
   #adaptOwnerOf(activityNumber: number): void {

@@ -137,8 +137,8 @@ function setUp(rules: number = newestRules) {
 }
 
 /** The instance `k` runs an activity under `claim`. */
-function setUpWork() {
-  const group = setUp();
+function setUpWork(rules?: number) {
+  const group = setUp(rules);
   group.send('work', { trace });
   return {
     ...group,
@@ -1102,5 +1102,33 @@ describe('the bookkeeping', () => {
     store.work = 0;
     parts.messages.deliver(outcome);
     expect(store.work).toBe(lengthOf(outcome) + 2_000);
+  });
+});
+
+describe('once a turn is over', () => {
+  const event = { type: 'note' };
+
+  it.each([
+    [{ duty: 'settle' }, 'activity'],
+    [{ duty: 'report', after: 0, reports: [{ kind: 'event', value: event }] }, 'activity'],
+    [{ duty: 'relay', address: 'm/k', delivery: { event } }, 'action'],
+  ])('%j follows the due timers of its instance, from level 8 on', (command, cause) => {
+    for (const rules of [7, 8]) {
+      const { send, apply, claim, entry, context, history } = setUpWork(rules);
+      send(arm('note'));
+      context.runner.isTurnOver = () => true;
+      entry.at = 10;
+      apply({ ...claim, ...command });
+      expect(history()).toBe(`start event event ${rules === 8 ? 'timer ' : ''}${cause}`);
+    }
+  });
+
+  it('a delivery confirms its first messages, if its sender understands that', () => {
+    const { deliver, context, notes } = setUp();
+    context.runner.isTurnOver = () => true;
+    const received = [[shardOfAddress('m/far'), shardOfAddress('m/k'), 1]];
+    expect(deliver([{}, {}], { isDivisible: true })).toMatchObject({ received });
+    expect(notes()).toBe('note');
+    expect(deliver([{}, {}])).toMatchObject({ reason: 'overloaded' });
   });
 });

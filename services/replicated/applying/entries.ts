@@ -94,6 +94,7 @@ export class Entries {
   protected begin(): void {
     const { context, steps, messages } = this.parts;
     context.isInEntry = true;
+    context.isFromTimer = false;
     context.store.work = 0;
     context.store.workMax = limits.workPerEntryMax;
     steps.setCause(undefined);
@@ -152,7 +153,9 @@ export class Entries {
         store.release ||= context.catalog(command.release ?? 1).version;
         const received = messages.accept(command.messages, command);
         if (received.length === command.messages.length) return undefined;
-        if (command.kind === 'deliverExtended') return { received: watermarksOf(received) };
+        const isDivisible = command.isDivisible === true && supports(store.rules, 'turns');
+        if (command.kind === 'deliverExtended' || (isDivisible && received.length > 0))
+          return { received: watermarksOf(received) };
         // The sending group then resends them all, and those that were applied are skipped.
         throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');
       }

@@ -40,6 +40,8 @@ export class EntryContext extends InstanceViews {
   trace: string | undefined;
   /** Whether a client has caused the current step, so that it can be told of a rejection. */
   isFromClient = false;
+  /** Whether the current step belongs to a timer that no event awaits. */
+  isFromTimer = false;
   /** The message that is being delivered. */
   message: Message | undefined;
   /** The work of the commands since the last tick, with which a transaction's entry begins. */

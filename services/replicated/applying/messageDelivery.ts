@@ -91,7 +91,7 @@ export class MessageDelivery {
         if (isDirect && !isChainCut && this.#hasBudget && this.deliver(message)) continue;
         store.outbox.add(this.withIdentity(message), logTimeMs);
         const isReply = this.#deliveredCount > 0 && (chainLength > 1 || this.#isFlush);
-        if (isReply && store.serves(to)) this.flushPauseMs ||= chainPauseMs;
+        if (isReply && store.serves(to) && !store.isOverBudget) this.flushPauseMs ||= chainPauseMs;
       }
     }
   }
@@ -182,6 +182,9 @@ export class MessageDelivery {
       else isDelivered = this.#settle(message, this.receive(message, heldSinceMs));
       if (isDelivered) this.#deliveredCount++;
       else if (message.link !== undefined) this.#refusedCount++;
+      // Only a delivery ends a turn, so messages that must wait cannot starve those behind them.
+      if (isDelivered && this.parts.context.runner.isTurnOver?.('messages'))
+        store.work += limits.workPerEntryMax;
       return isDelivered;
     } finally {
       outgoing.setOutboxLimit(outerLengthMax);

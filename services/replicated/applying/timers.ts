@@ -40,9 +40,12 @@ export class Timers {
       const due = store.earliestTimer()!;
       if (due.timer.number > lastNumber) return;
       invariant(due.timer.dueMs <= logTimeMs, 'TimerFiresByLogTime');
+      if (context.runner.isTurnOver?.('timers')) return;
+      context.isFromTimer = true;
       const adaptation = upgrader.tryAdapt(due.instance.address);
-      if (adaptation === 'waits') return;
       if (adaptation === 'needless') this.#fire(due.instance, due.timer);
+      context.isFromTimer = false;
+      if (adaptation === 'waits') return;
     }
   }
 

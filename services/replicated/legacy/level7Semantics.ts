@@ -4,7 +4,9 @@
  *
  * A paused instance stores its messages itself. The notices for a failed one are parked, and
  * `retry` sends them again, behind all due timers. An outcome without a running actor is dropped.
+ * An activity's outcome may overtake the due timers of its instance.
  */
+import { ActivityCommands } from '../applying/activityCommands.js';
 import { Inbox, pauseInstance } from '../applying/inbox.js';
 import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
@@ -109,6 +111,10 @@ class Level7Delivery extends MessageDelivery {
   protected override recordDeadLetter(): void {}
 }
 
+class Level7Activities extends ActivityCommands {
+  protected override fireOwnTimers(): void {}
+}
+
 class Level7Repairs extends Repairs {
   protected override afterRetry({ address }: Instance): undefined {
     const { context, outgoing } = this.parts;
@@ -122,5 +128,6 @@ export const level7Semantics: Semantics = {
   OutgoingMessages: Level7OutgoingMessages,
   Inbox: Level7Inbox,
   MessageDelivery: Level7Delivery,
+  ActivityCommands: Level7Activities,
   Repairs: Level7Repairs,
 };

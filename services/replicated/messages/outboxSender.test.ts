@@ -3,10 +3,10 @@ import type { NumberedMessage, Watermark } from '../state/outbox.js';
 import { createMessage } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
 import { emptyStore, scriptedLeader } from '../testSupport/stores.fixture.js';
-import { OutboxSender } from './outboxSender.js';
+import { type GroupOf, OutboxSender } from './outboxSender.js';
 
 /** The sender's group owns only `m/a`. `remote` stands for all other groups. */
-function lead(receivers: string, pauseMs = 0) {
+function lead(receivers: string, pauseMs = 0, groupOf?: GroupOf) {
   const [store, leader, remote] = [emptyStore(), scriptedLeader(), scriptedLeader()];
   store.setServed((shard) => shard === shardOfAddress('m/a'));
   for (const to of receivers) store.outbox.add(createMessage('m/a', `m/${to}`, 0), 0);
@@ -15,6 +15,7 @@ function lead(receivers: string, pauseMs = 0) {
     () => store,
     remote.leaderContext.propose,
     () => pauseMs,
+    groupOf,
   );
   leader.clock.settle();
   const add = (to: string, fields: object = {}): void => {
@@ -92,4 +93,34 @@ it('a former leader sends, confirms and retries nothing', () => {
   for (const isApplied of [true, false]) remote.end(isApplied);
   add('m/d');
   expect([pending, inFlight(), clock.timers]).toEqual([[], [], 0]);
+});
+
+it('the shards of a group share one command at a time, and other groups do not wait', () => {
+  const groupOf = (shard: number): string => (shard === shardOfAddress('m/d') ? 'east' : 'west');
+  const { remote, add, commit, inFlight } = lead('bcd', 0, groupOf);
+  add('m/e');
+  expect(inFlight()).toEqual([[1, 2], [3]]);
+  remote.end();
+  expect([commit(), inFlight()]).toEqual([
+    [1, 2],
+    [[3], [4]],
+  ]);
+});
+
+it('a refusing shard is tried alone, and those behind a turn go on together', () => {
+  const { remote, commit, inFlight } = lead('bcde', 0, () => 'west');
+  remote.end(true, { received: [[shardOfAddress('m/a'), shardOfAddress('m/c'), 2]] });
+  expect([commit(), inFlight()]).toEqual([[2], [[1], [3, 4]]]);
+});
+
+it('the shards of a failed command are tried alone, until they take a message', () => {
+  const { remote, store, add, commit, clock, inFlight } = lead('bc', 0, () => 'west');
+  remote.end(false);
+  clock.settle();
+  expect(inFlight()).toEqual([[1], [2]]);
+  for (let n = 0; n < 2; n++) remote.end();
+  expect([commit(), commit()]).toEqual([[1], [2]]);
+  store.outbox.add(createMessage('m/a', 'm/b', 0), 0);
+  add('m/c');
+  expect(inFlight()).toEqual([[3, 4]]);
 });

@@ -60,6 +60,8 @@ interface Application {
   readonly commands: readonly unknown[];
   logged: readonly LoggedStep[];
   readonly own: readonly StepOutcome[] | undefined;
+  readonly turnEnds: readonly number[] | undefined;
+  turnCheckCount: number;
   callCount: number;
   stepCount: number;
 }
@@ -117,17 +119,30 @@ export class ResultGate implements StepRunner {
     throw missingResult();
   }
 
+  isTurnOver(): boolean {
+    const application = this.#application;
+    return application?.turnEnds?.includes(application.turnCheckCount++) === true;
+  }
+
   #begin(seal: Logged<ResultsCommand>, { entry, calls }: EntryStatus): boolean {
     // The gate is asked again when the commit index rises.
     if (seal.loggedAt > this.#host.log.commitIndex()) return false;
     const { index, entries, activation, wasSlow } = seal.command;
-    const [key, steps] = entries[entry.index - index]!;
+    const [key, steps, turnEnds] = entries[entry.index - index]!;
     invariant(index <= entry.index && entry.index < seal.loggedAt, 'SealFollowsItsEntries');
     if (activation !== undefined && index === entry.index) this.#host.activate(activation, entry);
     if (wasSlow === true && index === entry.index) this.#slowSteps.onSlowEntry(entry);
     const own = this.#writer.evaluator.ownSteps(seal, entry.index, key);
     const logged = steps as readonly LoggedStep[];
-    this.#application = { commands: calls.commands, logged, own, callCount: 0, stepCount: 0 };
+    this.#application = {
+      commands: calls.commands,
+      logged,
+      own,
+      turnEnds,
+      turnCheckCount: 0,
+      callCount: 0,
+      stepCount: 0,
+    };
     return true;
   }
 }

@@ -1,6 +1,7 @@
 /** The leader's side of logged results: it runs the machines, and builds the seals. */
 
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
+import { supports } from '../../../actors/capabilities.js';
 import { overloadRefusal } from '../../../machines/outcome.js';
 import { type InvokedActivity, withClaim } from '../activities/activityClaims.js';
 import type { ResultsCommand } from '../activities/systemCommand.js';
@@ -26,6 +27,7 @@ import { headOf } from '../state/stateText.js';
 import type { Activation } from '../state/storedCharts.js';
 import type { Draft } from '../stepResult.js';
 import {
+  type BackgroundWork,
   Backpressure,
   inboxEvent,
   type MachineStep,
@@ -36,6 +38,7 @@ import {
 } from '../stepRunner.js';
 import type { MemoryGuard } from './memoryGuard.js';
 import { type SpeculatedEntry, Speculation, type SpeculationHost } from './speculation.js';
+import { Rounds, Turns, turnMsMax } from './turns.js';
 
 export interface EvaluatorHost extends SpeculationHost {
   /** Whether this server has the code of the charts that are active in `store`. */
@@ -50,10 +53,15 @@ export interface EntryRecord extends SpeculatedEntry {
   /** The charts that become active before the entry. */
   readonly activation: Activation | undefined;
   readonly steps: RecordedStep[];
+  /** How many calls of `isTurnOver` are decided, and the numbers of those that return true. */
+  turnCheckCount: number;
+  turnEnds?: number[];
+  /** The latest command that has begun its turn, undefined for a tick, or else null. */
+  command: unknown;
   bytes: number;
   /** When the entry adapted its first instance, in monotonic ms. */
   sweepStartMs?: number;
-  /** The time that the steps of clients have taken, in ms. */
+  /** The time that the steps of clients have taken, with their own timers and messages, in ms. */
   clientMs: number;
   /** The instance of the latest step of a client that has run. */
   clientAddress?: string | undefined;
@@ -64,14 +72,12 @@ export interface EntryRecord extends SpeculatedEntry {
 const sealBytesMax = 512 * 1024;
 /** Events and reads wait behind a sweep, so it adapts no further instance after this time. */
 const sweepMsMax = 50;
-/** A batch ends once its steps have taken this long, so that other entries get their turn. */
-const batchMsMax = 100;
 /** Refusals share their error, because a stack trace would be their costliest part. */
 const lateError = new Backpressure(overloadRefusal.reason);
 
 function workMsMaxOf({ isDivisible, commands: [first] }: EntryRecord['calls']): number {
   const kind = storedKindOf(first);
-  if (isDivisible === true || kind === 'send') return batchMsMax;
+  if (isDivisible === true || kind === 'send') return turnMsMax;
   const ms = kind === 'batch' ? (first as BatchCommand).workMsMax : undefined;
   return typeof ms === 'number' ? ms : Infinity;
 }
@@ -86,6 +92,7 @@ function isRefusable({ isDivisible, commands }: EntryRecord['calls']): boolean {
 }
 
 export class Evaluator implements StepRunner {
+  readonly turns: Turns;
   readonly #host: EvaluatorHost;
   readonly #slowSteps: SlowSteps;
   /** The records of consecutive entries. Only the last one can be incomplete. */
@@ -97,12 +104,15 @@ export class Evaluator implements StepRunner {
   #speculation: Speculation | undefined;
   #position = 0;
   #lastStepMs = 0;
-  /** When the latest sweep began, in monotonic ms, and where the log ended at that time. */
-  #sweep = { term: 0, lastIndex: 0, startMs: 0 };
+  #turnCheckCount = 0;
+  readonly #sweepRounds = new Rounds();
+  /** When the latest sweep began, in monotonic ms. */
+  #sweepStartMs = 0;
 
   constructor(host: EvaluatorHost, slowSteps: SlowSteps) {
     this.#host = host;
     this.#slowSteps = slowSteps;
+    this.turns = new Turns(host.log);
   }
 
   /** Returns the record of the next entry, if this leader has begun one on the same assumptions. */
@@ -140,11 +150,12 @@ export class Evaluator implements StepRunner {
       // An upgrade reads the whole table, of which a view shows only a part.
       if (calls.commands.some((command) => storedKindOf(command) === 'upgrade')) return undefined;
       const key = entryKeyOf(speculation.store, entry, calls);
-      this.#position = 0;
+      this.#position = this.#turnCheckCount = 0;
       return records[records.push(createRecord(entry, calls, key)) - 1];
     };
     [this.#term, this.#position, this.#speculation] = [host.log.term(), 0, speculation];
     this.#serial++;
+    this.#turnCheckCount = 0;
     speculation.run(first, next);
     this.#speculation = undefined;
     if (speculation.error !== undefined && !first.isComplete) throw speculation.error;
@@ -176,8 +187,7 @@ export class Evaluator implements StepRunner {
           outcome = { hasThrown: true, value };
         }
         speculation.endStep();
-        if (this.#host.view.context.isFromClient)
-          record.clientMs += this.#lastStepMs = speculation.lastStepMs;
+        this.#countTime(record, speculation);
       } else outcome = { hasThrown: true, value: new Backpressure(noCodeReason, 'unfit') };
       recorded = recordStep(step, outcome);
       record.bytes += recorded.bytes;
@@ -188,6 +198,34 @@ export class Evaluator implements StepRunner {
     }
     chargeStep(speculation.store, recorded.logged);
     return resultOf(recorded);
+  }
+
+  /** Like a step, a decision holds for all later speculations of its entry. */
+  isTurnOver(work: BackgroundWork): boolean {
+    const speculation = this.#speculation!;
+    speculation.assertRunning();
+    const [record, number] = [this.#records.at(-1)!, this.#turnCheckCount++];
+    if (number < record.turnCheckCount) return record.turnEnds?.includes(number) === true;
+    record.turnCheckCount++;
+    this.#joinTurn(record, speculation.command);
+    const isOver =
+      supports(speculation.store.rules, 'turns') && this.turns.isOver(work, record.entry.index);
+    if (isOver) (record.turnEnds ??= []).push(number);
+    return isOver;
+  }
+
+  #joinTurn(record: EntryRecord, command: unknown): void {
+    if (command !== record.command) this.turns.beginCommand(command);
+    record.command = command;
+  }
+
+  #countTime(record: EntryRecord, { lastStepMs, command }: Speculation): void {
+    const { isFromClient, isFromTimer, message } = this.#host.view.context;
+    this.#joinTurn(record, command);
+    const isOfTimer = isFromTimer || command === undefined;
+    this.turns.onStep(lastStepMs, isOfTimer, message !== undefined);
+    if (!isOfTimer) record.clientMs += lastStepMs;
+    if (isFromClient) this.#lastStepMs = lastStepMs;
   }
 
   /** A refusal never divides a call that starts an instance and sends to it. */
@@ -209,27 +247,15 @@ export class Evaluator implements StepRunner {
     if (!sweeps || base === undefined) return false;
     const nowMs = this.#host.interrupter?.nowMs() ?? 0;
     if (nowMs > (record.sweepStartMs ??= nowMs) + sweepMsMax) return true;
-    return isSweep === true && nowMs > this.#joinSweep(record.entry, nowMs) + sweepMsMax;
-  }
-
-  /**
-   * Returns when an entry's sweep began. The entries that are in the log at that time share its
-   * time limit. Each round of reads adds a tick, so a call would otherwise wait for many sweeps.
-   */
-  #joinSweep({ index }: UpcomingEntry, nowMs: number): number {
-    const { log } = this.#host;
-    const term = log.term();
-    if (term !== this.#sweep.term || index > this.#sweep.lastIndex) {
-      let lastIndex = index;
-      while (log.entryAt(lastIndex + 1) !== undefined) lastIndex++;
-      this.#sweep = { term, lastIndex, startMs: nowMs };
-    }
-    return this.#sweep.startMs;
+    if (isSweep !== true) return false;
+    // Each round of reads adds a tick, so a call would wait for many sweeps unless they shared one.
+    if (this.#sweepRounds.begins(this.#host.log, record.entry.index)) this.#sweepStartMs = nowMs;
+    return nowMs > this.#sweepStartMs + sweepMsMax;
   }
 
   /** Half of the entry's room is left for the remaining steps of the current command. */
   #mustEndBatch({ bytes, clientMs, calls }: EntryRecord): boolean {
-    const isLong = clientMs >= batchMsMax && clientMs >= workMsMaxOf(calls);
+    const isLong = clientMs >= turnMsMax && clientMs >= workMsMaxOf(calls);
     if (!isLong && bytes < limits.resultBytesPerEntryMax / 2) return false;
     const { code, isFromClient } = this.#host.view.context;
     return isFromClient && code.mayEndBatches;
@@ -265,7 +291,10 @@ export class Evaluator implements StepRunner {
     const { entry, activation } = this.#records[0]!;
     const entries = this.#records
       .filter(({ isComplete }) => isComplete)
-      .map(({ key, steps }) => [key, steps.map(({ logged }) => logged)] as const);
+      .map(({ key, steps, turnEnds }): ResultsCommand['entries'][number] => {
+        const logged = steps.map((step) => step.logged);
+        return turnEnds === undefined ? [key, logged] : [key, logged, turnEnds];
+      });
     const wasSlow = this.#wasSlow;
     this.#wasSlow = false;
     return {
@@ -290,5 +319,16 @@ export function createRecord(
   key: string,
   activation?: Activation,
 ): EntryRecord {
-  return { entry, calls, key, activation, steps: [], bytes: 0, clientMs: 0, isComplete: false };
+  return {
+    entry,
+    calls,
+    key,
+    activation,
+    steps: [],
+    turnCheckCount: 0,
+    command: null,
+    bytes: 0,
+    clientMs: 0,
+    isComplete: false,
+  };
 }

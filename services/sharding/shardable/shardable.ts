@@ -117,10 +117,16 @@ export interface Shardable<C, R, Q = never, A = never>
    * Gives the machine a `route` function, which executes a command at least once in the group that
    * owns the command's shards. `done` gets false if the outcome is unknown or this group is the
    * owner, and otherwise true and the result. Called before each `lead`. A machine with this method
-   * must not define `refusal`.
+   * must not define `refusal`. `groupOf` returns the probable owner of a shard. Given that `group`,
+   * `route` tries only there, and follows no redirect.
    */
   whenRouting?(
-    route: (command: C, done: (isApplied: boolean, result?: unknown) => void) => void,
+    route: (
+      command: C,
+      done: (isApplied: boolean, result?: unknown) => void,
+      group?: string,
+    ) => void,
+    groupOf?: (shard: number) => string | undefined,
   ): void;
   /**
    * Converts a redirect into the result of the rejected command or query. If absent, a {@link

@@ -349,15 +349,16 @@ class Sharded<C, R, Q, A> {
       // The searches reach this object through its bound method.
       beginRestore: this.#beginRestore.bind(this),
       lead: (leaderContext) => {
-        machine.whenRouting?.(
-          leaderRouter({
+        if (machine.whenRouting !== undefined) {
+          const route = leaderRouter({
             ...this.#options,
             machine,
             clock: leaderContext.clock,
             status: () => this.#metadata.status,
             redirectTargetOf: (shard) => this.#ownershipRedirect(shard)?.to ?? '',
-          }),
-        );
+          });
+          machine.whenRouting(route, route.groupOf);
+        }
         const stopLeading = machine.lead?.(leaderContext);
         const [codec, shards] = [this.#codec, () => this.#metadata];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);

@@ -179,6 +179,7 @@ function playSender(dice: Dice, store: InstanceStore): void {
     () => store,
     remote.leaderContext.propose,
     () => dice.pick([0, 10]),
+    () => dice.pick(['east', 'west', undefined]),
   );
   const commit = (isApplied = !dice.oneIn(3)): void => {
     const { kind, watermarks = [] } = (isApplied && leader.pending[0]) || {};

@@ -17,43 +17,60 @@ export interface LeaderRouterOptions<C> {
   readonly redirectTargetOf: (shard: number) => string;
 }
 
+/** The arguments of `Shardable.whenRouting`. */
+export interface LeaderRouter<C> {
+  (command: C, done: (isApplied: boolean, result?: unknown) => void, group?: string): void;
+  readonly groupOf: (shard: number) => string | undefined;
+}
+
 const timeoutMs = 1_000;
 
 /** Returns a function that executes a command in the other group that owns its shards. */
-export function leaderRouter<C>(
-  options: LeaderRouterOptions<C>,
-): (command: C, done: (isApplied: boolean, result?: unknown) => void) => void {
+export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C> {
   const { group, machine, neighbours, clock, status, redirectTargetOf } = options;
   const hosted = [{ name: group, serverId: '', shardStatus: status, leaderId: () => '' }];
   const routingTable = new RoutingTable({ hosted, defaultGroup: () => group });
+  const targetOf = (owner: string, shard: number): string =>
+    owner === group ? redirectTargetOf(shard) : owner;
+  const execute = (
+    target: string,
+    message: C,
+    shards: readonly number[],
+    done: (outcome: Settled) => void,
+  ): void => {
+    if (target === '') return done({ error: new Error('no other group is known to own it') });
+    const onError = (error: unknown) => {
+      // The target may be gone. Route the retry via this group, which may know a newer owner.
+      if (parseRedirect(error ?? {}) === undefined)
+        for (const shard of shards) routingTable.learnOwner(shard, group);
+      done({ error });
+    };
+    // Do not use `await`: the simulator passes a thenable, and cannot schedule native promises.
+    try {
+      neighbours.execute(target, message).then((value) => done({ value }), onError);
+    } catch (error) {
+      onError(error);
+    }
+  };
   const router = new ShardRouter<C, Settled>({
     routingTable,
     clock,
     timeoutMs,
     redirectOf: (outcome) => ('error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined),
-    send(to, { message, shards }, done) {
-      const target = to === group ? redirectTargetOf(shards[0]!) : to;
-      if (target === '') return done({ error: new Error('no other group is known to own it') });
-      const onError = (error: unknown) => {
-        // The target may be gone. Route the retry via this group, which may know a newer owner.
-        if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
-        done({ error });
-      };
-      // Do not use `await`: the simulator passes a thenable, and cannot schedule native promises.
-      try {
-        neighbours.execute(target, message).then((value) => done({ value }), onError);
-      } catch (error) {
-        onError(error);
-      }
-    },
+    send: (to, { message, shards }, done) =>
+      execute(targetOf(to, shards[0]!), message, shards, done),
   });
-  return (message, done) => {
-    const shards = machine.shardsOf(message);
-    router.route({
-      kind: 'execute',
-      message,
-      shards: shards === 'all' || shards.length === 0 ? [0] : shards,
-      done: (outcome) => ('error' in outcome ? done(false) : done(true, outcome.value)),
-    });
+  const route = (...[message, onEnd, target]: Parameters<LeaderRouter<C>>): void => {
+    const accessed = machine.shardsOf(message);
+    const shards = accessed === 'all' || accessed.length === 0 ? [0] : accessed;
+    const done = (outcome: Settled): void =>
+      'error' in outcome ? onEnd(false) : onEnd(true, outcome.value);
+    if (target === undefined) router.route({ kind: 'execute', message, shards, done });
+    else execute(target, message, shards, done);
   };
+  route.groupOf = (shard: number): string | undefined => {
+    const owner = routingTable.groupOf(shard);
+    return routingTable.isMoving(shard) ? undefined : targetOf(owner, shard) || undefined;
+  };
+  return route;
 }
