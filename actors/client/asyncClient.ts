@@ -5,7 +5,7 @@ import { type Codec, jsonCodec } from '../applying/stateMachine.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import { defaultTimeoutMs } from '../time/retry.js';
 import { sendInEnvelope } from './envelope.js';
-import { SessionClient, type SessionClientOptions } from './sessionClient.js';
+import { SessionClient, type SessionClientOptions, type WaitOptions } from './sessionClient.js';
 import { WatchRequests } from './watchRequests.js';
 
 export interface CallOptions {
@@ -19,9 +19,7 @@ export interface CallOptions {
 }
 
 /** The options that only the library sets. */
-export interface InternalCallOptions extends CallOptions {
-  /** The time in which the leader must finish or refuse a batch, in ms. Default: `timeoutMs`. */
-  readonly admissionTimeoutMs?: number | undefined;
+export interface InternalCallOptions extends CallOptions, WaitOptions {
   /** Whether the call uses a second session, so that it does not queue behind ordinary calls. */
   readonly isUrgent?: boolean | undefined;
 }
@@ -142,7 +140,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   }
 
   #call<T>(kind: 'command' | 'query', payload: unknown, options: InternalCallOptions): Promise<T> {
-    const { signal, timeoutMs = defaultTimeoutMs, admissionTimeoutMs } = options;
+    const { signal, timeoutMs = defaultTimeoutMs } = options;
     signal?.throwIfAborted();
     const bytes = this.encode(kind, payload);
     const client = options.isUrgent === true ? this.#urgentClient : this.#client;
@@ -154,7 +152,7 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
       };
-      requestId = client.submit(kind, bytes, timeoutMs, done, admissionTimeoutMs);
+      requestId = client.submit(kind, bytes, timeoutMs, done, options);
     });
   }
 

@@ -299,6 +299,27 @@ describe('SessionClient with a session table and a faulty network', () => {
   });
 });
 
+it.each([
+  ['waits', 'timeout', 14_000],
+  ['fails', 'timeout', 5_000],
+])(
+  'a restarting command that %s beside 9 s of results ends by %s at %i ms',
+  (kind, cause, endMs) => {
+    const { clock, calls, client, ask } = scriptedClient();
+    const ends: unknown[] = [];
+    const onEnd = (outcome: object) => ends.push([Object(outcome).cause, clock.monotonicMs()]);
+    client.submit('command', new Uint8Array(0), 5_000, onEnd, { restartsTimeout: true });
+    calls.shift()!.done(done(7));
+    for (let ms = 0; ms < 15_000; ms += 20, clock.advance(20)) {
+      if (ms % 1_000 === 0 && ms <= 9_000) ask('command', 'other', 5_000);
+      for (const call of calls.splice(0))
+        if (call.request.bytes.length > 0) call.done(done(8));
+        else if (kind === 'fails') call.done({ type: 'unknown', reason: 'too long' });
+    }
+    expect(ends).toEqual([[cause, endMs]]);
+  },
+);
+
 it('refuses a queued command whose time is nearly up, and sends a more patient one', () => {
   const { clock, calls, outcomes, ask } = scriptedClient({ requestsInFlightMax: 1 });
   for (const timeoutMs of [5_000, 1_000, 2_000]) ask('command', `${timeoutMs}`, timeoutMs);
@@ -314,7 +335,7 @@ it.each([
   [100, 900],
 ])('after %i ms of an admission timeout of 100, the leader gets %i ms', (waitedMs, timeoutMs) => {
   const { clock, calls, client } = scriptedClient();
-  client.submit('command', bytes('a'), 1_000, () => {}, 100);
+  client.submit('command', bytes('a'), 1_000, () => {}, { admissionTimeoutMs: 100 });
   clock.advance(waitedMs);
   calls[0]!.done(done(7));
   expect(calls[1]!.request.timeoutMs).toBe(timeoutMs);

@@ -40,11 +40,20 @@ export type OutcomeCallback = (outcome: CallOutcome) => void;
 /** The longest timeout that a request names, in ms. A port may not carry an infinite one. */
 const announcedMsMax = 2 ** 31 - 1;
 
+/** How a router's batch waits for its turn. */
+export interface WaitOptions {
+  /** The time in which the leader must finish or refuse the batch, in ms. Default: its timeout. */
+  readonly admissionTimeoutMs?: number | undefined;
+  /** Whether the timeout restarts while other commands get their results. */
+  readonly restartsTimeout?: boolean | undefined;
+}
+
 interface PendingCall {
   readonly done: OutcomeCallback;
   readonly startMs: number;
   readonly timeoutMs: number;
-  readonly admissionTimeoutMs: number;
+  readonly isCommand: boolean;
+  readonly options: WaitOptions;
 }
 
 export class SessionClient {
@@ -55,6 +64,8 @@ export class SessionClient {
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
   #lastRequestId = 0;
+  /** When a command last got a result. */
+  #resultMs = Number.NEGATIVE_INFINITY;
   #nextWakeMs = Number.POSITIVE_INFINITY;
   #cancelWake: Cancel | undefined;
   #stopCallbacks: (() => void)[] | undefined;
@@ -68,20 +79,27 @@ export class SessionClient {
 
   /**
    * Submits a command (applied exactly once, sent in call order) or a linearizable query. Calls
-   * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`. The leader is
-   * asked to refuse a command that it cannot finish within `admissionTimeoutMs`.
+   * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
    */
   submit(
     kind: 'command' | 'query',
     bytes: Uint8Array,
     timeoutMs: number,
     done: OutcomeCallback,
-    admissionTimeoutMs = timeoutMs,
+    options: WaitOptions = {},
   ): number {
     const requestId = ++this.#lastRequestId;
-    const atMs = this.#nowMs();
-    this.#calls.set(requestId, { done, startMs: atMs, timeoutMs, admissionTimeoutMs });
-    this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs });
+    const [atMs, isCommand, { restartsTimeout }] = [this.#nowMs(), kind === 'command', options];
+    this.#calls.set(requestId, { done, startMs: atMs, timeoutMs, isCommand, options });
+    this.#dispatch({
+      type: 'ask',
+      number: requestId,
+      kind,
+      bytes,
+      timeoutMs,
+      restartsTimeout,
+      atMs,
+    });
     return requestId;
   }
 
@@ -137,8 +155,11 @@ export class SessionClient {
           return respond(overloadRefusal);
         return this.#port.request(this.#withTimeout(call, pending, nowMs), respond);
       }
-      case 'settle':
-        return this.#calls.take(effect.number)?.done(effect.outcome);
+      case 'settle': {
+        const [pending, { type }] = [this.#calls.take(effect.number), effect.outcome];
+        if (pending?.isCommand && (type === 'done' || type === 'threw')) this.#resultMs = nowMs;
+        return pending?.done(effect.outcome);
+      }
       case 'wakeBy':
         return this.#scheduleWake(effect.atMs);
       default:
@@ -149,10 +170,17 @@ export class SessionClient {
   /** Adds the time that is left. It is a duration, so the leader's clock need not agree. */
   #withTimeout(call: Call, pending: PendingCall, nowMs: number): ForwardRequest {
     const { kind, sessionId, sequence, firstUnacknowledged, bytes } = call;
-    const { startMs, timeoutMs: totalMs, admissionTimeoutMs } = pending;
-    const waitedMs = nowMs - startMs;
-    const remainingMs = (waitedMs < admissionTimeoutMs ? admissionTimeoutMs : totalMs) - waitedMs;
-    const timeoutMs = Math.min(announcedMsMax, remainingMs);
+    const { startMs, timeoutMs: totalMs, options } = pending;
+    // A router resends such a batch after a refusal, so a wide margin against `unknown` is free.
+    const remainingMs = options.restartsTimeout
+      ? 0.75 * (Math.max(startMs, this.#resultMs) + totalMs - nowMs)
+      : totalMs - (nowMs - startMs);
+    const admissionMs = (options.admissionTimeoutMs ?? 0) - (nowMs - startMs);
+    const timeoutMs = Math.min(
+      announcedMsMax,
+      remainingMs,
+      admissionMs > 0 ? admissionMs : Infinity,
+    );
     return { kind, sessionId, sequence, firstUnacknowledged, bytes, timeoutMs };
   }
 
@@ -164,7 +192,7 @@ export class SessionClient {
     this.#cancelWake = this.#clock.schedule(Math.max(0, atMs - this.#nowMs()), () => {
       this.#nextWakeMs = Number.POSITIVE_INFINITY;
       this.#cancelWake = undefined;
-      this.#dispatch({ type: 'wake', atMs: this.#nowMs() });
+      this.#dispatch({ type: 'wake', resultMs: this.#resultMs, atMs: this.#nowMs() });
     });
   }
 

@@ -32,10 +32,10 @@ function busyLeader() {
     pending.push(respond);
   };
   const queue = new AdmissionQueue(server, clock, run);
-  const send = (sequence: number, timeoutMs = 5_000, sessionId = 1) => {
+  const send = (sequence: number, timeoutMs = 5_000, sessionId = 1, sender = {}) => {
     const request = { sessionId, sequence, firstUnacknowledged: 0, bytes: Uint8Array.of(sequence) };
     const kind = sequence === close ? 'closeSession' : 'command';
-    const admitted = queue.submit({ kind, ...request }, timeoutMs, (response) => {
+    const admitted = queue.submit({ kind, ...request, ...sender }, timeoutMs, (response) => {
       if (response.type === 'done') return;
       failures.push(`${sequence} ${isOverloadRefusal(response) ? 'overloaded' : response.type}`);
     });
@@ -142,6 +142,18 @@ describe('the admission queue', () => {
     }
     for (const n of [1, 2, 3]) send(n);
     expect(log).toEqual([1, 2]);
+  });
+
+  it('lets servers take turns, and drops the commands of one that is gone', () => {
+    const { log, send, drain } = busyLeader();
+    const onGone: (() => void)[] = [];
+    const [alive, dead] = [{ link: {} }, { link: {}, whenGone: onGone.push.bind(onGone) }];
+    for (const n of [1, 2]) send(n, noTimeoutMs, 0);
+    for (const n of [11, 12]) send(n, noTimeoutMs, 0, alive);
+    for (const n of [21, 22]) send(n, noTimeoutMs, 0, dead);
+    for (const run of onGone) run();
+    drain();
+    expect(log).toEqual([1, 11, 2, 12]);
   });
 
   it('closes a session after its waiting commands', () => {

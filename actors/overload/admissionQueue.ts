@@ -194,6 +194,11 @@ export class AdmissionQueue {
     this.#scheduleCheck();
     if (earlier !== undefined) return earlier.respond(overloadRefusal);
     this.#server.overload.waiting++;
+    // A dead server's commands must not undo what its clients write after they have reconnected.
+    if (sessionId === 0)
+      (request as Partial<Forwarded>).whenGone?.(() => {
+        if (lane.has(key)) this.#take(lane, key).respond(overloadRefusal);
+      });
   }
 
   #take(lane: Lane, key: number): Waiting {

@@ -65,6 +65,8 @@ export interface ClientRequest {
   readonly kind: CallKind;
   readonly bytes: Uint8Array;
   readonly timeoutMs: number;
+  /** Whether the timeout restarts while other commands get their results. */
+  readonly restartsTimeout?: boolean | undefined;
   /** When the request times out, in ms on the monotonic clock. */
   readonly deadlineMs: number;
   /** Whether the request is queued (`waiting`), in flight (`sent`) or in backoff (`resting`). */
@@ -104,6 +106,7 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly kind: 'command' | 'query';
       readonly bytes: Uint8Array;
       readonly timeoutMs: number;
+      readonly restartsTimeout?: boolean | undefined;
     }
   /** A response arrived. `attempt` says which attempt of the request it answers. */
   | {
@@ -113,8 +116,8 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly answer: CallResponse;
     }
   | { readonly type: 'abort'; readonly number: number }
-  /** The timer that a `wakeBy` effect requested has fired. */
-  | { readonly type: 'wake' }
+  /** The timer of a `wakeBy` effect has fired. `resultMs` is when a command last got a result. */
+  | { readonly type: 'wake'; readonly resultMs?: number }
   | { readonly type: 'stop' }
 );
 

@@ -47,9 +47,16 @@ export function requestFromEvent({
   kind,
   bytes,
   timeoutMs,
+  restartsTimeout,
   atMs,
 }: ClientEventOf<'ask'>): ClientRequest {
-  return { ...internalRequest(requestId, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
+  return {
+    ...internalRequest(requestId, kind),
+    bytes,
+    timeoutMs,
+    restartsTimeout,
+    deadlineMs: atMs + timeoutMs,
+  };
 }
 
 export function withRequestBytes(
@@ -74,6 +81,7 @@ export function internalRequest(requestId: number, kind: CallKind): ClientReques
     kind,
     bytes: noBytes,
     timeoutMs: infiniteMs,
+    restartsTimeout: undefined,
     deadlineMs: infiniteMs,
     state: 'waiting',
     sequence: 0,

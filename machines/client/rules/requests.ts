@@ -150,7 +150,8 @@ export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): Cl
 }
 
 /** Fails the requests that are past their deadline, and resends those whose retry is due. */
-export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>): ClientRuleResult {
+export function keepTime(before: ClientContext, event: ClientEventOf<'wake'>): ClientRuleResult {
+  const [{ atMs }, client] = [event, withRestartedTimeouts(before, event)];
   const requests = [...client.inFlight, ...client.waiting];
   const expired = requests.filter(({ deadlineMs }) => deadlineMs <= atMs);
   const remaining = withoutRequests(client, expired);
@@ -170,6 +171,24 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
     ...retries.flatMap((request) => sendEffects(client, request, firstUnacknowledged(updated))),
     { type: 'wakeBy', atMs: nextWakeMs },
   ]);
+}
+
+/** Only a command that waits for its turn gets more time, and not one whose attempts fail. */
+function withRestartedTimeouts(
+  client: ClientContext,
+  { atMs, resultMs = Number.NEGATIVE_INFINITY }: ClientEventOf<'wake'>,
+): ClientContext {
+  const restart = (request: ClientRequest): ClientRequest => {
+    const { restartsTimeout, state, dueMs, deadlineMs, timeoutMs } = request;
+    if (!restartsTimeout || state === 'resting' || atMs < Math.min(dueMs, deadlineMs))
+      return request;
+    return { ...request, deadlineMs: Math.max(deadlineMs, resultMs + timeoutMs) };
+  };
+  return {
+    ...client,
+    inFlight: client.inFlight.map(restart),
+    waiting: client.waiting.map(restart),
+  };
 }
 
 /** Returns a timeout outcome. Its reason is the last failure of the request or of session setup. */

@@ -2,37 +2,30 @@
  * A router's unfinished commands for one group. They wait in the queues of their shards
  * (`shardSequencer.ts`), which no leader sees, so the router applies the rule for overload itself:
  * it refuses a command that arrives while the queue is full, or whose timeout cannot be met.
+ * The group's session has the limit on bytes.
  */
 import { WaitingCalls } from '../../../../actors/overload/waitingCalls.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import { defaultClientSettings } from '../../../../machines/client/clientContext.js';
 import { overloadRefusal, rejectionLeadMs } from '../../../../machines/outcome.js';
 import type { RoutedCall, Settled } from './routedCall.js';
 
-const tooOld = 'earlier calls of this client have waited for 10 s; keep fewer calls in flight';
-const tooLarge = 'this client has 64 MiB of unfinished calls; keep fewer calls in flight';
+const tooOld = 'earlier calls of this client have waited for 10 s; send fewer, or set timeoutMs';
 
 export class GroupQueue {
   /** When the group last responded to a command, in monotonic ms. A refusal is a response. */
   responseMs = Number.NEGATIVE_INFINITY;
   readonly #withoutTimeout = new WaitingCalls();
-  #bytes = 0;
   /** How long the group took for its two latest responses. The longer time may be an outage. */
   #serviceTimesMs: readonly [number, number] = [0, 0];
   #error: RaftError | undefined;
 
   /** Counts a call until it ends. If the queue is full, ends the call and returns false. */
-  admit(call: RoutedCall, bytes: number): boolean {
-    const { hasOwnDeadline, startMs } = call;
-    if (this.#bytes >= defaultClientSettings.unansweredBytesMax) this.#refuse(call, tooLarge);
-    else if (!hasOwnDeadline && this.#withoutTimeout.isFull(startMs)) this.#refuse(call, tooOld);
+  admit(call: RoutedCall): boolean {
+    if (call.hasOwnDeadline) return true;
+    if (this.#withoutTimeout.isFull(call.startMs)) this.#refuse(call, tooOld);
     if (call.hasEnded) return false;
-    const waiting = hasOwnDeadline ? undefined : this.#withoutTimeout.add(startMs);
-    this.#bytes += bytes;
-    call.onEnded = () => {
-      this.#bytes -= bytes;
-      if (waiting !== undefined) this.#withoutTimeout.remove(waiting);
-    };
+    const waiting = this.#withoutTimeout.add(call.startMs);
+    call.onEnded = () => this.#withoutTimeout.remove(waiting);
     return true;
   }
 

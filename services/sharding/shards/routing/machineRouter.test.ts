@@ -232,18 +232,6 @@ it('a refusal ends the least patient call of a batch, and the others wait on', (
   expect(outcomes()).toMatchObject([{ error: { code: 'RAFT_OVERLOADED' } }, { value: 1 }]);
 });
 
-it('refuses a command that arrives while 64 MiB wait, until they have ended', () => {
-  const machine = { shardsOf: () => [1] };
-  const { router, done, outcomes } = setUp(() => ({ value: 1 }), {}, { machine });
-  const command = new Uint8Array(8 * 2 ** 20) as never;
-  for (let n = 0; n < 9; n++) router.execute(command, done);
-  expect(outcomes().filter((it) => 'error' in it)).toMatchObject([
-    { error: { outcome: 'notDone' } },
-  ]);
-  router.execute(command, done);
-  expect(outcomes().at(-1)).toEqual({ value: 1 });
-});
-
 describe('a queue of commands that cannot be batched, and take 100 ms each,', () => {
   const invalid = new Error('invalid');
   const refuses = () => {

@@ -154,16 +154,14 @@ export class MachineRouter<C, R, Q = never, A = never> {
 
   /** Sends a call to the group that owns its shards, and follows them if they move. */
   submit(call: RoutedCall): void {
-    const { machine, routingTable, isUrgent } = this.#options;
+    const { routingTable, isUrgent } = this.#options;
     const { kind, shards } = call;
     const done = (outcome: CallOutcome): void =>
       call.settle('results' in outcome ? outcome.results[0]! : outcome);
     if (kind !== 'execute' || !this.#isOrdered || isUrgent?.(call.request as C) === true)
       return this.#router.route({ kind, message: [call], shards, done });
-    call.bytes = batchedSizeOf(call.request as C, machine);
     const queue = this.#queueOf(routingTable.groupOf(shards[0]!));
-    if (queue.admit(call, call.bytes < Infinity ? call.bytes : 0))
-      this.#router.execute([call], shards, done);
+    if (queue.admit(call)) this.#router.execute([call], shards, done);
   }
 
   /** Runs the commands atomically, and returns their results in order. */
@@ -288,8 +286,9 @@ export class MachineRouter<C, R, Q = never, A = never> {
   }
 
   #batching(): Batching<Calls, CallOutcome> {
+    const { machine } = this.#options;
     return {
-      sizeOf: (calls) => calls[0]!.bytes!,
+      sizeOf: (calls) => (calls[0]!.bytes ??= batchedSizeOf(calls[0]!.request as C, machine)),
       mayBatch: () => true,
       mayMixShards: () => true,
       join: (messages) => messages.map((calls) => calls[0]!),
@@ -316,13 +315,17 @@ export class MachineRouter<C, R, Q = never, A = never> {
       request = codec.transactions!.order({ order: 'run', commands, isDivisible: true });
       options = undefined;
     }
-    const earliestMs = minOf(open.map((call) => call.admissionDeadlineMs));
+    const earliestMs = minOf(
+      open.map((call) => (call.hasOwnDeadline ? call.deadlineMs! : Infinity)),
+    );
     if (deadlineMs !== undefined) {
       const timeoutMs = Math.ceil(deadlineMs - nowMs);
-      options =
-        earliestMs < deadlineMs
-          ? { ...options, timeoutMs, admissionTimeoutMs: Math.ceil(earliestMs - nowMs) }
-          : { ...options, timeoutMs };
+      const restarts = this.#idleTimeout !== undefined && open.some((call) => !call.hasOwnDeadline);
+      options = restarts
+        ? { ...options, timeoutMs, restartsTimeout: true }
+        : { ...options, timeoutMs };
+      if (earliestMs < (restarts ? Infinity : deadlineMs))
+        options = { ...options, admissionTimeoutMs: Math.ceil(earliestMs - nowMs) };
     }
     const onResponse = (response: Settled): void => {
       let outcome = isShared ? this.#batchOutcomeOf(response) : singleOutcomeOf(response);

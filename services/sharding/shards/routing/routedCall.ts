@@ -113,15 +113,6 @@ export class RoutedCall {
     return Math.max(this.startMs, responseMs, idle.ownerResponseMs(this.shards[0]!)) + idle.ms;
   }
 
-  /**
-   * When the leader must have finished or refused the call, in monotonic ms. A call without a
-   * timeout of its own is resent after a refusal, so it can leave a wide margin against `unknown`.
-   */
-  get admissionDeadlineMs(): number {
-    const marginMs = this.hasOwnDeadline ? 0 : 0.4 * (this.#idleTimeout?.ms ?? 0);
-    return (this.deadlineMs ?? Infinity) - marginMs;
-  }
-
   /** Whether the call may be sent. Ends a call that is over, since timers can be late. */
   checkOpen(nowMs: number): boolean {
     if (this.options?.signal?.aborted === true || nowMs >= (this.deadlineMs ?? Infinity))
