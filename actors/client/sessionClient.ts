@@ -150,9 +150,9 @@ export class SessionClient {
         if (call.kind !== 'command') return this.#port.request(call, respond);
         const pending = this.#calls.get(requestId)!;
         const { startMs, timeoutMs } = pending;
-        // A command that has waited for nearly its whole timeout would end as unknown.
-        if (attempt === 1 && nowMs - startMs > timeoutMs - rejectionLeadMs(timeoutMs))
-          return respond(overloadRefusal);
+        // A command that has waited behind others for nearly its timeout would end as unknown.
+        const isLate = nowMs - startMs > timeoutMs - rejectionLeadMs(timeoutMs);
+        if (isLate && attempt === 1 && this.#resultMs > startMs) return respond(overloadRefusal);
         return this.#port.request(this.#withTimeout(call, pending, nowMs), respond);
       }
       case 'settle': {

@@ -98,6 +98,14 @@ function isFailureExplained(causes: Causes, history: readonly Operation[], call:
     case 'overloaded': {
       // A leader refuses a call that is about to time out. That delay needs its own cause.
       if (lengthOf(call) > Math.max(healthyMsMax, call.timeoutMs / 2)) return true;
+      // So does a client, if the call has waited for its window of requests in flight.
+      const { requestsInFlightMax = Infinity } = clients;
+      const ofClient = causes.all('call').filter(({ client }) => client === call.client);
+      if (
+        lengthOf(call) > call.timeoutMs / 2 &&
+        within(call, ofClient).length > requestsInFlightMax
+      )
+        return true;
       const { unansweredMax = Infinity, unansweredBytesMax = Infinity } = clients;
       // These include the refused request, but not one that opens the session.
       const open = history.filter(
