@@ -30,6 +30,8 @@ export interface TurnOptions {
   readonly stepMs: number;
   /** Whether clients alone would keep the leaders busy. */
   readonly isBusy: boolean;
+  /** Whether the work of a call is in a message that it sends. */
+  readonly forwards?: boolean;
 }
 
 type AnyServer = Server<any, any, any, any>;
@@ -46,6 +48,7 @@ function drawTurns(dice: Dice): TurnOptions {
     groupCount: dice.between(1, 2),
     stepMs: dice.between(8, 20),
     isBusy: dice.oneIn(3),
+    forwards: dice.oneIn(3),
   };
 }
 
@@ -72,7 +75,7 @@ export async function playTurns(
 
 function createMachines(
   clock: ManualClock,
-  { work, stepMs }: TurnOptions,
+  { work, stepMs, groupCount, forwards }: TurnOptions,
   keys: readonly string[],
 ): Replicated<any> {
   const count = assign(({ context }: any) => {
@@ -96,7 +99,11 @@ function createMachines(
     }
   });
   const batch = createMachine({ entry } as never, { actors: { job: instance('job') } });
-  const cart = createMachine({ context: { count: 0 }, on: { add: { actions: count } } } as never);
+  // With two groups, nothing would slow the callers whose messages leave their group.
+  const add =
+    forwards && groupCount === 1 ? sendToInstance('cart', 'total', { type: 'count' }) : count;
+  const on = { add: { actions: add }, count: { actions: count } };
+  const cart = createMachine({ context: { count: 0 }, on } as never);
   const interrupter = (): SimulatedInterrupter =>
     Object.assign(new SimulatedInterrupter(), { nowMs: () => clock.monotonicMs() });
   return replicate({ job, batch, cart }, { [interrupterOption]: interrupter } as never);

@@ -11,6 +11,11 @@ describe.each(['timers', 'messages', 'children'] as const)('a backlog of %s', (w
     },
   );
 
+  it('advances beside busy clients whose events send messages', slow, async () => {
+    const options = { work, groupCount: 1, stepMs: 8, isBusy: true, forwards: true };
+    expect(await playTurns(1, options)).toBeUndefined();
+  });
+
   it('advances beside busy clients', slow, async () => {
     expect(await playTurns(1, { work, groupCount: 2, stepMs: 15, isBusy: true })).toBeUndefined();
   });

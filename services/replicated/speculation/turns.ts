@@ -6,14 +6,14 @@
  * records where the leader has said yes. Later entries do the rest.
  *
  * Timers and messages each have a balance of step time, as in deficit round-robin. A turn raises it
- * to its length. Every other step adds its own time, so busy clients cannot starve either.
+ * to its length. Other steps add their own time, so busy clients cannot starve either.
  *
  * - Any entry can fire timers, so the entries that are in the log together share one turn.
  * - Each command has a turn for its own messages. `../messages/outboxSender.ts` keeps few entries
  *   in flight for those that are left.
  */
 import type { LogAhead, UpcomingEntry } from '../../../actors/applying/logAhead.js';
-import { storedKindOf } from '../state/commandCodec.js';
+import { isClientCall, storedKindOf } from '../state/commandCodec.js';
 import type { BackgroundWork } from '../stepRunner.js';
 
 /** The longest turn, in ms. A batch of calls has the same limit. */
@@ -21,7 +21,7 @@ export const turnMsMax = 100;
 /** The usual turn, in ms. Ordinary work fits into it, and so stays in one entry. */
 const turnMs = 20;
 /** The turn of messages from an outbox, in ms. A call can wait for one from each group. */
-const outboxTurnMs = 3;
+const outboxTurnMs = 2;
 const outboxKinds = new Set<unknown>(['flush', 'deliver', 'deliverExtended']);
 
 type Log = Pick<LogAhead<unknown>, 'term' | 'entryAt' | 'clock'>;
@@ -45,8 +45,10 @@ export class Turns {
   readonly #rounds = new Rounds();
   #timersMs = 0;
   #messagesMs = 0;
-  /** The time that other steps have added for messages. Only this part outlasts a command. */
+  /** The time that other steps have added for the next turn of an outbox. */
   #earnedMs = 0;
+  #isFromOutbox = false;
+  #isFromClient = false;
   /** The fastest commit in the term of the latest entry. */
   #commit = { term: 0, ms: 0 };
 
@@ -56,10 +58,11 @@ export class Turns {
 
   /** Call it once for each command, and with undefined for each tick. */
   beginCommand(command: unknown): void {
-    this.#messagesMs = this.#refill(
-      this.#earnedMs,
-      outboxKinds.has(storedKindOf(command)) ? outboxTurnMs : turnMs,
-    );
+    this.#isFromOutbox = outboxKinds.has(storedKindOf(command));
+    this.#isFromClient = command !== undefined && isClientCall(command);
+    this.#messagesMs = this.#isFromOutbox
+      ? this.#refill(this.#earnedMs, outboxTurnMs)
+      : this.#refill(0, turnMs);
   }
 
   isOver(work: BackgroundWork, index: number): boolean {
@@ -81,10 +84,12 @@ export class Turns {
 
   /** Accounts for a step. The step of a timer's message counts towards both turns. */
   onStep(ms: number, isOfTimer: boolean, isOfMessage: boolean): void {
-    const earnedMs = isOfTimer || isOfMessage ? 0 : ms;
-    const messagesMs = isOfMessage ? -ms : earnedMs;
-    this.#timersMs = Math.min(this.#timersMs + (isOfTimer ? -ms : earnedMs), turnMsMax);
-    this.#messagesMs = Math.min(this.#messagesMs + messagesMs, turnMsMax);
-    this.#earnedMs = Math.max(0, Math.min(this.#earnedMs + messagesMs, turnMsMax));
+    const timersMs = isOfTimer ? -ms : ms;
+    this.#timersMs = Math.min(this.#timersMs + timersMs, turnMsMax);
+    if (isOfMessage) this.#messagesMs -= ms;
+    // The outcomes of a fan-out's own activities must not lengthen the turns of its starts.
+    if (!isOfTimer && !isOfMessage && !this.#isFromClient && !this.#isFromOutbox) return;
+    const earnedMs = this.#earnedMs + (this.#isFromOutbox && !isOfTimer ? -ms : ms);
+    this.#earnedMs = Math.max(0, Math.min(earnedMs, turnMsMax));
   }
 }
