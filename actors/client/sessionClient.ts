@@ -9,7 +9,8 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
-import { overloadRefusal, rejectionLeadMs } from '../../machines/outcome.js';
+import { isOverloadRefusal, overloadRefusal } from '../../machines/outcome.js';
+import { sendMarginMs } from '../overload/sendMargin.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
@@ -66,6 +67,7 @@ export class SessionClient {
   #lastRequestId = 0;
   /** When a command last got a result. */
   #resultMs = Number.NEGATIVE_INFINITY;
+  #refusalMs = Number.NEGATIVE_INFINITY;
   #nextWakeMs = Number.POSITIVE_INFINITY;
   #cancelWake: Cancel | undefined;
   #stopCallbacks: (() => void)[] | undefined;
@@ -150,14 +152,16 @@ export class SessionClient {
         if (call.kind !== 'command') return this.#port.request(call, respond);
         const pending = this.#calls.get(requestId)!;
         const { startMs, timeoutMs } = pending;
-        // A command that has waited behind others for nearly its timeout would end as unknown.
-        const isLate = nowMs - startMs > timeoutMs - rejectionLeadMs(timeoutMs);
+        const isLate =
+          startMs + timeoutMs - nowMs < sendMarginMs(timeoutMs, this.#refusalMs >= startMs);
+        // A wait in which no command has got a result is an outage, and no overload.
         if (isLate && attempt === 1 && this.#resultMs > startMs) return respond(overloadRefusal);
         return this.#port.request(this.#withTimeout(call, pending, nowMs), respond);
       }
       case 'settle': {
         const [pending, { type }] = [this.#calls.take(effect.number), effect.outcome];
         if (pending?.isCommand && (type === 'done' || type === 'threw')) this.#resultMs = nowMs;
+        if (isOverloadRefusal(effect.outcome)) this.#refusalMs = nowMs;
         return pending?.done(effect.outcome);
       }
       case 'wakeBy':

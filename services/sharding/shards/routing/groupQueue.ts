@@ -4,9 +4,10 @@
  * it refuses a command that arrives while the queue is full, or whose timeout cannot be met.
  * The group's session has the limit on bytes.
  */
+import { sendMarginMs } from '../../../../actors/overload/sendMargin.js';
 import { WaitingCalls } from '../../../../actors/overload/waitingCalls.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import { overloadRefusal, rejectionLeadMs } from '../../../../machines/outcome.js';
+import { overloadRefusal } from '../../../../machines/outcome.js';
 import type { RoutedCall, Settled } from './routedCall.js';
 
 const tooOld = 'earlier calls of this client have waited for 10 s; send fewer, or set timeoutMs';
@@ -15,8 +16,7 @@ export class GroupQueue {
   /** When the group last responded to a command, in monotonic ms. A refusal is a response. */
   responseMs = Number.NEGATIVE_INFINITY;
   readonly #withoutTimeout = new WaitingCalls();
-  /** How long the group took for its two latest responses. The longer time may be an outage. */
-  #serviceTimesMs: readonly [number, number] = [0, 0];
+  #refusalMs = Number.NEGATIVE_INFINITY;
   #error: RaftError | undefined;
 
   /** Counts a call until it ends. If the queue is full, ends the call and returns false. */
@@ -29,26 +29,26 @@ export class GroupQueue {
     return true;
   }
 
-  onResponse(sentMs: number, nowMs: number): void {
-    this.#serviceTimesMs = [nowMs - Math.max(sentMs, this.responseMs), this.#serviceTimesMs[0]];
+  onResponse(nowMs: number): void {
     this.responseMs = nowMs;
     this.#error = undefined;
   }
 
   /** Ends the calls that have waited behind others for so long that they could end as unknown. */
   refuseLate(calls: readonly RoutedCall[], nowMs: number): void {
-    const expectedMs = 1.5 * Math.min(this.#serviceTimesMs[0], this.#serviceTimesMs[1]);
     for (const call of calls) {
       // An outage or a move is no overload, so its calls end with their own error.
       if (!call.hasOwnDeadline || this.responseMs < call.startMs || call.isRedirected) continue;
-      const timeoutMs = call.options!.timeoutMs!;
-      const neededMs = Math.max(rejectionLeadMs(timeoutMs), Math.min(expectedMs, timeoutMs / 2));
-      if (call.deadlineMs! - nowMs < neededMs) this.#refuse(call);
+      const marginMs = sendMarginMs(call.options!.timeoutMs!, this.#refusalMs >= call.startMs);
+      if (call.deadlineMs! - nowMs >= marginMs) continue;
+      this.#refusalMs = nowMs;
+      this.#refuse(call);
     }
   }
 
   /** The leader has refused these calls, since it could not finish them by `deadlineMs`. */
   onRefused(calls: readonly RoutedCall[], deadlineMs: number): void {
+    this.#refusalMs = this.responseMs;
     for (const call of calls)
       if (call.hasOwnDeadline && call.deadlineMs! <= deadlineMs) this.#refuse(call);
   }

@@ -248,7 +248,7 @@ describe('a queue of commands that cannot be batched, and take 100 ms each,', ()
 
   it.each([
     [350, false],
-    [349, true],
+    [250, true],
   ])('refuses the third one with a timeout of %i ms: %s', (timeoutMs, isRefused) => {
     const { router, done, outcomes } = start({ value: 1 });
     for (let n = 0; n < 3; n++) router.execute([1], done, { timeoutMs });
@@ -272,6 +272,15 @@ describe('a queue of commands that cannot be batched, and take 100 ms each,', ()
     expect(state).toBe(expected);
     clock.advance(20_000);
     expect(done.mock.calls.flat()).toEqual(Array.from({ length: 200 }, () => ({ value: 1 })));
+  });
+
+  it('lets no call time out in flight under lasting overload, although each needs 400 ms', () => {
+    const { router, done, clock, outcomes } = setUp(() => ({ value: 1 }), {}, options, 400);
+    for (let n = 0; n < 400; n++, clock.advance(50))
+      router.execute([1], done, { timeoutMs: 3_000 });
+    const results = outcomes().map((it) => Object(it).error?.outcome ?? 'done');
+    expect(results.filter((it) => it === 'done').length).toBeGreaterThan(48);
+    expect(results).not.toContain('unknown');
   });
 
   it('ends on time in an outage, and does not call it overload', () => {

@@ -335,7 +335,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
       if (endsRefused && !isRefused) outcome = { results: results.slice(0, -1) };
       const redirect = redirectOf(outcome);
       const responseMs = isRefused || isFromGroup(response) ? clock.monotonicMs() : undefined;
-      if (responseMs !== undefined) queue?.onResponse(nowMs, responseMs);
+      if (responseMs !== undefined) queue?.onResponse(responseMs);
       for (const call of open) call.onAttemptEnded(responseMs, redirect);
       if (isRefused && this.#isOrdered) {
         // The calls that have time left keep their places in their shards' queues.
