@@ -1,3 +1,4 @@
+/** The rule by which clients refuse the queued calls whose timeouts cannot be met. */
 import { rejectionLeadMs } from '../../machines/outcome.js';
 
 const overloadedMarginMs = 2_500;
