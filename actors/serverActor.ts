@@ -42,7 +42,7 @@ import {
   type ServerId,
 } from '../machines/entry.js';
 import { mayTransfer } from '../machines/rules/transfer.js';
-import type { ServerSnapshot } from '../machines/server.js';
+import { roleOf, type ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, leaseMsMax, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { AdmissionControl, type ProposalRejection } from './admissionControl.js';
@@ -390,7 +390,7 @@ export class ServerActor {
     return {
       ...statusOf(this.#context, clock.monotonicMs(), clock.wallMs()),
       id: this.id,
-      role: isRunning ? this.#roleTracker.role : 'stopped',
+      role: isRunning ? roleOf(this.snapshot!) : 'stopped',
       lastApplied: this.#applier.lastApplied,
       logTimeMs: this.#applier.logTimeMs,
       ...(Math.abs(clock.aheadMs) > jumpMinMs ? { clockAheadMs: Math.round(clock.aheadMs) } : {}),
