@@ -34,7 +34,7 @@ it.each([1, 2])(
           reply = await redis.call('MSET', a, String(++count), b, String(count));
         await node.sleep(10_000);
         const stored = ((await leader.call('MGET', a, b)) as RespValue[]).map(Number);
-        // A write that was on its way to the leader has an unknown outcome, but never an error.
+        // A write that was in flight to the leader has an unknown outcome, but never an error.
         expect(['OK', { error: 'the connection was closed' }]).toContainEqual(reply);
         expect(reply === 'OK' ? [count] : [count - 1, count]).toContain(stored[0]);
         expect(stored[1]).toBe(stored[0]);

@@ -24,10 +24,6 @@ export class RoleTracker {
     this.#options = options;
   }
 
-  get role(): Role {
-    return this.#role;
-  }
-
   begin(term: number): void {
     this.#term = term;
   }

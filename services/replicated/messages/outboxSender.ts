@@ -137,8 +137,8 @@ export class OutboxSender {
     this.#busyGroups.add(group);
     for (const to of shards) this.#busyShards.add(to);
     this.#send([...batches.values()].flat(), group, (received = [], isPartial) => {
-      const takers = new Set(received.map(([, to]) => to));
-      const reachedCount = shards.findLastIndex((to) => takers.has(to)) + 1 || shards.length;
+      const accepting = new Set(received.map(([, to]) => to));
+      const reachedCount = shards.findLastIndex((to) => accepting.has(to)) + 1 || shards.length;
       // Batches beyond the end of the receiver's turn would only fill its log.
       const lengthMin = reachedCount < shards.length ? 0 : this.#lengthLimitOf(group);
       this.#lengthLimits.set(
@@ -146,7 +146,7 @@ export class OutboxSender {
         Math.max(lengthMin, (2 * length * reachedCount) / shards.length),
       );
       const waiting = [...batches].flatMap(([to, messages], position) => {
-        if (takers.has(to)) return isPartial ? this.#rotationOf(to, messages) : [];
+        if (accepting.has(to)) return isPartial ? this.#rotationOf(to, messages) : [];
         if (position < reachedCount) this.#refusals.set(to, 0);
         this.#busyShards.delete(to);
         return [];
