@@ -1,6 +1,6 @@
 /**
  * Events whose fields may be functions, for actions that are built on XState's `emit`. Like the
- * arguments of XState's own actions, the fields stay visible for `checkChart` to examine.
+ * arguments of XState's own actions, the fields stay visible for diagrams.
  */
 import type { AnyEventObject } from 'xstate';
 

@@ -11,6 +11,7 @@ import {
   type AnyStateMachine,
   type AnyStateNode,
   type AnyTransitionDefinition,
+  and,
   createActor,
   createEmptyActor,
   createMachine,
@@ -57,11 +58,6 @@ export function giveIdleParent(actor: AnyActorRef): AnyActorRef {
 
 export function isIdleParent(actor: unknown): boolean {
   return Object(actor).isIdleParent === true;
-}
-
-/** Whether the caller computes the value of a `log` or `emit` action. False if that is unknown. */
-export function isResolvingOutput(): boolean {
-  return /\bresolve(?:Log|Emit)\b.*\bxstate[\\/]dist\b/u.test(new Error('trace').stack ?? '');
 }
 
 /** Lets the steps of an inert scope register a `systemId` again. No actor releases it there. */
@@ -260,6 +256,16 @@ export function guardOperator(guard: unknown): 'and' | 'or' | 'not' {
   const { check } = guard as { readonly check: (...args: readonly object[]) => boolean };
   if (check({}, {}, { guards: [() => false] })) return 'not';
   return check({}, {}, { guards: [() => false, () => true] }) ? 'or' : 'and';
+}
+
+/** Evaluates a guard in any of its forms, as `and` does with its operands. */
+export function evaluateGuard(
+  guard: unknown,
+  snapshot: AnyMachineSnapshot,
+  event: EventObject,
+): boolean {
+  const { check } = and([]) as unknown as { readonly check: (...args: object[]) => boolean };
+  return check(snapshot, { context: snapshot.context, event }, { guards: [guard] });
 }
 
 /** Returns the arguments of a built-in action or guard, or undefined for any other function. */

@@ -40,17 +40,22 @@ export function valueKey(root: unknown, replace?: (value: object) => unknown): V
     return text;
   };
   const objectText = (value: object): string => {
-    const { name, base, isOpaque } = classOf(Object.getPrototypeOf(value));
-    if (isOpaque) opaque.push(name);
+    const { name, base, isOpaque: hidesState } = classOf(Object.getPrototypeOf(value));
+    if (hidesState) opaque.push(name);
     if (name === 'Array' && Array.isArray(value) && Object.keys(value).length === value.length)
       return `[${value.map(textOf).join()}]`;
     let text = `${name}(${contentsByClass.get(base)?.(value).map(textOf).join() ?? ''}){`;
-    for (const key of isOpaque ? Object.keys(value) : Reflect.ownKeys(value))
+    for (const key of hidesState ? Object.keys(value) : Reflect.ownKeys(value))
       if (key !== 'stack' || base !== 'Error')
         text += `${textOf(key)}:${textOf(Reflect.get(value, key))},`;
     return `${text}}`;
   };
   return { text: textOf(root), references, opaque };
+}
+
+/** Whether only its identity tells one of a key's `references` from others with the same text. */
+export function isOpaque(reference: unknown): boolean {
+  return typeof reference !== 'object' || classOf(Object.getPrototypeOf(reference)).isOpaque;
 }
 
 /** The built-in classes that can be compared, and what they hold besides their own properties. */

@@ -2,14 +2,14 @@
  * Explicit-state model checking of a chart with its context, without a program. An invariant must
  * hold in every reachable state (AG p in CTL), and a goal must stay reachable from each (AG EF p).
  *
- * Invariant: without `abstract`, a counterexample is real, even if the search is incomplete. A
- * state that was not explored therefore counts as able to reach every goal, and a path that a real
- * actor may not follow needs a confirmation (confirmation.ts). audit/auditedModel.ts defines
- * "complete".
+ * The search takes the chart's transitions. Guards and assigners are taken to be pure, and side
+ * effects do not run. audit/auditedModel.ts defines "complete".
+ *
+ * Invariant: without `abstract`, a counterexample is a run of those transitions, even if the search
+ * is incomplete. A state that was not explored therefore counts as able to reach every goal.
  */
 
 import type {
-  AnyMachineSnapshot,
   AnyStateMachine,
   AnyStateNode,
   EventFromLogic,
@@ -17,27 +17,27 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import { activeStateNodes } from '../machines/xstateInternals.js';
+import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
 import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
 import { AuditedModel } from './audit/auditedModel.js';
 import {
+  agreesAtExtremes,
   type Condition,
-  Confirmation,
-  type Failure,
-  replayOf,
-  saveContents,
-} from './confirmation.js';
+  guardsReadChance,
+  recursWithOtherSeeds,
+} from './audit/chance.js';
 import { CoverageCounter } from './coverage.js';
-import type { SearchPath } from './explore.js';
-import { eventsText, messageOf, stateKeyText } from './formatState.js';
-import { transitionsOf } from './model/chartFunctions.js';
-import { isMachine } from './model/childActors.js';
-import { statesIn } from './model/model.js';
+import type { PathStep, SearchPath } from './explore.js';
+import { eventsText, messageOf } from './formatState.js';
+import { statesIn, transitionsOf } from './model/model.js';
+import { ModelPlatform } from './model/modelPlatform.js';
 import {
   type ModelSearch,
   type SearchOptions,
   searchModel,
   searchOptionNames,
 } from './modelSearch.js';
+import { replayOf } from './replay.js';
 import type { TestEvent } from './systemUnderTest.js';
 
 type Conditions<M extends AnyStateMachine> = Readonly<
@@ -73,7 +73,7 @@ export interface Counterexample<M extends AnyStateMachine> {
 }
 
 export interface ChartVerdict<M extends AnyStateMachine> {
-  /** True if the search was complete and found no counterexample. */
+  /** True if no run of the chart's transitions, with the given events, violates a condition. */
   readonly ok: boolean;
   /** Whether the search visited every state that the events can reach. `warnings` says why not. */
   readonly isComplete: boolean;
@@ -82,11 +82,19 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   readonly counterexample: Counterexample<M> | undefined;
   readonly warnings: readonly string[];
   /**
-   * What the verdict takes for granted, such as `bus.emit causes no error` or `the machine has a
-   * parent`. Absent if there is nothing. If an invariant forbids the status `error`, a side effect
-   * that needs an assumption makes the search incomplete instead.
+   * What the verdict takes for granted. It names each action and actor that did not run or has no
+   * implementation, and each of the chart's own events that needs an outside sender. Absent if
+   * there is nothing.
    */
   readonly assumptions?: readonly string[];
+}
+
+/** A path to a state in which `condition` is false. */
+interface Failure {
+  readonly property: string;
+  readonly condition: Condition;
+  readonly path: SearchPath;
+  readonly problem: 'does not hold' | 'is out of reach';
 }
 
 const optionNames: OptionNames<CheckChartOptions<AnyStateMachine>> = {
@@ -120,6 +128,13 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   machine: M,
   options: CheckChartOptions<NoInfer<M>, E>,
 ): ChartVerdict<M> {
+  return withVirtualGlobals(undefined, () => verdictOf(machine, options as never));
+}
+
+function verdictOf(
+  machine: AnyStateMachine,
+  options: CheckChartOptions<AnyStateMachine>,
+): ChartVerdict<any> {
   const warnings = new Warnings(options, optionNames);
   const {
     invariants = {},
@@ -133,9 +148,9 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     Object.keys({ ...invariants, ...canReach }).length === 0
   )
     throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
-  const restore = saveContents([machine.config.context, options.input]);
   const model = new AuditedModel(machine, options);
-  const explored = searchModel(machine, { ...options, limit } as never, warnings, model);
+  const { assumptions, sources } = model;
+  const explored = searchModel(machine, { ...options, limit }, warnings, model);
   const { graph, shortestPaths, isTruncated, inferred, search, states } = explored;
   // Under an abstraction, an edge can end in another state than the one that stands for its key.
   const arrivals = [...shortestPaths]
@@ -148,18 +163,15 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     );
   for (const { state } of shortestPaths.values()) {
     model.checkUnchanged(state);
-    for (const gap of model.childGaps(state, inferred.listedIds)) model.gaps.add(gap);
+    assumptions.onChildren(state.pending, state.children?.map((child) => child.machine) ?? []);
   }
-  model.checkOutside(
-    Array.from(shortestPaths.values(), ({ state }) => state),
-    [invariants, canReach].flatMap(Object.values),
-    () =>
-      Object.values(invariants).some((condition) =>
-        forbidsErrors(condition, shortestPaths.values()),
-      ),
-  );
+  const addChanceGap = (source: string): unknown =>
+    model.gaps.add(
+      `the chart reads ${source}, which the search does not vary; pass it in an event`,
+    );
+  const platform = new ModelPlatform({ onRead: addChanceGap });
   const arrivalsWhere = (property: string, condition: Condition, result: boolean) =>
-    model.platform.runStep(0, () =>
+    platform.runStep(0, () =>
       arrivals.filter(({ path }) => holds(property, condition, path) === result),
     );
   const violations = Object.entries(invariants).flatMap(([property, condition]) =>
@@ -175,120 +187,67 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
     condition,
     keys: arrivalsWhere(property, condition, true).map(({ target }) => target),
   }));
-  for (const gap of [...model.gaps, ...model.proofGaps]) warnings.add(gap);
+  const subject = { machine, options };
+  const conditions = [invariants, canReach].flatMap(Object.values);
+  if (
+    sources.size > 0 &&
+    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions))
+  )
+    for (const source of sources) addChanceGap(source);
+  else
+    for (const source of sources)
+      assumptions.messages.add(`no guard or condition depends on ${source}`);
+  for (const gap of model.gaps) warnings.add(gap);
   const hasGaps = model.gaps.size + inferred.gaps.size > 0;
-  const unexplored = arrivals.map(({ target }) => target).filter((key) => !graph.has(key));
-  const deadEndsIf = (mayLackEdges: boolean) =>
-    goals.flatMap(({ property, condition, keys }) => {
-      const uncertain = (mayLackEdges ? [...graph.keys()] : racing).filter(
-        (key) => graph.has(key) && mayLackSuccessor(shortestPaths.get(key)!),
-      );
-      const hopeful = statesThatReach(graph, [...keys, ...unexplored, ...uncertain]);
-      return [...shortestPaths]
-        .filter(([key]) => !hopeful.has(key))
-        .map(([key, path]) => ({
-          key,
-          property,
-          condition,
-          path,
-          problem: 'is out of reach' as const,
-        }));
-    });
-  const certain = new Set(deadEndsIf(hasGaps).map(({ property, key }) => `${property} ${key}`));
-  const deadEnds = deadEndsIf(inferred.gaps.size > 0).map((it) => ({
-    ...it,
-    doubtfulKey: certain.has(`${it.property} ${it.key}`) ? undefined : it.key,
-  }));
+  const open = [
+    ...arrivals.map(({ target }) => target).filter((key) => !graph.has(key)),
+    ...(hasGaps ? [...graph.keys()] : racing).filter(
+      (key) => graph.has(key) && mayLackSuccessor(shortestPaths.get(key)!),
+    ),
+  ];
+  const deadEnds = goals.flatMap(({ keys, ...goal }) =>
+    statesThatMiss(graph, [...keys, ...open]).map((key) => ({
+      ...goal,
+      path: shortestPaths.get(key)!,
+      problem: 'is out of reach' as const,
+    })),
+  );
   const candidates: Failure[] = [...violations, ...deadEnds].sort(
     (a, b) => a.path.length - b.path.length,
   );
-  if (model.isUntrusted) restore();
-  const confirmation = new Confirmation(machine, options as never, model, explored);
-  let counterexample: Counterexample<M> | undefined;
-  let stepCount = 0;
-  const tried = candidates.filter(
-    ({ path }) => (stepCount += path.length + 1) <= candidateStepsMax + path.length,
-  );
-  const deadEnd = deadEnds.find(({ doubtfulKey }) => doubtfulKey === undefined);
-  if (deadEnd !== undefined) tried.push(deadEnd);
-  for (const failure of tried) {
-    const snapshot = confirmation.snapshotOf(failure);
-    if (snapshot === undefined) continue;
-    const events = failure.path.steps.map((step) => model.withNeededPayload(step));
-    if (events.every((it) => it !== undefined)) {
-      counterexample = counterexampleOf(failure, events, model.lines, snapshot);
-      break;
-    }
-    const { type } = failure.path.steps[events.indexOf(undefined)]!.event;
-    const gap = `an action needs a payload of ${type}; list examples in \`events\``;
-    model.proofGaps.add(gap);
-    warnings.add(gap);
-  }
-  counterexample ??= confirmedByChildren(machine, options as never, tried);
-  if (counterexample === undefined && candidates.length > 0)
+  const isReal = ({ path, condition }: Failure): boolean =>
+    model.gaps.size === 0 || (!model.isUntrusted && recursWithOtherSeeds(subject, path, condition));
+  const failure = candidates.slice(0, candidatesMax).find(isReal);
+  if (failure === undefined && candidates.length > 0)
     warnings.add(`in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`);
+  const isInternal = ({ event, isTimer }: PathStep): boolean =>
+    isTimer !== true && assumptions.internalTypes.has(event.type);
+  const sentFromOutside =
+    failure?.path.steps.filter(isInternal) ??
+    goals.flatMap(({ keys }) => neededSteps(graph, [...keys, ...open], isInternal));
+  for (const { event } of sentFromOutside)
+    assumptions.messages.add(
+      `${event.type} has an outside sender, besides the chart or its children`,
+    );
   const taken = new Set(arrivals.flatMap(({ path }) => path.state.lines));
   const untaken = search.model.lines.filter(
     (name) => !taken.has(name) && !Object.hasOwn(unreachable, name),
   );
   if (untaken.length > 0) warnings.add(`these transitions were never taken: ${namesText(untaken)}`);
-  if (counterexample === undefined) warnings.assertNone();
-  const isComplete = !isTruncated && !hasGaps && model.proofGaps.size === 0 && racing.length === 0;
+  if (failure === undefined) warnings.assertNone();
+  const isComplete = !isTruncated && !hasGaps && racing.length === 0;
   return {
-    ok: isComplete && counterexample === undefined,
+    ok: isComplete && failure === undefined,
     isComplete,
     states,
-    counterexample,
+    counterexample: failure && counterexampleOf(failure, model.lines),
     warnings: warnings.messages,
-    ...(model.assumptions.size > 0 && { assumptions: [...model.assumptions] }),
+    ...(assumptions.messages.size > 0 && { assumptions: [...assumptions.messages] }),
   };
 }
 
-/** The failures of an incomplete search are replayed until their paths have this many steps. */
-const candidateStepsMax = 5_000;
-
-/** Whether an invariant that holds would fail if an action threw. */
-function forbidsErrors(condition: Condition, paths: Iterable<SearchPath>): boolean {
-  const error = new Error('an action has thrown');
-  try {
-    return [...paths].some(
-      ({ state: { snapshot } }) =>
-        !condition({ ...snapshot, status: 'error', error }) && condition(snapshot),
-    );
-  } catch {
-    return true;
-  }
-}
-
-/** Returns the path to one of `failures` with the steps of the child machines, if there is one. */
-function confirmedByChildren(
-  machine: AnyStateMachine,
-  options: CheckChartOptions<AnyStateMachine>,
-  failures: readonly Failure[],
-): Counterexample<any> | undefined {
-  const withChild = failures.filter(({ path }) =>
-    [path.initial, ...path.steps].some(({ pending }) =>
-      pending.some(({ logic }) => isMachine(logic)),
-    ),
-  );
-  if (withChild.length === 0) return undefined;
-  try {
-    const { counterexample: real } = checkChart(machine, {
-      ...options,
-      children: true,
-      limit: Math.min(options.limit ?? 500, 500),
-      strict: false,
-      onWarning() {},
-    });
-    const isSame = ({ property, path }: Failure) =>
-      property === real?.property &&
-      stateKeyText(path.state.snapshot) === stateKeyText(real.snapshot);
-    return withChild.some(isSame) ? real : undefined;
-  } catch {
-    options.signal?.throwIfAborted();
-    return undefined; // The child machine cannot run in a model.
-  }
-}
+/** The most failures that a search with gaps replays. */
+const candidatesMax = 100;
 
 /** Whether a state may have a successor that the search lacks, because code or a timer decides. */
 function mayLackSuccessor({
@@ -347,40 +306,50 @@ function startsRace({ state, previous }: SearchPath): boolean {
   return kept.length > 0 && kept.length < timers.length;
 }
 
-/** Returns the keys of the states from which one of `goals` can be reached. */
-function statesThatReach(
+/** Returns the optional steps that leave a state which reaches no goal without such steps. */
+function neededSteps(
   graph: ModelSearch['graph'],
   goals: readonly string[],
-): ReadonlySet<string> {
+  isOptional: (step: PathStep) => boolean,
+): PathStep[] {
+  return statesThatMiss(graph, goals, isOptional)
+    .flatMap((key) => graph.get(key)!.filter(({ target }) => target !== key))
+    .map(({ path }) => path.last!)
+    .filter(isOptional);
+}
+
+/** Returns the keys of the states from which none of `goals` can be reached. */
+function statesThatMiss(
+  graph: ModelSearch['graph'],
+  goals: readonly string[],
+  isExcluded?: (step: PathStep) => boolean,
+): string[] {
   const sources = new Map<string, string[]>();
   for (const [key, edges] of graph) {
-    for (const { target } of edges) {
+    for (const { target, path } of edges) {
+      if (isExcluded?.(path.last!) === true) continue;
       if (!sources.has(target)) sources.set(target, []);
       sources.get(target)!.push(key);
     }
   }
   const reaching = new Set(goals);
   for (const key of reaching) for (const source of sources.get(key) ?? []) reaching.add(source);
-  return reaching;
+  return [...graph.keys()].filter((key) => !reaching.has(key));
 }
 
 function counterexampleOf(
   failure: Failure,
-  events: readonly EventObject[],
   transitionNames: readonly string[],
-  snapshot: AnyMachineSnapshot,
 ): Counterexample<any> {
   const { property, path } = failure;
   const { initial, steps } = path;
+  const { snapshot } = path.state;
   const counter = new CoverageCounter();
   counter.addPath([initial, ...steps]);
   return {
     property,
     message: failureText(failure),
-    events: replayOf({
-      initial,
-      steps: steps.map((step, index) => ({ ...step, event: events[index]! })),
-    }),
+    events: replayOf(path),
     snapshot,
     transitions: counter.result(transitionNames, 0, true).transitions,
     active: activeStateNodes(snapshot)

@@ -1,18 +1,18 @@
 /** What makes a search of `checkChart` incomplete, and which failures it still reports. */
-import assert from 'node:assert';
-import { randomInt, randomUUID } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { BehaviorSubject } from 'rxjs';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { randomUUID } from 'node:crypto';
+import { describe, expect, it, vi } from 'vitest';
 import {
   assign,
   createActor,
   createMachine,
+  emit,
   enqueueActions,
   fromCallback,
   fromPromise,
   fromTransition,
+  log,
+  raise,
+  sendParent,
   sendTo,
   spawnChild,
 } from 'xstate';
@@ -35,30 +35,10 @@ describe('a complete search', () => {
     next = () => ++this.#count;
   }
   let outside = 0;
-  let isSet = false;
-  const set = () => (isSet = true);
-  const { now } = Date;
-  const boundNow = performance.now.bind(performance);
-  const store = {
-    count: 0,
-    items: [] as unknown[],
-    increment() {
-      this.count++;
-    },
-  };
-  const labels = { open: '' };
-  const cache = new Map<string, unknown>();
-  const serialize = (value: unknown) => cache.set('text', JSON.stringify(value));
-  const keep = (value: unknown) => cache.set('value', value);
-  const sharing = (entry: unknown, guard: () => boolean) => ({ entry, ...guarded(guard) });
 
   it.each<[string, object]>([
-    ['a kept object', { entry: ({ context }: any) => keep(context.cart) }],
-    ['a write to the context', { entry: ({ context }: any) => context.cart.push(1) }],
-    ['a child machine', { invoke: { src: createMachine({}) } }],
     ['a random id', { exit: assign({ id: () => randomUUID() }) }],
     ['a counter', { exit: assign({ id: () => outside++ }) }],
-    ['a timestamp', { exit: assign({ at: () => Date.now() }) }],
   ])('is not needed for a counterexample behind %s', (_, open) => {
     const states = { open: { ...open, on: { go: 'lost' } }, lost: { on: { go: 'lost' } } };
     const machine = createMachine({ context: { cart: [] }, initial: 'open', states } as never);
@@ -70,315 +50,82 @@ describe('a complete search', () => {
       });
   });
 
-  const folder = mkdtempSync(`${tmpdir()}/raftchart-dry-`);
-  afterAll(() => rmSync(folder, { recursive: true }));
-  const count = ({ context }: any) => context.count++;
-  /** Charts whose real actor takes `go` if `max` is 1, but not if 0. The model always does. */
-  const skipping: Record<string, (max: number) => object> = {
-    'a write to the context': (max) => ({
-      entry: count,
-      ...guarded(({ context }) => context.count <= max),
-    }),
-    'a write beside a file': (max) => ({
-      entry: (args: any) => [writeFileSync(`${folder}/log`, ''), count(args)],
-      ...guarded(({ context }) => context.count <= max),
-    }),
-    'a variable'(max) {
-      let total = 0;
-      return sharing(
-        () => total++,
-        () => total <= max,
-      );
-    },
-    'an instance'(max) {
-      const tally = new (class {
-        seen = new Set();
-        note() {
-          this.seen.add(1);
-        }
-      })();
-      return sharing(
-        () => tally.note(),
-        () => tally.seen.size <= max,
-      );
-    },
-    'a promise'(max) {
-      let total = 0;
-      return { invoke: { src: fromPromise(async () => total++) }, ...guarded(() => total <= max) };
-    },
-    'an event to itself': (max) => ({
-      entry: ({ self }: any) => self.send({ type: 'count' }),
-      on: {
-        count: { actions: assign({ count: 1 }) },
-        ...guarded(({ context }) => context.count <= max).on,
-      },
-    }),
-    'an error': (max) =>
-      sharing(
-        () => [undefined, 'a'][max]!.length,
-        () => true,
-      ),
-  };
-  it.each(Object.keys(skipping))('has a counterexample behind %s if a real actor does', (name) => {
-    for (const max of [0, 1]) {
-      const machine = chart(skipping[name]!(max), () => ({ count: 0 }));
-      const { counterexample } = checkChart(machine, { invariants, onWarning });
-      expect(readdirSync(folder)).toEqual([]);
-      const actor = createActor(machine);
-      actor.subscribe({ error() {} });
-      actor.start().send({ type: 'go' });
-      rmSync(`${folder}/log`, { force: true });
-      const { value, context } = actor.getSnapshot();
-      expect(value).toBe(max === 1 ? 'sent' : 'open');
-      expect(counterexample?.snapshot.context).toEqual(max === 1 ? context : undefined);
-    }
-  });
-
-  const subject = new BehaviorSubject(false);
-  const hidden = new Counter();
-  it.each([
-    sharing(
-      () => subject.next(true),
-      () => !subject.value,
-    ),
-    sharing(
-      () => hidden.next(),
-      () => hidden.next() > 0,
-    ),
-    sharing(
-      () => writeFileSync(`${folder}/flag`, ''),
-      () => !existsSync(`${folder}/flag`),
-    ),
-    sharing(
-      () => (process.env.RAFTCHART_FLAG = '1'),
-      () => !process.env.RAFTCHART_FLAG,
-    ),
-  ])('neither performs nor ignores an effect on foreign state (%#)', (open) => {
-    expect(checkChart(chart(open), { invariants, onWarning })).toMatchObject({
-      ok: false,
-      counterexample: undefined,
-    });
-    expect([subject.value, readdirSync(folder), process.env.RAFTCHART_FLAG]).toEqual([
-      false,
-      [],
-      undefined,
-    ]);
-  });
-
-  it('confirms a dead end behind a guard, unless skipped code leads out of it', () => {
-    const { on } = guarded(({ context }) => context.count > 3);
-    const check = (open: object) =>
-      checkChart(
-        chart(open, () => ({ count: 0, at: Date.now() })),
-        { canReach, onWarning },
-      ).counterexample;
-    expect(check({ entry: count, on })?.message).toBe('Sent is out of reach at the beginning');
-    expect(check({ on: { ...on, count: { actions: count } } })).toBeUndefined();
-    let total = 0;
-    expect(
-      check({ on: { ...guarded(() => total > 3).on, count: { actions: () => total++ } } }),
-    ).toBeUndefined();
-  });
-
-  it('lists the steps by which a child machine gives its result', () => {
-    const check = (busy: object) => {
-      const child = createMachine({ initial: 'busy', states: { busy, end: { type: 'final' } } });
-      return checkChart(chart({ invoke: { id: 'job', src: child, onDone: 'sent' } }), {
-        invariants,
-        onWarning,
-      }).counterexample;
-    };
-    expect(check({ after: { 5: 'end' } })?.events).toEqual([
-      { type: 'xstate.after.5.(machine).busy' },
-    ]);
-    expect(check({})).toBeUndefined();
-  });
-
-  it('confirms a failure of a chart that changes its context in place', () => {
-    const list: number[] = [];
-    const machine = chart(acting(assign(({ context }: any) => ({ size: context.list.push(1) }))), {
-      list,
-    });
-    const Empty = ({ context }: any) => context.list.length === 0;
-    const { counterexample } = checkChart(machine, { invariants: { Empty }, onWarning });
-    expect(counterexample).toMatchObject({
-      events: [{ type: 'go' }],
-      snapshot: { context: { list: [1] } },
-    });
-    expect(list).toEqual([]);
-  });
-
-  it('warns of a failure that it cannot confirm', () => {
-    const entry = ({ context }: any) => context.rows.map((row: any) => row.count++);
-    const open = { entry, ...guarded(({ context }) => context.rows[0].count === 0) };
-    const verdict = checkChart(chart(open, { rows: [{ count: 0 }] }), { invariants });
+  it('only warns of a failure of a chart that changes its context in place', () => {
+    const open = guarded(({ context }) => context.list.push(1) > 1);
+    const verdict = checkChart(chart(open, { list: [] }), { invariants, onWarning });
     expect(verdict).toMatchObject({ ok: false, counterexample: undefined });
-    expect(verdict.warnings.join()).toContain(
-      'perhaps not in a real actor, Unsent does not hold after go',
-    );
+    expect(verdict.warnings.join()).toContain('real actor, Unsent does not hold after go');
   });
 
-  const nested = (depth: number, inner = () => isSet): (() => boolean) =>
-    depth === 0 ? inner : nested(depth - 1, () => inner());
-  const rules = [() => isSet];
-  class Reader {
-    value = isSet;
-  }
-  it.each<[string, object, object?]>([
-    ['reads isSet', sharing(set, nested(8))],
-    ['reads isSet', sharing(set, () => new Reader().value)],
-    ['reads isSet', sharing(set, () => rules.some((rule) => rule()))],
-    ['reads isSet', guarded(nested(60))],
-    ['isSet, which may be assigned', guarded(() => isSet)],
-    ['which other code', guarded(() => store.items.length > 0)],
-    ['cache.has, which other code', guarded(() => cache.has('none'))],
-    ['reads its input', {}, ({ input }: any) => ({ isAdmin: input?.isAdmin })],
-    ['reads its input', { entry: assign(({ event }: any) => ({ user: event.input })) }],
-  ])('names what it cannot vary: %s (%#)', (reason, open, context) => {
-    const { ok, warnings } = checkChart(chart(open, context), { invariants, onWarning });
-    expect(warnings.join()).toContain(reason);
-    expect(ok).toBe(false);
+  it('accepts a value that does not repeat if `abstract` leaves it out', () => {
+    const machine = chart(acting(assign({ id: () => randomUUID() })));
+    const abstract = ({ value }: any) => value;
+    expect(checkChart(machine, { canReach, abstract, strict: true }).ok).toBe(true);
   });
 
-  it('proves nothing of an action that may throw', () => {
-    const check = (action: unknown) =>
-      checkChart(chart(acting(action)), { invariants: { Alive }, onWarning });
-    const { ok, warnings } = check(() => {
-      throw new Error('broken');
+  it.each([({ context }: any) => !(context.roll > 0.999), () => Date.now() > 0])(
+    'is impossible if a condition depends on chance (%#)',
+    (Holds) => {
+      const machine = chart(acting(assign({ roll: () => Math.random() })));
+      expect(checkChart(machine, { invariants: { Holds }, onWarning }).isComplete).toBe(false);
+    },
+  );
+
+  describe('names an outside sender', () => {
+    const go = { type: 'go' };
+    const sendersOf = (open: object, options: object) =>
+      (checkChart(chart(open), { ...options, onWarning }).assumptions ?? [])
+        .filter((text) => text.includes('outside sender'))
+        .map((text) => text.split(' ')[0]);
+    const parent = (onDone: unknown, onError: unknown) => {
+      const invoke = { id: 'job', src, onDone: { actions: onDone }, onError: { actions: onError } };
+      return { invoke: { src: createMachine({ invoke } as never) }, on: { go: 'sent' } };
+    };
+
+    it.each<unknown>([
+      sendParent(go),
+      sendParent(() => go),
+      enqueueActions(({ enqueue }) => enqueue.sendParent(go)),
+    ])('only if a child forgets its event (%#)', (report) => {
+      for (const events of [[], [go]]) {
+        const options = { canReach, events, children: true };
+        expect(sendersOf(parent(report, []), options)).toEqual(['go']);
+        expect(sendersOf(parent(report, report), options)).toEqual([]);
+      }
     });
-    expect([ok, warnings]).toEqual([false, [expect.stringContaining('may throw')]]);
-    expect(check(() => ({ throw: 'throw' }).throw).ok).toBe(true);
-    expect(check(vi.fn()).ok).toBe(true);
-  });
 
-  const nameOf = (user: any) => user.name;
-  it.each<[string, unknown]>([
-    ['may throw', ({ context }: any) => console.log(context.user.name)],
-    ['may throw', ({ context }: any) => [existsSync('none'), nameOf(context.user)]],
-    ['may throw', ({ context }: any) => JSON.parse(context.text)],
-    ['may throw', ({ context }: any) => assert.ok(context.user)],
-    ['may throw', enqueueActions(({ context, enqueue }: any) => enqueue(() => context.user.name))],
-    ['may throw', ({ context, self }: any) => `${self.id} ${context.user.name}`],
-    ['may throw', ({ context, event }: any) => `${event.by} ${context.user.name}`],
-    ['may throw', ({ context }: any) => [existsSync('none'), context.text.toFixed()]],
-    ['may throw', ({ context }: any) => [existsSync('none'), assert.ok(context.text, 'empty')]],
-    ['may throw', ({ context }: any) => ['while saving', new Date(0), context.user.name]],
-    ['through store.items', () => store.items.push(1)],
-  ])('finds what an action hides: %s (%#)', (reason, action) => {
-    const machine = chart(acting(action), { user: null, text: '', items: store.items });
-    expect(() => checkChart(machine, { canReach, strict: true })).toThrow(reason);
-  });
+    it('for the event of a child that does not run', () => {
+      expect(sendersOf(parent(sendParent(go), []), { canReach })).toEqual(['go']);
+    });
 
-  it.each<unknown>([
-    ({ event }: any) => console.log(event.user.page),
-    () => structuredClone(process.env),
-    async ({ context }: any) => context.user.name,
-    enqueueActions(({ context, enqueue }: any) => enqueue(() => console.log(context.cart))),
-  ])('takes calls outside the program to return (%#)', (action) => {
-    expect(checkChart(chart(acting(action), { cart: [] }), { canReach, strict: true }).ok).toBe(
-      true,
-    );
-  });
-
-  it('does not rule out an error of such a call', () => {
-    const machine = chart(acting(() => readdirSync('none')));
-    expect(() => checkChart(machine, { invariants: { Alive }, strict: true })).toThrow(
-      'cannot prove that readdirSync causes no error',
-    );
-  });
-
-  const listening = (body: (args: any) => any) => ({ invoke: { src: fromCallback(body) } });
-  it.each<[boolean, object]>([
-    [false, listening(({ input }) => input.name)],
-    [
-      false,
-      listening(
-        ({ input }) =>
-          () =>
-            input.close(),
-      ),
-    ],
-    [false, acting(({ context, event }: any) => event.kind === 'a' && context.user.name)],
-    [true, listening(({ sendBack }) => sendBack({ type: 'go' }))],
-    [true, acting(({ self }: any) => console.log(`${self.id}`))],
-  ])('rules out errors only after a whole dry run: %s (%#)', (ok, open) => {
-    expect(checkChart(chart(open), { invariants: { Alive }, onWarning }).ok).toBe(ok);
-  });
-
-  it('accepts a resource that each of two paths releases', () => {
-    let request: AbortController | undefined;
-    const entry = () => (request = new AbortController());
-    const exit = () => [request!.abort(), (request = undefined)];
-    const machine = chart({ entry, exit, on: { go: 'sent', skip: 'sent' } });
-    expect(checkChart(machine, { canReach, strict: true }).ok).toBe(true);
-  });
-
-  it.each([false, true])('causes no effect in a replay, with children: %s', (children) => {
-    const calls: unknown[] = [];
-    const note = (value: unknown) => calls.push(value);
-    const other = createActor(createMachine({ on: { go: { actions: note } } })).start();
-    const job = fromPromise(async () => note('job'));
-    // A function that uses a private name cannot be copied.
-    const { steps } = new (class {
-      #id = 'job';
-      steps = [
-        enqueueActions(({ enqueue }) => enqueue(() => note(this.#id))),
-        assign({ job: ({ spawn }) => spawn(job, { id: this.#id } as never) }),
-      ];
-    })();
-    const check = (step: unknown) =>
-      checkChart(chart(acting([count, step])), { invariants, children, onWarning });
-    for (const step of steps) expect(check(step).ok).toBe(false);
-    for (const step of [
-      sendTo(other, { type: 'go' }),
-      enqueueActions(({ enqueue }) => enqueue(() => note(1))),
-    ])
-      expect(check(step).counterexample).toBeDefined();
-    expect(calls).toEqual([]);
-  });
-
-  it('proves nothing of the snapshot of an outside actor', () => {
-    const other = createActor(chart(acting([]))).start();
-    const open = sharing(sendTo(other, { type: 'go' }), () => true);
-    const { on } = guarded(({ context }) => context.other.getSnapshot().value === 'open');
-    expect(() => checkChart(chart({ ...open, on }, { other }), { canReach, strict: true })).toThrow(
-      'outside actor',
-    );
-  });
-
-  it('examines a function of the context only if a step may call it', () => {
-    const context = { isOn: () => isSet };
-    const check = (open: object) => checkChart(chart(open, context), { canReach, onWarning }).ok;
-    expect(check(acting((args: any) => args.context.isOn()))).toBe(true);
-    expect(check(guarded((args) => !args.context.isOn()))).toBe(false);
-  });
-
-  it('accepts an input that is stated to be undefined', () => {
-    const machine = chart({}, ({ input }: any) => ({ input }));
-    expect(checkChart(machine, { invariants, input: undefined }).ok).toBe(true);
-  });
-
-  it('needs an inspector only for outside variables', () => {
-    const spy = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
-    const check = (guard: () => boolean) =>
-      checkChart(chart(guarded(guard)), { canReach, onWarning });
-    try {
-      expect(check(() => !isSet).warnings.join()).toContain('cannot see isSet');
-      expect(check(() => Math.abs(1) > 0).ok).toBe(true);
-    } finally {
-      spy.mockRestore();
-    }
-  });
-
-  it('proves nothing of a variable that an action sets', () => {
-    const options = { invariants: { Unset: () => !isSet }, strict: true };
-    expect(() => checkChart(chart(acting(set)), options)).toThrow('reads isSet');
+    it('for a raised event that a goal or a counterexample needs', () => {
+      const open = (guard: () => boolean) => ({
+        on: { go: 'sent', ask: { guard, actions: raise(go) } },
+      });
+      expect(
+        sendersOf(
+          open(() => true),
+          { canReach },
+        ),
+      ).toEqual([]);
+      expect(
+        sendersOf(
+          open(() => false),
+          { canReach },
+        ),
+      ).toEqual(['go']);
+      expect(
+        sendersOf(
+          open(() => false),
+          { invariants },
+        ),
+      ).toEqual(['go']);
+    });
   });
 
   it('shows a listed event without a transition to an `always` guard', () => {
     const machine = chart({ always: guarded(({ event }) => event.type === 'other').on.go });
     const options = { canReach, strict: true };
-    expect(() => checkChart(machine, options)).toThrow('events that have no transition');
     expect(checkChart(machine, { ...options, events: [{ type: 'other' }] }).ok).toBe(true);
   });
 
@@ -413,90 +160,33 @@ describe('a complete search', () => {
         guarded(() => crypto.getRandomValues(new Uint8Array(1)).length > 0),
       ],
       ['reads the clock', guarded(() => process.hrtime()[0] < 0)],
-      ['reads the clock', guarded(() => now() < 0)],
-      ['reads the clock', guarded(() => boundNow() < 0)],
-      ['reads the clock', guarded(({ context }) => context.now() < 0), { now }],
       ['reads the clock', guarded(() => new Intl.DateTimeFormat().format() === '')],
-      ['reads a random number', guarded(() => randomInt(9) < 0)],
+      ['reads the clock', { always: guarded(() => new Date().getDay() === 7).on.go }],
       [
-        'reads isSet',
-        sharing(
-          () => set(),
-          () => isSet,
-        ),
+        'reads a random number',
+        guarded(({ context }) => context.roll < 0.001),
+        () => ({ roll: Math.random() }),
       ],
       [
-        'reads store',
-        sharing(
-          () => store.increment(),
-          () => store.count > 0,
-        ),
+        'reads the clock',
+        {
+          on: {
+            look: { actions: assign({ at: () => Date.now() }) },
+            ...guarded(({ context }) => context.at - context.since > 60_000).on,
+          },
+        },
+        () => ({ since: Date.now() }),
       ],
-      [
-        'reads store',
-        sharing(
-          () => store.items.push(1),
-          () => store.items.length > 0,
-        ),
-      ],
-      [
-        'reads cache',
-        sharing(
-          () => keep(1),
-          () => cache.has('value'),
-        ),
-      ],
-      ['reads outside', guarded(() => ++outside < 0)],
       ['different results', guarded(() => ++outside % 2 === 0)],
       ['needs a payload', guarded(({ event }) => 'force' in event)],
       ['needs a payload', acting(assign(({ event }) => ({ ...event })))],
       ['needs a payload', acting(assign(({ event }) => ({ event })))],
-      ['needs a type', { on: { '*': { guard: () => true, target: 'sent' } } }],
-      ['instance of Counter', {}, { counter: new Counter() }],
-      ['instance of WeakSet', {}, { seen: new WeakSet() }],
-      ['a function that a step creates', acting(assign(() => ({ undo: () => 1 })))],
+      ['instance of Counter', acting(assign({ counter: () => new Counter() }))],
+      ['instance of WeakSet', acting(assign({ seen: () => new WeakSet() }))],
+      ['creates a function', acting(assign(() => ({ undo: () => 1 })))],
       ['in place', guarded(({ context }) => context.list.push(1) > 0), { list: [] }],
-      ['only built-in actions', acting(({ self }: any) => self.send({ type: 'go' }))],
-      ['only built-in actions', acting(({ system }: any) => system.get('a')?.send({ type: 'go' }))],
       [
-        'only built-in actions',
-        acting(({ context }: any) => context.rows.map((it: any) => it.count++)),
-        { rows: [{ count: 0 }] },
-      ],
-      [
-        'only built-in actions',
-        acting(
-          enqueueActions(({ enqueue, self: actor }) => enqueue(() => actor.send({ type: 'go' }))),
-        ),
-      ],
-      [
-        'only built-in actions',
-        acting(
-          enqueueActions(({ enqueue }) => {
-            let id = '';
-            enqueue(() => (id = randomUUID()));
-            enqueue.assign(() => ({ id }));
-          }),
-        ),
-      ],
-      ['reads isSet', acting(enqueueActions(({ enqueue }) => enqueue(assign(() => ({ isSet })))))],
-      ['only built-in actions', acting(({ context }: any) => context.count++)],
-      ['only built-in actions', acting(({ context: { list } }: any) => list.push(1)), { list: [] }],
-      [
-        'through its input',
-        {
-          invoke: {
-            src: fromPromise(async ({ input }: any) => input.push(1)),
-            input: ({ context }: any) => context.list,
-          },
-        },
-        { list: [] },
-      ],
-      ['what it sends is unknown', { invoke: { src: fromTransition(() => 0, 0) } }],
-      ['has no `id`', { entry: spawnChild(src) }],
-      ['another with that id', { on: { go: { actions: spawnChild(src, { id: 'job' }) } } }],
-      [
-        'snapshot of job is read',
+        'snapshot of the actor job is read',
         {
           invoke: { id: 'job', src },
           ...acting(
@@ -519,40 +209,54 @@ describe('a complete search', () => {
         acting(assign({ error: () => new TypeError('no') })),
         { format: String, url: new URL('a:b'), bytes: Buffer.from('a') },
       ],
-      [acting(({ context }: any) => serialize(context.cart)), { cart: [] }],
-      [acting(({ context }: any) => keep(structuredClone(context.cart))), { cart: [] }],
-      [
-        sharing(
-          () => store.increment(),
-          () => labels.open === '',
-        ),
-      ],
-      [
-        sharing(
-          vi.fn(),
-          vi.fn(() => true),
-        ),
-      ],
-      [
-        sharing(
-          () => assert.ok(true),
-          () => assert.ok(true) === undefined,
-        ),
-      ],
-      [
-        acting(
-          assign(() => {
-            cache.set('seen', 1);
-            return {};
-          }),
-        ),
-      ],
+      [guarded(() => outside >= 0)],
+      [acting([]), ({ input }: any) => ({ input })],
       [guarded(() => new Intl.DateTimeFormat().format(0) !== '')],
       [{ invoke: { src: fromCallback(() => {}) }, on: { 'key.*': 'sent' } }],
       [{ invoke: { src, onDone: 'sent', onError: { target: 'open', reenter: true } } }],
       [{ entry: sendTo(({ self }) => self, { type: 'go' }), on: { go: 'sent' } }],
     ])('is possible for an ordinary chart (%#)', (open, context) => {
       expect(checkChart(chart(open, context), { canReach, children, strict: true }).ok).toBe(true);
+    });
+
+    const effect = vi.fn();
+    const other = createActor(createMachine({ on: { go: { actions: effect } } })).start();
+    const invoking = (logic: unknown) => ({
+      invoke: { id: 'job', src: logic, onError: 'sent' },
+      on: { go: 'sent' },
+    });
+    const now = () => ({ type: 'now', at: Date.now() });
+    it.each<[string, object, object?]>([
+      ['the action save did not run', acting('save')],
+      ['the action book has no implementation', acting({ type: 'book' })],
+      ['an inline action of (machine).open did not run', acting(() => effect())],
+      [
+        'an enqueued action of (machine) did not run',
+        acting(enqueueActions(({ enqueue }) => enqueue(() => effect()))),
+      ],
+      ['the actor job did not run', invoking(fromPromise(effect))],
+      ['the actor job did not run', invoking(fromCallback(effect))],
+      ['the actor job did not run', invoking(fromTransition(() => 0, 0))],
+      ['the actor job has no implementation', invoking('missing')],
+      ['a spawned actor did not run', acting(spawnChild(src))],
+      ['an actor outside the chart did not run', acting(sendTo(other, { type: 'go' }))],
+      ['the machine has a parent', acting(sendParent({ type: 'go' }))],
+      ['no guard or condition depends on the clock', acting([log(now), emit(now), assign(now)])],
+      [
+        'no guard or condition depends on a random number',
+        acting(assign({ id: () => crypto.randomUUID() })),
+      ],
+      ['the events that only * matches behave alike', { on: { '*': guarded(() => true).on.go } }],
+      [
+        'the hidden state of the objects in the context stays the same',
+        acting([]),
+        { counter: new Counter() },
+      ],
+    ])('passes, and says that %s (%#)', (assumption, open, context) => {
+      const machine = chart(open, context).provide({ actions: { save: effect } });
+      const verdict = checkChart(machine, { canReach, children, strict: true });
+      expect(verdict).toMatchObject({ ok: true, assumptions: [assumption] });
+      expect(effect).not.toHaveBeenCalled();
     });
 
     it('resolves a promise that has the id of an earlier callback', () => {

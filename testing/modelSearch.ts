@@ -16,7 +16,6 @@ import { InferredEvents } from './audit/inferredEvents.js';
 import { type ExploredPaths, type ExploreModelOptions, exploreModel } from './explore.js';
 import { historyText, stateKeyText } from './formatState.js';
 import { toChildType } from './model/actorTreeModel.js';
-import { guardsAnyEvent } from './model/chartFunctions.js';
 import { isGeneratedId } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
 import { type ModelState, statesIn, transitionNames } from './model/model.js';
@@ -75,7 +74,10 @@ export function searchModel(
   const model = audited ?? createModel(machine, options);
   const inferred = new InferredEvents(model, audited);
   const audit = new EventAudit(machine, warnings);
-  const takesAnyEvent = audited !== undefined && statesIn(machine.root).some(guardsAnyEvent);
+  // An `always` guard also sees the events that have no transition.
+  const takesAnyEvent =
+    audited !== undefined &&
+    statesIn(machine.root).some(({ always }) => always?.some(({ guard }) => guard !== undefined));
   const listedIn = (snapshot: AnyMachineSnapshot): readonly EventObject[] => {
     options.signal?.throwIfAborted();
     const listed: unknown = typeof given === 'function' ? given.call(options, snapshot) : given;

@@ -1,29 +1,26 @@
 /** Compares the verdicts on random charts with real XState actors. */
-import { afterEach, describe, expect, it } from 'vitest';
+
+import { describe, expect, it } from 'vitest';
 import { type AnyMachineSnapshot, createMachine, type EventObject, fromPromise } from 'xstate';
+import { invokedSources } from '../machines/xstateInternals.js';
 import { checkChart } from './checkChart.js';
+import { isMachine } from './model/childActors.js';
 import { NotAllTaken, testPaths } from './testPaths.js';
 import {
   chooser,
   describeState,
-  outsideUses,
   RealRun,
   randomChart,
-  setOutside,
 } from './testSupport/randomCharts.fixture.js';
 
-const chartCount = 50;
-/** Further charts use something outside the model. */
-const outsideCount = 2 * outsideUses.length;
+const chartCount = 70;
 
 function caseOf(seed: number) {
   const choose = chooser(seed);
-  const machine = randomChart(
-    choose,
-    'root',
-    seed > chartCount ? outsideUses[seed % outsideUses.length] : undefined,
-  );
-  const options = { children: seed % 2 === 0, limit: 60, onWarning() {} };
+  const machine = randomChart(choose);
+  // A child machine that does not run is an assumption, which a real one need not meet.
+  const hasChild = Object.values(machine.states).flatMap(invokedSources).some(isMachine);
+  const options = { children: hasChild || seed % 4 === 0, limit: 60, onWarning() {} };
   const textOf = (snapshot: AnyMachineSnapshot) => describeState(snapshot, options.children);
   const snapshots: AnyMachineSnapshot[] = [];
   const Any = (snapshot: AnyMachineSnapshot) => {
@@ -44,10 +41,9 @@ async function replay(run: RealRun, events: readonly (EventObject & { ms?: numbe
 }
 
 describe('on random charts', () => {
-  afterEach(() => setOutside(false));
   let cached: ReturnType<typeof caseOf>[] | undefined;
   const all = () =>
-    (cached ??= Array.from({ length: chartCount + outsideCount }, (_, index) => caseOf(index + 1)));
+    (cached ??= Array.from({ length: chartCount }, (_, index) => caseOf(index + 1)));
 
   it('a complete search has every state that a real actor reaches', async () => {
     let count = 0;
@@ -57,7 +53,6 @@ describe('on random charts', () => {
       for (let walk = 0; walk < 20; walk++) {
         const run = new RealRun(machine, choose);
         for (let step = 0; step < 15; step++) {
-          if (step % 5 === 4) setOutside(choose([true, false]));
           await run.takeRandomStep();
           expect([...visited], name).toContain(textOf(run.actor.getSnapshot()));
         }
@@ -75,7 +70,6 @@ describe('on random charts', () => {
         { invariants: { Avoid: (snapshot: AnyMachineSnapshot) => !isThere(snapshot) } },
         { canReach: { Goal: isThere } },
       ]) {
-        setOutside(false);
         const { counterexample } = checkChart(machine, { ...options, ...property });
         if (counterexample === undefined) continue;
         count++;
@@ -91,61 +85,10 @@ describe('on random charts', () => {
     expect(count).toBeGreaterThan(chartCount);
   });
 
-  it('a counterexample has the steps of child machines, also without `children`', async () => {
-    let count = 0;
-    for (let seed = 1; count < 8; seed++) {
-      expect(seed).toBeLessThan(1_000);
-      const choose = chooser(seed);
-      const invoke = {
-        id: 'child',
-        src: randomChart(choose, 'child'),
-        onDone: 'end',
-        onError: 'end',
-      };
-      const states = { open: { invoke, after: { 25: 'late' } }, late: {}, end: {} };
-      const machine = createMachine({ initial: 'open', states });
-      for (const state of ['late', 'end']) {
-        const invariants = { Avoid: ({ value }: AnyMachineSnapshot) => value !== state };
-        const { counterexample } = checkChart(machine, { invariants, limit: 60, onWarning() {} });
-        if (counterexample === undefined) continue;
-        const { actor } = await replay(new RealRun(machine, choose), counterexample.events);
-        expect(actor.getSnapshot().value, `chart ${seed}`).toBe(state);
-        if (counterexample.events.length > 1) count++;
-      }
-    }
-  });
-
-  it('a failure stays unconfirmed only if a real actor can avoid it', async () => {
-    let count = 0;
-    for (const { name, choose, machine, options } of all().slice(chartCount)) {
-      setOutside(false);
-      const Stays = ({ value }: AnyMachineSnapshot) => value !== 'end';
-      const { warnings } = checkChart(machine, { ...options, invariants: { Stays } });
-      const [, text] = /Stays does not hold after (.*)/u.exec(warnings.join('\n')) ?? [];
-      if (text === undefined) continue;
-      count++;
-      const runs: boolean[] = [];
-      while (runs.length < 10) {
-        const run = new RealRun(machine, choose);
-        const payload = runs.length % 2 === 0 ? {} : { extra: 1 };
-        for (const type of text.split(' → ')) {
-          if (!isAfter({ type })) await run.perform({ type, ...payload });
-          else if (Number.isFinite(run.idleMs)) await run.perform({ type: 'timer' });
-        }
-        runs.push(Stays(run.actor.getSnapshot()));
-      }
-      expect(runs, name).toContain(true);
-    }
-    expect(count).toBeGreaterThan(0);
-  });
-
   it('testPaths passes a chart against itself', async () => {
     let count = 0;
     for (const { name, choose, machine, options, textOf, verdict } of all()) {
-      if (/reads|uses|may throw|only built-in|does not run/u.test(verdict.warnings.join()))
-        continue;
-      // An untested event may hide a child machine, whose result a real run cannot dictate.
-      if (!options.children && verdict.warnings.join().includes('was not tested')) continue;
+      if (verdict.warnings.join().includes('reads')) continue;
       const sut = () => {
         const run = new RealRun(machine, choose);
         return {
@@ -176,12 +119,12 @@ describe('on random charts', () => {
 
 it('reports chance, and does not throw, if a replay with `children` crashes earlier', () => {
   let count = 0;
-  const onError = { guard: () => ++count % 20 !== 0, target: 'b' };
+  const onError = { guard: () => ++count % 5 !== 0, target: 'b' };
   const a = { invoke: { id: 'job', src: fromPromise(async () => {}), onError } };
   const states = { a, b: { on: { next: 'c' } }, c: { on: { next: 'd' } }, d: {} };
   const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
   expect(checkChart(createMachine({ initial: 'a', states }), options).isComplete).toBe(false);
-  expect(count).toBeGreaterThan(20);
+  expect(count).toBeGreaterThan(5);
 });
 
 it('reports chance, and does not throw, if a replay with `children` lacks a child', () => {

@@ -1,8 +1,7 @@
 /** The events that a search tries although the test does not list them. */
-import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import type { AnyStateMachine, EventObject } from 'xstate';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
-import { guardsAnyEvent } from '../model/chartFunctions.js';
 import { isGeneratedId } from '../model/childActors.js';
 import { type Model, type ModelState, statesIn } from '../model/model.js';
 import { type AuditedModel, isPromise } from './auditedModel.js';
@@ -13,14 +12,10 @@ const unnamedType = '(other)';
 export class InferredEvents {
   /** Why events were left out, by type. */
   readonly gaps = new Map<string, string>();
-  /** The ids of the actors of which the test lists an event. */
-  readonly listedIds = new Set<string>();
   /** Counts the events that were withdrawn. A search that has used one must start again. */
   withdrawnCount = 0;
   readonly #events = new Map<string, EventObject>();
   readonly #excluded = new Set<string>();
-  /** The states whose `always` guards need an example of an event that the chart does not name. */
-  #openStates: readonly AnyStateNode[] = [];
   readonly #model: Model;
   readonly #audited: AuditedModel | undefined;
 
@@ -35,8 +30,6 @@ export class InferredEvents {
   }
 
   onListed({ type }: EventObject): void {
-    const builtIn = parseBuiltInEvent(type);
-    if (builtIn?.isOfActor === true) this.listedIds.add(builtIn.about);
     this.#audited?.listedTypes.add(type);
   }
 
@@ -50,8 +43,6 @@ export class InferredEvents {
     const descriptors = eventDescriptorsIn(machine.root);
     const unnamed = listed.filter(({ type }) => !descriptors.includes(type));
     for (const { type } of listed) this.exclude(type);
-    if (this.#audited !== undefined && unnamed.every(({ type }) => parseBuiltInEvent(type)))
-      this.#openStates = statesIn(machine.root).filter(guardsAnyEvent);
     for (const descriptor of descriptors) {
       if (!descriptor.endsWith('*')) {
         if (parseBuiltInEvent(descriptor)?.isOfActor !== false) this.#add(descriptor);
@@ -64,8 +55,11 @@ export class InferredEvents {
       const isGuarded = statesIn(machine.root).some(({ transitions }) =>
         transitions.get(descriptor)?.some(({ guard }) => guard !== undefined),
       );
-      if (isGuarded) this.#dropForPayload(type);
-      else this.#add(type);
+      if (isGuarded)
+        this.#audited.assumptions.messages.add(
+          `the events that only ${descriptor} matches behave alike`,
+        );
+      this.#add(type);
     }
   }
 
@@ -75,13 +69,6 @@ export class InferredEvents {
    */
   onState(state: ModelState, decided: readonly string[]): void {
     if (state.snapshot.status !== 'active') return;
-    const open = this.#openStates.find((node) => activeStateNodes(state.snapshot).includes(node));
-    if (open !== undefined)
-      this.gaps.set(
-        unnamedType,
-        `an \`always\` guard of ${open.id} also sees events that have no transition; ` +
-          'list examples in `events`, or make `events` a function',
-      );
     for (const child of this.#audited === undefined ? [] : state.pending) {
       if (!isPromise(child) || isGeneratedId(child.id)) continue;
       this.#add(`xstate.done.actor.${child.id}`);

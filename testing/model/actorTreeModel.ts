@@ -42,7 +42,6 @@ import {
   type ModelClock,
   type ModelHooks,
   type ModelState,
-  replacedChildGap,
   statesIn,
   throwIfFailed,
   transitionNames,
@@ -146,7 +145,7 @@ export class ActorTreeModel implements Model {
  * Names the transitions of a machine and its children. For example, `payment > open: pay line 1` is
  * the first transition for the event `pay` in state `open` of the child `payment`.
  */
-export class TransitionNames {
+class TransitionNames {
   readonly #machines = new Set<AnyStateMachine>();
   readonly #names = new Map<AnyTransitionDefinition, string>();
 
@@ -178,29 +177,32 @@ const inertLogic: AnyActorLogic = fromTransition(() => undefined, undefined);
 const { raise, sendTo, cancel, spawnChild, stopChild } = builtInActionTypes;
 const actionsToRun: ReadonlySet<string> = new Set([raise, sendTo, cancel, spawnChild, stopChild]);
 
-interface TreeHooks extends ModelHooks {
-  /** Returns what runs in place of one of the user's own actions. */
-  substitute?(action: BoundAction): BoundAction['exec'];
-  /** Whether a child machine does not run, because the test supplies its results. */
-  isReplaced?(actor: AnyActorRef): boolean;
+/** XState cannot start a machine whose initial state invokes an unimplemented actor. */
+function allowMissingChildren(actor: AnyActorRef): void {
+  const start = actor.start.bind(actor);
+  actor.start = () => {
+    const { children = {} } = actor.getSnapshot();
+    for (const id of Object.keys(children)) if (children[id] === undefined) delete children[id];
+    return start();
+  };
 }
 
 /** A live tree of XState actors. It records the transitions and timers of its latest step. */
-export class ActorTree implements SystemHost {
+class ActorTree implements SystemHost {
   lines: string[] = [];
   clock = initialClock;
   /** The finished children of each machine. */
   readonly #finished = new Map<AnyActorRef, readonly Child[]>();
   /** The real logic of each actor that does not run, until the actor gets its result. */
   readonly #stubs = new Map<AnyActorRef, AnyActorLogic>();
-  readonly #hooks: TreeHooks;
+  readonly #hooks: ModelHooks;
   /** The parent of the root, which is outside the model. */
   #parent: AnyActorRef | undefined;
   readonly #names: TransitionNames;
   readonly #system = new HostedSystem(this);
   readonly #actors: AnyActorRef[] = [];
 
-  constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames, hooks: TreeHooks) {
+  constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames, hooks: ModelHooks) {
     this.#hooks = hooks;
     this.#names = names;
     const root = this.#system.createRoot(machine, machine.id, input);
@@ -244,7 +246,7 @@ export class ActorTree implements SystemHost {
       this.#hooks.onStub?.(actor);
       const { status, children } = hostedActor.parentOf(actor)!.getSnapshot();
       if (status === 'active' && (children[actor.id] ?? actor) !== actor)
-        this.#hooks.onGap?.(replacedChildGap(actor.id));
+        this.#hooks.onReplaced?.(actor.id);
     }
   }
 
@@ -296,18 +298,17 @@ export class ActorTree implements SystemHost {
     if (this.#actors.length === 0) this.#parent = giveIdleParent(actor);
     this.#actors.push(actor);
     const logic = hostedActor.logicOf(actor);
-    const isReplaced = this.#actors.length > 1 && this.#hooks.isReplaced?.(actor) === true;
-    if (isMachine(logic) && !isReplaced) this.#names.add(logic, `${logic.id} > `);
-    else {
+    if (isMachine(logic)) {
+      this.#names.add(logic, `${logic.id} > `);
+      allowMissingChildren(actor);
+    } else {
       this.#stubs.set(actor, logic);
       hostedActor.setLogic(actor, inertLogic);
     }
     const withoutEffects = (action: BoundAction): BoundAction => {
       this.#hooks.onAction?.(action);
       this.#finished.set(actor, finishedAfterAction(this.#finishedOf(actor), action));
-      return actionsToRun.has(action.type)
-        ? action
-        : { ...action, exec: this.#hooks.substitute?.(action) };
+      return actionsToRun.has(action.type) ? action : { ...action, exec: undefined };
     };
     hostedActor.intercept(actor, withoutEffects, () => {});
   }

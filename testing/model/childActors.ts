@@ -86,6 +86,6 @@ export function isActor(value: object): value is AnyActorRef {
   return 'sessionId' in value && 'getSnapshot' in value;
 }
 
-export function isActorSystem(value: object): boolean {
-  return 'scheduler' in value && 'getAll' in value;
+export function childName({ id }: { readonly id: string }): string {
+  return isGeneratedId(id) ? 'a spawned actor' : `the actor ${id}`;
 }

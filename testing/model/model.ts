@@ -141,6 +141,8 @@ export interface ModelHooks {
   readonly allowsCrash?: boolean;
   /** Called when a step differs from that of a real actor. */
   onGap?(message: string): void;
+  /** Called when a child takes the id of one that still runs. */
+  onReplaced?(id: string): void;
   onAction?(action: BoundAction): void;
   /** Called, perhaps repeatedly, for each child that does not run. */
   onStub?(actor: AnyActorRef): void;
@@ -156,10 +158,6 @@ export function throwIfFailed(
 ): void {
   if (status !== 'error') return;
   if (allowsCrash !== true || parseBuiltInEvent(event?.type ?? '')?.kind !== 'error') throw error;
-}
-
-export function replacedChildGap(id: string): string {
-  return `an actor is spawned as ${id} while another with that id runs; stop that one first`;
 }
 
 /** The most events that a machine may send to itself in one step. */
@@ -297,7 +295,7 @@ export class MachineModel implements Model {
         snapshot.children[id] !== actor &&
         !actions.some(({ params }) => params === actor)
       )
-        this.#hooks.onGap?.(replacedChildGap(id));
+        this.#hooks.onReplaced?.(id);
     const finished = actions.reduce(finishedAfterAction, before.finished ?? []);
     const running = snapshot.status === 'active' ? runningChildren(snapshot, finished) : [];
     for (const [systemId, found] of this.#lookups) {
@@ -376,6 +374,10 @@ export function transitionNames(
 
 export function statesIn(state: StateNode): readonly StateNode[] {
   return [state, ...Object.values(state.states as Record<string, StateNode>).flatMap(statesIn)];
+}
+
+export function transitionsOf({ transitions, always = [] }: StateNode): AnyTransitionDefinition[] {
+  return [...transitions.values(), always].flat();
 }
 
 function namedTransitionsIn({ transitions, always = [] }: StateNode, name: string) {

@@ -8,38 +8,46 @@ import { draw, purposes } from '../../sim/random.js';
 export interface PlatformOptions {
   /** Selects other random numbers, and makes the clocks follow the model's time. */
   readonly seed?: number;
-  /** The platform at whose start the clocks begin, instead of the present. */
-  readonly startsWith?: ModelPlatform;
+  /** Selects the lowest or highest random numbers, and clocks that show 0 or leap ahead. */
+  readonly extreme?: 'low' | 'high';
   /** Called when a step reads the clock or a random number. */
   readonly onRead?: (source: string) => void;
 }
 
+/** More than a year, and no whole number of days or hours. */
+const leapMs = 4e10;
+/** Later draws of a step are ordinary, so that a loop which draws until a value fits ends. */
+const extremeDrawsMax = 100;
+
 export class ModelPlatform {
-  readonly startMs: number;
-  readonly #startMonotonicMs: number;
+  readonly startMs: number = Date.now();
+  readonly #startMonotonicMs = globalThis.performance?.now() ?? 0;
   readonly #options: PlatformOptions;
   /** The model's time, in ms. */
   nowMs = 0;
 
   constructor(options: PlatformOptions = {}) {
     this.#options = options;
-    const { startsWith } = options;
-    this.startMs = startsWith?.startMs ?? Date.now();
-    this.#startMonotonicMs = startsWith
-      ? startsWith.#startMonotonicMs
-      : (globalThis.performance?.now() ?? 0);
   }
 
   /** Runs the step that follows `stepCount` others. */
   runStep<T>(stepCount: number, step: () => T): T {
-    const { seed, onRead } = this.#options;
-    const elapsedMs = (): number => (seed === undefined ? 0 : this.nowMs);
-    let drawCount = 0;
+    const { seed, extreme, onRead } = this.#options;
+    let [drawCount, readCount] = [0, 0];
+    const timeFrom = (startMs: number): number => {
+      if (extreme === undefined) return startMs + (seed === undefined ? 0 : this.nowMs);
+      return extreme === 'low' ? 0 : startMs + leapMs * (stepCount + ++readCount / 128);
+    };
     const platform = {
-      wallMs: () => this.startMs + elapsedMs(),
-      monotonicMs: () => this.#startMonotonicMs + elapsedMs(),
-      random: () => draw(seed ?? 0, purposes.client, stepCount, ++drawCount) / 2 ** 32,
-      keepsMocks: true,
+      wallMs: () => timeFrom(this.startMs),
+      monotonicMs: () => timeFrom(this.#startMonotonicMs),
+      random(): number {
+        const value = draw(seed ?? 0, purposes.client, stepCount, ++drawCount) / 2 ** 32;
+        if (extreme === undefined || drawCount > extremeDrawsMax) return value;
+        // Extreme numbers still differ, because a chart may make ids of them.
+        return (value + (extreme === 'low' ? 0 : 4095)) / 4096;
+      },
+      keepsMocks: extreme === undefined,
       onRead,
     };
     return withVirtualGlobals(platform, step);

@@ -1,5 +1,4 @@
 /** Random charts with promises, timers, children and odd values, and real actors that run them. */
-import { readdirSync } from 'node:fs';
 import { inspect } from 'node:util';
 import {
   type AnyActorRef,
@@ -41,45 +40,9 @@ const oddValues: readonly (readonly unknown[])[] = [
 const promises = new WeakMap<object, Map<AnyActorRef, Record<string, (value: unknown) => void>>>();
 const register = (args: any) =>
   new Promise((done, error) => promises.get(args.system)!.set(args.self, { done, error }));
-// `checkChart` reads `config`, and would take the registration for a use of the actor.
-const promise = { ...fromPromise(register), config: undefined };
+const promise = fromPromise(register);
 
-/** State outside the charts. A real run resets it, and a test changes it by an alias. */
-const outside = { isOn: false, isAllowed: () => false };
-let isMarked = false;
-const weights = { low: { value: 1 }, high: { value: 2 } };
-const weightOf = (value: unknown) => weights[value ? 'high' : 'low'].value;
-const behind = (depth: number, read: () => boolean): (() => boolean) =>
-  depth === 0 ? read : behind(depth - 1, () => read());
-
-export function setOutside(isOn: boolean): void {
-  const alias = outside;
-  alias.isOn = isOn;
-  alias.isAllowed = () => isOn;
-  isMarked = false;
-  if (isOn) process.env.RAFTCHART_ORACLE = 'on';
-  else delete process.env.RAFTCHART_ORACLE;
-}
-
-/** Parts of transitions that use something outside the model. Only the first is represented. */
-export const outsideUses: readonly object[] = [
-  { guard: ({ context }: any) => weightOf(context.value) > 1 },
-  { guard: () => outside.isOn },
-  { guard: () => outside.isAllowed() },
-  { guard: behind(8, () => outside.isOn) },
-  { guard: () => process.env.RAFTCHART_ORACLE === 'on' },
-  { guard: () => !isMarked, actions: () => (isMarked = true) },
-  {
-    guard: ({ context }: any) => !context.isUsed,
-    actions: ({ context }: any) => (context.isUsed = true),
-  },
-  { actions: ({ context }: any) => context.missing.name },
-  { actions: () => readdirSync('.').find((name) => name === 'missing')!.length },
-  { actions: ({ self }: any) => self.sned() },
-  { actions: ({ context, event }: any) => event.extra === 1 && context.missing.name },
-];
-
-export function randomChart(choose: Choose, id = 'root', outsideUse?: object): AnyStateMachine {
+export function randomChart(choose: Choose, id = 'root'): AnyStateMachine {
   const isRoot = id === 'root';
   const values = choose(oddValues);
   const names = ['p', 'q', 'r'];
@@ -98,7 +61,6 @@ export function randomChart(choose: Choose, id = 'root', outsideUse?: object): A
       { guard: () => Math.random() < 0.5 },
       { guard: ({ context }: any) => Date.now() - context.since < 5 },
       { guard: ({ event }: any) => 'extra' in event },
-      { actions: ({ self }: any) => self.send({ type: 'echo' }) },
     ]);
   const echo = { type: 'echo' };
   const delayed = { ...echo, isDelayed: true };
@@ -122,7 +84,6 @@ export function randomChart(choose: Choose, id = 'root', outsideUse?: object): A
     ...plain(),
     ...sometimes(6, effect),
     ...sometimes(50, unmodelled),
-    ...(outsideUse && sometimes(2, () => outsideUse)),
   });
   const state = (name: string) => ({
     on: {
@@ -182,7 +143,6 @@ export class RealRun {
 
   constructor(machine: AnyStateMachine, choose: Choose) {
     this.#choose = choose;
-    setOutside(false);
     const clock = {
       setTimeout: (run: () => void, ms: number) => {
         const timer = { run, dueMs: this.#nowMs + ms };

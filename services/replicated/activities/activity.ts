@@ -2,9 +2,9 @@
  * Defines activities: side effects that the leader or a worker runs. Their outcomes are written to
  * the log and delivered to the machine as events.
  */
-import { type AnyActorRef, type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
+import { type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/random.js';
-import { localProgress, withoutProgress, withProgress } from './progress.js';
+import { localProgress, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
 export interface ActivityCall<I = unknown> {
@@ -146,17 +146,13 @@ export function activity<O, I = unknown, C = any>(
 ): PromiseActorLogic<O, I> {
   validateOptions(options);
   let prefix: string | undefined;
-  const run = (
-    { input, signal, self }: Pick<ActivityCall<I>, 'input' | 'signal'> & { self: AnyActorRef },
-    progress = withoutProgress,
-  ): PromiseLike<O> => {
+  const logic = fromPromise<O, I>(({ input, signal, self }) => {
     prefix ??= randomPrefix();
     const id = `${prefix}-${self.sessionId}`;
-    return work(withProgress({ input, signal, token: 0, id, attempt: 1 }, progress));
-  };
-  const logic = fromPromise<O, I>((args) => run(args, localProgress(args.self, args.signal)));
-  // `checkChart` reads `config`, and proves nothing about logic that passes `self` on.
-  logic.config = run;
+    return work(
+      withProgress({ input, signal, token: 0, id, attempt: 1 }, localProgress(self, signal)),
+    );
+  });
   definitionsByLogic.set(logic, { ...options, work: work as ActivityDefinition['work'] });
   return logic;
 }

@@ -21,11 +21,6 @@ interface ProgressFunctions {
   readonly saveCheckpoint: (checkpoint: unknown) => Promise<void>;
 }
 
-export const withoutProgress: ProgressFunctions = {
-  sendBack: () => Promise.resolve(),
-  saveCheckpoint: () => Promise.resolve(),
-};
-
 /** The fields are not enumerable, because activities clone, post or store their argument's rest. */
 export function withProgress<T extends object, C>(
   call: T,
