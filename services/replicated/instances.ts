@@ -97,9 +97,9 @@ import {
 } from './state/memoryBudget.js';
 import { shardCount } from './state/shardMapping.js';
 import type { ChartSet } from './state/storedCharts.js';
-import { Deployment, hasCodeFor } from './upgrades/deployment.js';
+import { Deployment, type DeploymentHost, hasCodeFor } from './upgrades/deployment.js';
+import { serverStatus } from './upgrades/describeVersions.js';
 import { roomFor } from './upgrades/migrationGrowth.js';
-import { serverStatus } from './upgrades/rollout.js';
 import { chartSetOf } from './upgrades/skeleton.js';
 import { VersionUse } from './upgrades/versionUse.js';
 
@@ -200,20 +200,27 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     });
   }
 
+  #createDeployment(log: DeploymentHost['log']): Deployment {
+    return new Deployment({
+      log,
+      releases: this.#options.releases,
+      getStore: this.#getStore,
+      checkInstance: (instance, target) => this.#replica.upgrader.checkInstance(instance, target),
+      tryInstance: (instance, target) => this.#replica.upgrader.tryInstance(instance, target),
+      getMemory: () => this.memory,
+      assumedCharts: this.assumedCharts,
+      isReplaying: () => this.#isReplaying,
+      onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
+    });
+  }
+
   // ---- entries
 
   lookAhead(log: LogAhead<any>): EntryGate {
     const { releases, interrupter, rewriteHistoryBeforeMs } = this.#options;
     const real = this.#replica;
     const host = { log, releases, getStore: this.#getStore };
-    const deployment = new Deployment({
-      ...host,
-      checkInstance: (instance, target) => real.upgrader.checkInstance(instance, target),
-      getMemory: () => this.memory,
-      assumedCharts: this.assumedCharts,
-      isReplaying: () => this.#isReplaying,
-      onUnfit: (reason) => this.#diagnostics.onWarning({ type: 'machinesUnfit', reason }),
-    });
+    const deployment = this.#createDeployment(log);
     const gates = new EntryGates({
       ...host,
       interrupter,
@@ -424,7 +431,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       wantsToLead,
       ...this.#deployment?.role,
     };
-    const status = this.#leaderTasks?.rollout.status(own) ?? serverStatus(own);
+    const status = this.#leaderTasks?.deployment.groupStatus(own) ?? serverStatus(own);
     if (active === 0 || this.#deployment === undefined) return status;
     return this.#deployment.describe(status, this.#versionUse.replaysWithCode(snapshotIndex));
   }
@@ -500,7 +507,16 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       memoryGuard: this.#memoryGuard,
       diagnostics: this.#diagnostics,
       workerFeed: this.#workerFeed,
-      deployment: this.#deployment,
+      // Behind a wrapper without `lookAhead`, only versions with `before` can be deployed.
+      deployment:
+        this.#deployment ??
+        this.#createDeployment({
+          clock: context.clock,
+          term: () => context.term,
+          pollVersions: (done) => context.pollVersions?.(done),
+          commitIndex: () => this.#lastIndex,
+          handOver: () => false,
+        }),
       route: this.#route,
       groupOf: this.#groupOf,
       rulesMax: this.#rulesMax,

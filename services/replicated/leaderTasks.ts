@@ -16,7 +16,6 @@ import { IdExpiry, type IdExpiryOptions } from './state/ids/idExpiry.js';
 import type { Delivery, Draft, LeaderAction } from './stepResult.js';
 import type { Deployment } from './upgrades/deployment.js';
 import { describeOutdated } from './upgrades/outdatedWorkers.js';
-import { Rollout } from './upgrades/rollout.js';
 
 export type ActionErrorListener = (error: unknown, address: string) => void;
 
@@ -28,7 +27,7 @@ export interface LeaderOptions
   readonly memoryGuard: MemoryGuard;
   readonly interrupter: Interrupter | undefined;
   readonly workerFeed: WorkerFeed;
-  readonly deployment: Deployment | undefined;
+  readonly deployment: Deployment;
   /** Sends a command to the group that owns its shards. Undefined without shards. */
   readonly route: RouteCommand | undefined;
   readonly groupOf?: GroupOf | undefined;
@@ -41,14 +40,14 @@ export interface LeaderOptions
 export class LeaderTasks {
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly runner: ActivityRunner;
-  readonly rollout: Rollout;
+  readonly deployment: Deployment;
   readonly #options: LeaderOptions;
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
   /** The active code with which each worker was last compared. */
   readonly #comparedWorkers = new Map<string, string>();
   readonly #stopAdopting: () => void;
-  readonly #stopDeploying: (() => void) | undefined;
+  readonly #stopDeploying: () => void;
 
   constructor(leaderContext: LeaderContext<SystemCommand>, options: LeaderOptions) {
     const { replica, diagnostics, deployment, route } = options;
@@ -57,6 +56,7 @@ export class LeaderTasks {
     const { version } = releases.newest;
     const getStore = () => views.store;
     this.leaderContext = leaderContext;
+    this.deployment = deployment;
     this.#options = options;
     // An empty log starts at the newest version of the machines. A group that has no shards yet
     // waits, and adopts the version of the first shards that migrate to it.
@@ -75,7 +75,7 @@ export class LeaderTasks {
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
       getCode: () => releases.codeFor(views.store.release),
       interrupter: options.interrupter,
-      hasCode: () => deployment?.lacksCode !== true,
+      hasCode: () => !deployment.lacksCode,
       getLogTimeMs: () => views.logTimeMs,
     });
     const send: RouteCommand = (command, done, group) =>
@@ -96,12 +96,6 @@ export class LeaderTasks {
       getPauseMs,
       options.groupOf,
     );
-    this.rollout = new Rollout({
-      leaderContext,
-      releases,
-      getStore,
-      check: (query) => replica.upgrader.check(query),
-    });
     this.#idExpiry = new IdExpiry({
       ...options,
       leaderContext,
@@ -109,7 +103,7 @@ export class LeaderTasks {
       onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
     });
     this.#stopAdopting = adoptNewestRules(leaderContext, getStore, options.rulesMax);
-    this.#stopDeploying = deployment?.lead(() => leaderContext.propose({ kind: 'flush' }));
+    this.#stopDeploying = deployment.lead(leaderContext);
   }
 
   /** Call it whenever the state may have changed. */
@@ -149,12 +143,11 @@ export class LeaderTasks {
 
   stop(): void {
     this.#stopAdopting();
-    this.#stopDeploying?.();
+    this.#stopDeploying();
     this.runner.stop();
     this.#options.memoryGuard.reset();
     this.#outboxSender.stop();
     this.#idExpiry.stop();
-    this.rollout.stop();
   }
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */

@@ -11,10 +11,10 @@ import { activityEventTypes } from '../stepResult.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { validatePayloads } from '../validation/validatePayloads.js';
 import { Deployment } from './deployment.js';
+import { serverStatus } from './describeVersions.js';
 import { ConversionCheck } from './droppedConversions.js';
-import { FitCheck } from './fitCheck.js';
+import { BackgroundCheck } from './fitCheck.js';
 import { IncompatibilityList, upgrade } from './requestUpgrade.js';
-import { Rollout, serverStatus } from './rollout.js';
 import { chartSetOf } from './skeleton.js';
 import { VersionUse } from './versionUse.js';
 
@@ -90,7 +90,7 @@ it('a check of the instances ends at the first timeout, until that instance is r
   const tryInstance = () => {
     throw new MigrationTimeout(1);
   };
-  const check = new FitCheck({
+  const check = new BackgroundCheck({
     clock,
     store,
     tryInstance,
@@ -107,92 +107,81 @@ it('a check of the instances ends at the first timeout, until that instance is r
   expect([check.unfit.size, check.hasPassed]).toEqual([0, true]);
 });
 
-it('an automatic upgrade is proposed after the last page is checked', () => {
-  const [clock, calls] = [new ManualClock(), [] as unknown[]];
+describe('the leader of an automatic upgrade to version 2', () => {
   const machine = createMachine({});
-  const rollout = new Rollout({
-    leaderContext: {
-      clock,
-      propose: (command: unknown) => calls.push(command),
-      pollVersions: (done: (all: unknown) => void) => done(new Map([['s1', { deployed: 2 }]])),
-    } as never,
-    releases: new Releases([{ ...releaseOf(machine, 2), autoUpgrade: true }, releaseOf(machine)]),
-    getStore: () => ({ release: 1, isBounded: true, upgradedFrom: 0, version: 7 }) as never,
-    check: ({ page }) => {
-      calls.push(page);
-      return { unfit: {}, version: 8, ...(page === 0 && { next: 5 }) };
-    },
-  });
-  clock.advance(1);
-  rollout.stop();
-  expect(calls).toEqual([0, 5, { kind: 'upgrade', release: 2, since: 7 }]);
-});
+  const second = { ...releaseOf(machine, 2), autoUpgrade: true };
 
-describe('a rollout of version 2', () => {
-  function startRollout(release: number, peer: object, unfit = {}) {
-    const [clock, propose, check] = [
-      new ManualClock(),
-      vi.fn(),
-      vi.fn(() => ({ unfit, version: 1 })),
-    ];
-    const machine = createMachine({});
+  function lead(release: number, peer: object, code = [second, releaseOf(machine)]) {
+    const [store, clock] = [new InstanceStore(), new ManualClock()];
+    const [propose, tryInstance] = [vi.fn(), vi.fn(() => false)];
+    Object.assign(store, { release, rules: 5 });
+    const text = '{"status":"active","value":{},"context":{}}';
+    for (let n = 0; n < 300; n++)
+      store.change({ address: `m/${n}`, text, timers: [], activities: [], release, lastNumber: 0 });
     const pollVersions = vi.fn((done: (all: unknown) => void) =>
-      clock.schedule(1, () => done(new Map([['s2', peer]]))),
+      clock.schedule(1, () => done(new Map([['s2', { ...peer }]]))),
     );
-    const rollout = new Rollout({
-      leaderContext: { clock, propose, pollVersions } as never,
-      releases: new Releases([{ ...releaseOf(machine, 2), autoUpgrade: true }, releaseOf(machine)]),
-      getStore: () => ({ release, isBounded: true, upgradedFrom: 0, version: 1 }) as never,
-      check,
-    });
-    return { rollout, clock, propose, check, pollVersions };
+    const deployment = new Deployment({
+      log: { clock, pollVersions, term: () => 1 },
+      releases: new Releases(code),
+      getStore: () => store,
+      getMemory() {},
+      tryInstance,
+    } as never);
+    const stepDown = deployment.lead({ propose, term: 1 } as never);
+    const status = () =>
+      deployment.groupStatus({ active: release, deployed: 2, oldestNeeded: release });
+    return { status, stepDown, clock, propose, tryInstance, pollVersions };
   }
+
+  it('proposes it after the last instance is checked', () => {
+    const { clock, propose, tryInstance } = lead(1, { deployed: 2 });
+    propose.mockImplementation(() => tryInstance.mock.calls.length);
+    clock.advance(600);
+    expect(propose.mock.calls).toEqual([[{ kind: 'upgrade', release: 2, since: 300 }]]);
+    expect(propose).toHaveReturnedWith(300);
+  });
 
   it.each([
     ['waits for its code on s2', 1, { deployed: 1 }, 0],
-    ['does not have the states', 1, { deployed: 2 }, 3],
+    ['cannot take over 300 instances', 1, { deployed: 2 }, 300],
     ['keep `before` for s2', 2, { deployed: 2, oldestNeeded: 1 }, 0],
     ['can be removed', 2, { deployed: 2, oldestNeeded: 2 }, 0],
-  ])('says "%s", and proposes nothing', (summary, active, peer, checkCount) => {
-    const { rollout, clock, propose, check } = startRollout(active, peer, { 'm in a': 1 });
-    clock.advance(5_000);
-    expect(rollout.status({ active, deployed: 2, oldestNeeded: active })).toMatchObject({
+  ])('says "%s", and proposes nothing', (summary, active, peer, tryCount) => {
+    const { status, stepDown, clock, propose, tryInstance } = lead(active, peer);
+    tryInstance.mockImplementation(() => JSON.parse('{'));
+    clock.advance(5_100);
+    expect(status()).toMatchObject({
       summary: expect.stringContaining(summary),
       canRemoveBefore: summary === 'can be removed',
     });
-    rollout.stop();
-    expect([propose.mock.calls, check.mock.calls.length, clock.timers]).toEqual([
-      [],
-      checkCount,
-      0,
-    ]);
+    stepDown();
+    expect(tryInstance).toHaveBeenCalledTimes(tryCount);
+    expect([propose.mock.calls, clock.timers]).toEqual([[], 0]);
   });
 
-  it.each([
-    [0, 1, 1],
-    [2, 1, 5],
-    [2, 2, 1],
-  ])(
-    'at version %i, with a member that needs %i, polls %i times a second',
-    (active, oldestNeeded, count) => {
-      const { clock, pollVersions } = startRollout(active, { deployed: 2, oldestNeeded });
-      clock.advance(1_000);
-      expect(pollVersions).toHaveBeenCalledTimes(count);
-    },
-  );
+  it('names the feature level that a conversion of payloads awaits', () => {
+    const code = [{ ...second, payloads: new Map([['m', {}]]) }, releaseOf(machine)];
+    const { status, clock, propose } = lead(1, { deployed: 2 }, code);
+    clock.advance(2_000);
+    expect(status()!.blockedBy).toContain('needs feature level 7');
+    expect(propose).not.toHaveBeenCalled();
+  });
 
   it('polls no member once the earlier version is removed', () => {
-    const [pollVersions, releases] = [vi.fn(), new Releases([releaseOf(createMachine({}), 2)])];
-    new Rollout({ leaderContext: { pollVersions }, releases } as never).stop();
+    const { clock, pollVersions } = lead(2, {}, [second]);
+    clock.advance(2_000);
     expect(pollVersions).not.toHaveBeenCalled();
   });
 
-  it('proposes nothing if its leader is deposed after the check', () => {
-    const { rollout, clock, propose } = startRollout(1, { deployed: 2 });
-    clock.advance(1);
-    rollout.stop();
-    clock.advance(1);
-    expect(propose).not.toHaveBeenCalled();
+  it.each(['is deposed', 'sees a rollback'])('proposes nothing if it %s after the check', (end) => {
+    const peer = { deployed: 2 };
+    const { stepDown, clock, propose, tryInstance } = lead(1, peer);
+    clock.advance(500);
+    if (end === 'is deposed') stepDown();
+    else peer.deployed = 1;
+    clock.advance(2_000);
+    expect([tryInstance.mock.calls.length, propose.mock.calls]).toEqual([300, []]);
   });
 });
 
@@ -217,7 +206,7 @@ describe('a check of 150 instances', () => {
       return { bytes: 1, heapBytes: 0 };
     });
     const [isNeeded, shortageOf] = [vi.fn(() => true), vi.fn()];
-    const check = new FitCheck({
+    const check = new BackgroundCheck({
       clock,
       store: store as never,
       tryInstance,
@@ -255,7 +244,7 @@ describe('a check of 150 instances', () => {
       clock.advance(1);
       expect([
         tryInstance.mock.calls.length - 150,
-        check.growth.bytes,
+        check.totalGrowth.bytes,
         check.isCurrent,
         clock.timers,
       ]).toEqual([count, 150, true, 0]);
@@ -485,7 +474,7 @@ describe('a server with other charts', () => {
   it('switches an idle group that it leads, and stops when it is deposed', () => {
     const { deployment, clock, log, change, statusAfter } = startServer();
     const propose = vi.fn();
-    const stepDown = deployment.lead(propose);
+    const stepDown = deployment.lead({ propose } as never);
     const counts = () => [
       propose.mock.calls.length,
       log.pollVersions.mock.calls.length,
@@ -532,7 +521,7 @@ describe('a server with other charts', () => {
 
   it.each(['is deposed', 'has switched'])('stops planning once it %s', (end) => {
     const { deployment, activate, clock, log } = startServer();
-    const stepDown = deployment.lead(() => {});
+    const stepDown = deployment.lead({ propose() {} } as never);
     if (end === 'is deposed') stepDown();
     else activate('new');
     clock.advance(1_000);
@@ -555,7 +544,7 @@ describe('a server with other charts', () => {
   it('offers its leadership to each member with the active code in turn', () => {
     const { deployment, servers, clock, log } = startServer();
     for (const id of ['s2', 's3']) servers.set(id, { chartSets: [setOf('old').id] });
-    deployment.lead(() => {});
+    deployment.lead({ propose() {} } as never);
     clock.advance(100);
     expect(log.handOver.mock.calls.flat()).toEqual(['s2', 's3', 's2']);
   });

@@ -11,9 +11,14 @@
  *    activates its own charts. An instance that has stopped fitting fails.
  * 4. Otherwise it refuses the steps, which have no effect, until one of these cases applies.
  *
+ * A version with `before` needs none of this, since its servers have the active code too. The same
+ * loop polls the members. With `autoUpgrade`, it runs the same check once all have the new version,
+ * and proposes the switch. Otherwise a client does both (`requestUpgrade.ts`).
+ *
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
 
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import { supports } from '../../../actors/capabilities.js';
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -22,21 +27,27 @@ import type {
   VersionStatus,
   VersionsByServer,
 } from '../../../actors/versionStatus.js';
+import type { SystemCommand } from '../activities/systemCommand.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type GroupMemory, reserveFraction } from '../state/memoryBudget.js';
 import type { Activation, ChartSet } from '../state/storedCharts.js';
-import { FitCheck, type Obstacle } from './fitCheck.js';
+import { leaderStatus } from './describeVersions.js';
+import { BackgroundCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
-import { describeShortage, roomFor } from './migrationGrowth.js';
+import { addGrowth, describeShortage, roomFor } from './migrationGrowth.js';
 import { payloadLevelProblem } from './payloadVersions.js';
 import { chartSetOf } from './skeleton.js';
-import { describeObstacles, type Upgrader } from './upgrader.js';
+import type { Upgrader } from './upgrader.js';
 
 export interface DeploymentHost {
-  readonly log: LogAhead<unknown>;
+  readonly log: Pick<
+    LogAhead<unknown>,
+    'clock' | 'term' | 'commitIndex' | 'pollVersions' | 'handOver'
+  >;
   readonly releases: Releases;
   readonly checkInstance: Upgrader['checkInstance'];
+  readonly tryInstance: Upgrader['tryInstance'];
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
   getStore(): InstanceStore;
@@ -49,7 +60,7 @@ export interface DeploymentHost {
 /** A leader's efforts in one term to find a server that can run the machines. */
 interface Search {
   readonly term: number;
-  readonly sinceMs: number;
+  sinceMs: number;
   servers: VersionsByServer | undefined;
   /** When to poll the members again, in monotonic ms. Infinity during a poll. */
   nextPollMs: number;
@@ -72,7 +83,7 @@ export function hasCodeFor({ charts, release }: InstanceStore, releases: Release
 export class Deployment {
   readonly #host: DeploymentHost;
   readonly #startedMs: number;
-  #check: { readonly id: string; readonly fit: FitCheck } | undefined;
+  #check: { readonly id: string; readonly fit: BackgroundCheck } | undefined;
   /** Why the instances do not fit, as of the latest pass of the check. */
   #obstacle: string | undefined;
   #hasWarned = false;
@@ -82,7 +93,9 @@ export class Deployment {
   #isSuperseded = false;
   #isCheckScheduled = false;
   #search: Search | undefined;
-  #proposeEntry: (() => void) | undefined;
+  #leader: LeaderContext<SystemCommand> | undefined;
+  /** Whether this server leads, and has a version with `before`. */
+  #isStaging = false;
   #cancelTimer: Cancel | undefined;
 
   constructor(host: DeploymentHost) {
@@ -106,7 +119,7 @@ export class Deployment {
   get role(): Pick<ServerVersions, 'startedAtMs' | 'isLeading' | 'isSuperseded'> {
     return {
       startedAtMs: this.#startedMs,
-      ...(this.#proposeEntry !== undefined && { isLeading: true }),
+      ...(this.#leader !== undefined && { isLeading: true }),
       ...(this.#isSuperseded && { isSuperseded: true }),
     };
   }
@@ -118,6 +131,15 @@ export class Deployment {
     const [active, own] = [this.#host.getStore().release, this.#code.version];
     const remedy = `deploy version ${active}, or give these machines a higher version`;
     return `the log is at version ${active} of the machines, and this server has ${own}: ${remedy}`;
+  }
+
+  /** Returns the status of the whole group, if this server polls it for a version with `before`. */
+  groupStatus(own: ServerVersions): VersionStatus | undefined {
+    const { term, servers } = this.#search ?? {};
+    if (!this.#isStaging || !servers || term !== this.#leader?.term || own.active === 0)
+      return undefined;
+    const blockedBy = this.#isUpgradeDue ? (this.#levelProblem ?? this.#obstacle) : undefined;
+    return leaderStatus(own, servers, this.#host.releases.newest.autoUpgrade === true, blockedBy);
   }
 
   /** Adds this server's part in a deploy to its status. */
@@ -156,24 +178,29 @@ export class Deployment {
   /** Call it whenever the state may have changed. */
   reconcile(): void {
     if (!this.lacksCode) {
-      this.#check = this.#search = this.#obstacle = undefined;
+      if (!this.#isUpgradeDue) this.#check = this.#obstacle = undefined;
+      if (!this.#isStaging) this.#search = undefined;
       this.#hasWarned = false;
       return;
     }
     // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
     const fit = this.#check?.fit;
-    if (fit !== undefined && this.#host.isReplaying()) fit.passedVersionMin = fit.store.version;
+    if (fit !== undefined && this.#host.isReplaying())
+      fit.passedVersionMin = fit.host.store.version;
     if (!this.#isSuperseded) this.#checkSoon();
-    if (this.#proposeEntry !== undefined) this.#planAfter(0);
+    if (this.#leader !== undefined) this.#planAfter(0);
   }
 
-  /** `proposeEntry` appends an entry that needs a seal, so that an idle group switches too. */
-  lead(proposeEntry: () => void): () => void {
-    this.#proposeEntry = proposeEntry;
+  /** Runs the leader's loop, until the returned function is called. */
+  lead(leader: LeaderContext<SystemCommand>): () => void {
+    this.#leader = leader;
+    this.#isStaging = this.#host.releases.all().length > 1;
     this.reconcile();
+    if (this.#isStaging) this.#planAfter(0);
     return () => {
       this.#cancelTimer?.();
-      this.#proposeEntry = this.#cancelTimer = undefined;
+      this.#leader = this.#cancelTimer = undefined;
+      this.#isStaging = false;
     };
   }
 
@@ -182,7 +209,7 @@ export class Deployment {
     const { log, releases, assumedCharts } = this.#host;
     const store = this.#host.getStore();
     if (hasCodeFor(store, releases)) return undefined;
-    const set = chartSetOf(this.#code);
+    const set = chartSetOf(releases.codeFor(store.release));
     if (store.release === 0) return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
     if (store.charts === undefined) return this.#activationOf(assumedCharts ?? set, store.release);
     const search = this.#pollMembers();
@@ -194,7 +221,7 @@ export class Deployment {
       2 * members.filter(([, versions]) => versions && test(versions)).length > members.length;
     const hasMajority = isMajority(({ chartSets }) => chartSets?.includes(set.id));
     const activation = this.#activationOf(set, set.version);
-    const fits = fit?.hasResult === true && fit.unfit.size === 0 && fit.shortage === undefined;
+    const fits = fit?.fits === true;
     if (hasMajority && fits) return fit.isCurrent ? activation : 'wait';
     const holders = members.filter(([, versions]) => versions && this.#hasActiveCode(versions));
     const holder = holders[search.handOverCount % holders.length];
@@ -206,15 +233,27 @@ export class Deployment {
     if (!fit.hasResult) return 'wait';
     // No member may have the active code, so a migration that has fitted before gets the reserve.
     const room = roomFor(store, this.#host.getMemory(), log.clock.wallMs(), reserveFraction);
-    if (describeShortage(fit.growth, room) !== undefined) return undefined;
+    if (describeShortage(fit.totalGrowth, room) !== undefined) return undefined;
     const isSafe = (hasMajority || set.version === store.release) && (fits || !holder);
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
     if (fits && !hasPassed) return 'wait';
     return hasPassed && isSafe ? activation : undefined;
   }
 
+  /** The machines to which this server would switch the log. */
   get #code(): MachineRelease {
-    return this.#host.releases.codeFor(this.#host.getStore().release);
+    const { releases } = this.#host;
+    return this.#isUpgradeDue ? releases.newest : releases.codeFor(this.#host.getStore().release);
+  }
+
+  /** Whether `autoUpgrade` awaits only the check of the instances. */
+  get #isUpgradeDue(): boolean {
+    const { version, autoUpgrade } = this.#host.releases.newest;
+    const servers = this.#search?.servers;
+    if (!this.#isStaging || !autoUpgrade || !servers || this.lacksCode) return false;
+    const { release, isBounded, upgradedFrom } = this.#host.getStore();
+    const isPending = release > 0 && release < version && isBounded && upgradedFrom === 0;
+    return isPending && [...servers.values()].every((it) => it?.deployed === version);
   }
 
   get #isOutdated(): boolean {
@@ -250,7 +289,8 @@ export class Deployment {
   /** Starts the check once the server has caught up, since a replay passes through older charts. */
   #checkSoon(): void {
     const { log } = this.#host;
-    if (this.#check?.fit.store === this.#host.getStore()) return this.#fitCheck()?.update(false);
+    if (this.#check?.fit.host.store === this.#host.getStore())
+      return this.#fitCheck()?.update(false);
     if (this.#isCheckScheduled) return;
     this.#isCheckScheduled = true;
     log.clock.schedule(pollMs, () => {
@@ -265,10 +305,13 @@ export class Deployment {
   #planAfter(delayMs: number): void {
     this.#cancelTimer ??= this.#host.log.clock.schedule(delayMs, () => {
       this.#cancelTimer = undefined;
-      if (!this.lacksCode) return;
-      const plan = this.plan();
-      if (typeof plan === 'object') this.#proposeEntry?.();
-      if (this.#proposeEntry !== undefined) this.#planAfter(plan === 'wait' ? pollMs / 10 : pollMs);
+      if (!this.lacksCode && !this.#isStaging) return;
+      // A leader with the active code holds no entries, so its time to hold them has not begun.
+      if (!this.lacksCode) this.#pollMembers().sinceMs = this.#host.log.clock.monotonicMs();
+      const plan = this.lacksCode && this.plan();
+      // This entry needs a seal, so that an idle group switches too.
+      if (typeof plan === 'object') this.#leader?.propose({ kind: 'flush' });
+      if (this.#leader !== undefined) this.#planAfter(plan === 'wait' ? pollMs / 10 : pollMs);
     });
   }
 
@@ -283,33 +326,39 @@ export class Deployment {
     log.pollVersions((servers) => {
       search.servers = servers;
       search.nextPollMs = log.clock.monotonicMs() + pollMs;
+      // Only a fresh poll starts an upgrade, since a member may lose the code during the check.
+      const fit = this.#search === search && this.#isUpgradeDue ? this.#fitCheck() : undefined;
+      fit?.update(false);
+      if (fit?.fits !== true) return;
+      const [release, since] = [this.#code.version, fit.checkedVersion];
+      this.#leader?.propose({ kind: 'upgrade', release, since });
     });
     return search;
   }
 
   /** Returns the check of the instances, unless this server's version is too old for any. */
-  #fitCheck(): FitCheck | undefined {
-    const { log, checkInstance } = this.#host;
-    const store = this.#host.getStore();
-    if (this.#isOutdated || this.#levelProblem || store.charts === undefined) return undefined;
-    if (store.isPlaceholder) return undefined;
-    const { id } = chartSetOf(this.#code);
-    if (this.#check?.id === id && this.#check.fit.store === store) return this.#check.fit;
-    const fit: FitCheck = new FitCheck({
+  #fitCheck(): BackgroundCheck | undefined {
+    const { log, checkInstance, tryInstance } = this.#host;
+    const [store, code, { lacksCode }] = [this.#host.getStore(), this.#code, this];
+    if (this.#isOutdated || this.#levelProblem || store.isPlaceholder) return undefined;
+    if (lacksCode && store.charts === undefined) return undefined;
+    const { id } = chartSetOf(code);
+    if (this.#check?.id === id && this.#check.fit.host.store === store) return this.#check.fit;
+    const fit: BackgroundCheck = new BackgroundCheck({
       clock: log.clock,
       store,
       tryInstance: oncePerShape(
         store,
-        chartSetOf(this.#code),
-        (instance) => checkInstance(instance, this.#code),
-        (growth) => fit.addGrowth(growth),
+        chartSetOf(code),
+        (instance) => (lacksCode ? checkInstance : tryInstance)(instance, code),
+        (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),
       ),
       shortageOf: (growth) =>
         describeShortage(growth, roomFor(store, this.#host.getMemory(), log.clock.wallMs())),
-      isNeeded: () => this.#check?.fit === fit && this.#host.getStore() === store,
+      isNeeded: () =>
+        this.#check?.fit === fit && this.#host.getStore() === store && this.#code === code,
       onPassEnded: () => {
-        const problem = describeObstacles(fit.unfit.values()).describe(this.#code.version);
-        this.#obstacle = problem?.replaceAll('\n', ' ') ?? fit.shortage;
+        this.#obstacle = fit.list().describe(code.version)?.replaceAll('\n', ' ') ?? fit.shortage;
         this.#warn();
       },
     });

@@ -14,21 +14,15 @@ import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
 import { activityKeysOf } from '../state/codeIdentity.js';
-import type { Instance } from '../state/instance.js';
 import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
 import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
-import { upgradeDraft } from './adaptInstance.js';
-import {
-  assertKeepsConversions,
-  conversionsOf,
-  type ParkedEvent,
-  parkedEventsOf,
-} from './droppedConversions.js';
-import { addGrowth, describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
-import { chartSetOf, previousReleaseOf } from './skeleton.js';
-import { isLeftBehind, reasonOf } from './upgrader.js';
+import { conversionsOf, type ParkedEvent, parkedEventsOf } from './droppedConversions.js';
+import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from './fitCheck.js';
+import { describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
+import { chartSetOf } from './skeleton.js';
+import { adaptCopy } from './upgrader.js';
 
 /** An instance that new machines could not take over. */
 export interface UnfitInstance {
@@ -65,29 +59,69 @@ export async function findUnfitInstances(
   machines: Replicated<any>,
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ActorAdmin,
 ): Promise<FitReport> {
-  const check = new FitCheck(definitionOf(machines).releases);
-  if (!('dump' in source)) {
-    const { stores, createdMs } = await readBackup(source);
-    for (const store of stores) {
-      const parked = Object.fromEntries(
-        store.outbox.parkedReceivers().map((it) => [it, parkedEventsOf(store, it)]),
-      );
-      check.add({ ...store.counters, atMs: createdMs, parked }, store.table.instances());
+  const { releases } = definitionOf(machines);
+  const release = releases.newest;
+  let [{ version }, timeoutCount] = [release, 0];
+  let shortage: string | undefined;
+  const check = new FitCheck((it) => it instanceof MigrationTimeout && ++timeoutCount === 3);
+  const [addresses, removed] = [new Set<string>(), new Set<string>()];
+  const chartsByVersion = new Map<number, StoredCharts>();
+  for await (const page of 'dump' in source ? readCluster(source) : readBackup(source)) {
+    if (page.release === 0) continue;
+    assertHasVersions(page, releases);
+    version = Math.min(version, page.release);
+    if (page.charts !== undefined) chartsByVersion.set(page.release, page.charts);
+    for (const charts of chartsByVersion.values())
+      assertSkipsNoConversion(charts, version, release);
+    for (const name of removedActivitiesOf(page, releases)) removed.add(name);
+    const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, release];
+    const stepContext = { at, seed: 0, runsOnce: true };
+    const options = {
+      stepContext,
+      semantics: stepSemanticsOf(page.rules),
+      lastNumber,
+      finalKeptMs,
+    };
+    for (const instance of page.instances) {
+      // An instance in a moving shard can be in two groups, and must fit in both.
+      if (check.unfit.has(instance.address)) continue;
+      check.add(instance, ({ address }) => {
+        addresses.add(address);
+        const parked = page.parked?.[address] as readonly ParkedEvent[] | undefined;
+        const adapted = withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
+          adaptCopy(instance, parked, page, { releases, release }, options),
+        );
+        return growthOf(instance, adapted);
+      });
     }
-    return check.report();
+    // The last page of each group has its room.
+    shortage ??= describeShortage(check.growth, page.room);
+    if (page.room !== undefined) check.growth = noGrowth;
   }
-  let cursor: string | undefined;
-  do {
-    const dump = await source.dump(cursor === undefined ? {} : { cursor });
-    const charts =
-      dump.charts === undefined ? undefined : new StoredCharts(dump.charts as PackedCharts);
-    check.add({ ...dump, charts }, dump.lines.map(parseInstanceLine));
-    cursor = dump.cursor;
-  } while (cursor !== undefined);
-  return check.report();
+  return {
+    version,
+    instanceCount: addresses.size,
+    unfit: describeUnfit(release, check.unfit.values()),
+    ...(shortage !== undefined && { shortage }),
+    ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
+  };
 }
 
-async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>) {
+/** Some instances of one group, with the state of that group. */
+type Page = Omit<InstanceDump, 'lines' | 'cursor' | 'charts'> &
+  Pick<StoreCounters, 'charts'> & { readonly instances: Iterable<StoredInstance> };
+
+async function* readCluster(admin: ActorAdmin): AsyncIterable<Page> {
+  for (let dump = await admin.dump({}); ; dump = await admin.dump({ cursor: dump.cursor })) {
+    const charts = dump.charts ? new StoredCharts(dump.charts as PackedCharts) : undefined;
+    yield { ...dump, charts, instances: dump.lines.map(parseInstanceLine) };
+    if (dump.cursor === undefined) return;
+  }
+}
+
+async function* readBackup(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncIterable<Page> {
   const stores: InstanceStore[] = [];
   const restores = new Map<number, ShardedRestore>();
   const beginRestore = () =>
@@ -100,139 +134,56 @@ async function readBackup(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Arra
   for await (const chunk of chunks) decoder.push(chunk);
   const { createdMs } = decoder.finish();
   for (const restore of restores.values()) restore.finish();
-  return { stores, createdMs };
+  for (const store of stores) {
+    const receivers = store.outbox.parkedReceivers();
+    const parked = Object.fromEntries(receivers.map((it) => [it, parkedEventsOf(store, it)]));
+    yield { ...store.counters, atMs: createdMs, parked, instances: store.table.instances() };
+  }
 }
 
-type GroupState = Omit<InstanceDump, 'lines' | 'cursor' | 'charts'> & Pick<StoreCounters, 'charts'>;
-type StoredInstance = Omit<Instance, 'digest'>;
-
-const timeoutsMax = 3;
-
-class FitCheck {
-  readonly #releases: Releases;
-  /** An instance in a moving shard can be in two groups. */
-  readonly #addresses = new Set<string>();
-  readonly #unfit = new Map<string, UnfitInstance>();
-  readonly #removedActivities = new Set<string>();
-  /** The charts of some group at each version. */
-  readonly #chartsByVersion = new Map<number, StoredCharts>();
-  #version: number;
-  #timeoutCount = 0;
-  /** The growth of the group whose instances are being added. */
-  #growth = noGrowth;
-  #shortage: string | undefined;
-
-  constructor(releases: Releases) {
-    this.#releases = releases;
-    this.#version = releases.newest.version;
+function* removedActivitiesOf({ charts, release, rules }: Page, code: Releases): Iterable<string> {
+  const own = chartSetOf(code.codeFor(release)).charts;
+  const kept = new Set(own.flatMap((chart) => [...activityKeysOf(chart).values()]));
+  for (const chart of charts?.machines.values() ?? []) {
+    for (const [source, key] of activityKeysOf(chart)) {
+      // The charts of release 0.5.0 give other keys to unchanged inline logic.
+      const isComparable =
+        supports(rules, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
+      if (isComparable && !kept.has(key)) yield `${chart.publicName}/${logicNameOf(source)}`;
+    }
   }
+}
 
-  add(group: GroupState, instances: Iterable<StoredInstance>): void {
-    if (group.release === 0) return;
+/** A group that has missed a deploy cannot know what that version converts, but the others do. */
+function assertSkipsNoConversion(other: StoredCharts, from: number, release: MachineRelease): void {
+  for (const { name, publicName, conversions = {} } of other.packed.active.charts) {
+    const kept = conversionsOf(release, name).conversions;
+    for (const [path, version] of Object.entries(conversions)) {
+      if (version <= from || (kept?.[path] ?? 0) > from || !release.machines.has(name)) continue;
+      const option = `migratePayloads.${publicName}.${path}`;
+      const remedy = `finish the deploy of version ${version} with code that has ${option}`;
+      throw new RaftError('RAFT_VERSION', 'notDone', `a group is at version ${from}: ${remedy}`);
+    }
+  }
+}
+
+function assertHasVersions({ charts, release, upgradedFrom }: Page, releases: Releases): void {
+  const { version: newest } = releases.newest;
+  for (const version of charts ? [release] : [upgradedFrom || release, release]) {
     // Stored charts stand in for the code of earlier versions.
-    if (group.charts === undefined) this.#assertHasVersion(group.upgradedFrom || group.release);
-    if (group.charts === undefined || group.release > this.#releases.newest.version)
-      this.#assertHasVersion(group.release);
-    this.#version = Math.min(this.#version, group.release);
-    if (group.charts !== undefined) this.#chartsByVersion.set(group.release, group.charts);
-    this.#assertSkipsNoConversion();
-    this.#addRemovedActivities(group);
-    for (const instance of instances) {
-      if (this.#timeoutCount >= timeoutsMax) return;
-      this.#addresses.add(instance.address);
-      const previous = previousReleaseOf(instance, group, this.#releases);
-      this.#tryAdapting(instance, previous, group);
-    }
-    if (group.room === undefined) return;
-    this.#shortage ??= describeShortage(this.#growth, group.room);
-    this.#growth = noGrowth;
-  }
-
-  report(): FitReport {
-    const unfit = [...this.#unfit.keys()].sort().map((address) => this.#unfit.get(address)!);
-    const shortage = this.#shortage !== undefined && { shortage: this.#shortage };
-    const removedActivities = [...this.#removedActivities].sort();
-    const removed = removedActivities.length > 0 && { removedActivities };
-    return {
-      version: this.#version,
-      instanceCount: this.#addresses.size,
-      unfit,
-      ...shortage,
-      ...removed,
-    };
-  }
-
-  #addRemovedActivities({ charts, release, rules }: GroupState): void {
-    const own = chartSetOf(this.#releases.codeFor(release)).charts;
-    const kept = new Set(own.flatMap((chart) => [...activityKeysOf(chart).values()]));
-    for (const chart of charts?.machines.values() ?? []) {
-      for (const [source, key] of activityKeysOf(chart)) {
-        // The charts of release 0.5.0 give other keys to unchanged inline logic.
-        const isComparable =
-          supports(rules, 'codeIdentity') || !(JSON.parse(source) as string[]).some(isInline);
-        if (isComparable && !kept.has(key))
-          this.#removedActivities.add(`${chart.publicName}/${logicNameOf(source)}`);
-      }
-    }
-  }
-
-  /** A group that has missed a deploy cannot know what that version converts, but the others do. */
-  #assertSkipsNoConversion(): void {
-    const [release, from] = [this.#releases.newest, this.#version];
-    const charts = [...this.#chartsByVersion.values()].flatMap((it) => it.packed.active.charts);
-    for (const { name, publicName, conversions = {} } of charts) {
-      const kept = conversionsOf(release, name).conversions;
-      for (const [path, version] of Object.entries(conversions)) {
-        if (version <= from || (kept?.[path] ?? 0) > from || !release.machines.has(name)) continue;
-        const option = `migratePayloads.${publicName}.${path}`;
-        const remedy = `finish the deploy of version ${version} with code that has ${option}`;
-        throw new RaftError('RAFT_VERSION', 'notDone', `a group is at version ${from}: ${remedy}`);
-      }
-    }
-  }
-
-  #assertHasVersion(version: number): void {
-    if (this.#releases.has(version)) return;
-    const { version: newest } = this.#releases.newest;
+    if (releases.has(version) || (charts && version < newest)) continue;
     const remedy = version > newest ? 'they need a higher `version`' : 'they need it as `before`';
     const problem = `the data is at version ${version}, and the machines are version ${newest}`;
     throw new RaftError('RAFT_VERSION', 'notDone', `${problem}: ${remedy}`);
   }
-
-  #tryAdapting(instance: StoredInstance, previous: MachineRelease, group: GroupState): void {
-    const release = this.#releases.newest;
-    if (isLeftBehind(instance, release)) return;
-    const { atMs: at, rules, lastNumber } = group;
-    const { finalKeptMs, stepTimeoutMs } = release;
-    const options = {
-      stepContext: { at, seed: 0, runsOnce: true },
-      semantics: stepSemanticsOf(rules),
-      lastNumber,
-      finalKeptMs,
-    };
-    try {
-      const parked = group.parked?.[instance.address] as readonly ParkedEvent[] | undefined;
-      assertKeepsConversions(instance, group.charts, release, parked);
-      const adapted = withinTimeLimit(systemInterrupter(), stepTimeoutMs, () =>
-        upgradeDraft({ previous, release }, instance, options),
-      );
-      this.#growth = addGrowth(this.#growth, growthOf(instance, adapted));
-    } catch (error) {
-      if (error instanceof MigrationTimeout) this.#timeoutCount++;
-      this.#unfit.set(instance.address, describeUnfit(release, instance, error));
-    }
-  }
 }
 
-/** Describes an instance whose adaptation to `release` has thrown `error`. */
-export function describeUnfit(
-  release: MachineRelease,
-  { address, text }: StoredInstance,
-  error: unknown,
-): UnfitInstance {
-  return {
+/** Describes the instances that could not be adapted to `release`, ordered by their addresses. */
+export function describeUnfit(release: MachineRelease, unfit: Iterable<Obstacle>): UnfitInstance[] {
+  const sorted = [...unfit].sort(([a], [b]) => (a.address < b.address ? -1 : 1));
+  return sorted.map(([{ address, text }, error]) => ({
     ...publicAddressOf(release, address),
     state: parseState(text).value as StateValue,
     reason: reasonOf(error) ?? 'the new chart lacks this state',
-  };
+  }));
 }

@@ -1,21 +1,101 @@
 /**
- * Checks in the background whether the instances fit a server's machines, while other charts are
- * active. The first pass tries all instances, and each later pass those that have changed. Once
- * their size has changed by an eighth, all are tried again, to measure what the deploy adds to it.
+ * The check of a deploy: it adapts copies of instances, and collects those that do not fit.
+ *
+ * Every check is a `FitCheck`, and only the source of its instances differs. `actors check` reads a
+ * backup or a dump, a query of `upgrade` reads one slice of the table, and its command reads what
+ * has changed since. Servers and `dev` follow their own table with a `BackgroundCheck`.
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
 import type { MemorySize } from '../../operations/memory/processMemory.js';
+import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
-import type { Instance } from '../state/instance.js';
+import { type Instance, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { MissingState } from '../stepRunner.js';
 import { addGrowth, noGrowth } from './migrationGrowth.js';
+import { IncompatibilityList } from './requestUpgrade.js';
 
-export interface FitCheckHost {
+export type StoredInstance = Omit<Instance, 'digest'>;
+export type Obstacle = readonly [instance: StoredInstance, error: unknown];
+
+/** Throws if the instance cannot be adapted. Returns its growth, or false if it was not tried. */
+type Trial<I = Instance> = (instance: I) => MemorySize | false;
+
+/** The work of one slice, in instances that are read. Trying one costs `tryCost`. */
+const sliceWorkMax = 10_000;
+const tryCost = 100;
+/** A migration may take any time, so a slice also ends after this many ms. */
+const sliceMsMax = 10;
+/** The pause between two passes: at least this many ms, and 1 ms for each 200 instances. */
+const pauseMsMin = 100;
+
+export class FitCheck {
+  readonly unfit = new Map<string, Obstacle>();
+  /** What adapting the tried instances adds to their memory. */
+  growth = noGrowth;
+  /** The address of the instance whose error has ended the check. */
+  endedBy: string | undefined;
+  readonly #endsCheck: (error: unknown) => boolean;
+
+  /** By default a timeout ends the check, because all other migrations may take as long. */
+  constructor(endsCheck = (error: unknown): boolean => error instanceof MigrationTimeout) {
+    this.#endsCheck = endsCheck;
+  }
+
+  /** Returns whether the instance was tried. */
+  add<I extends StoredInstance>(instance: I, trial: Trial<I>): boolean {
+    if (this.endedBy !== undefined) return false;
+    try {
+      const growth = trial(instance);
+      this.unfit.delete(instance.address);
+      if (growth === false) return false;
+      this.growth = addGrowth(this.growth, growth);
+    } catch (error) {
+      if (this.#endsCheck(error)) this.endedBy = instance.address;
+      this.unfit.set(instance.address, [instance, error]);
+    }
+    return true;
+  }
+
+  /** Adds one slice of the instances that changed after `since`. Returns the next page, if any. */
+  addSlice(
+    { table }: InstanceStore,
+    { page, since = -1 }: { readonly page: number; readonly since?: number },
+    trial: Trial,
+    nowMs: () => number,
+  ): number | undefined {
+    for (let work = 0, endMs = nowMs() + sliceMsMax; ; ) {
+      const { instances, next } = table.pagesFrom(page, 1);
+      for (const it of instances) work += it.version > since && this.add(it, trial) ? tryCost : 1;
+      if (next === undefined || this.endedBy !== undefined) return undefined;
+      if (work >= sliceWorkMax || (instances.length > 0 && nowMs() > endMs)) return next;
+      page = next;
+    }
+  }
+
+  /** Groups the instances that do not fit by their machine, their state and the reason. */
+  list(): IncompatibilityList {
+    const list = new IncompatibilityList();
+    for (const [instance, error] of this.unfit.values()) {
+      const [{ machine, key }, reason] = [parseAddress(instance.address), reasonOf(error)];
+      const state = JSON.stringify(statusAndValueOf(instance as Instance).value);
+      list.add(`${machine} in ${state}${reason === undefined ? '' : `\n${reason}`}`, 1, [key]);
+    }
+    return list;
+  }
+}
+
+/** Returns why an instance cannot be adapted, or undefined if the new chart lacks its state. */
+export function reasonOf(thrown: unknown): string | undefined {
+  if (thrown instanceof MissingState) return undefined;
+  return (thrown instanceof Error ? thrown.message : String(thrown)).slice(0, 300);
+}
+
+export interface BackgroundCheckHost {
   readonly clock: Clock;
   readonly store: InstanceStore;
-  /** Throws if the instance cannot be adapted. Returns its growth, or false if it was not tried. */
-  tryInstance(instance: Instance): MemorySize | false;
+  readonly tryInstance: Trial;
   /** Returns why the server has no memory for the growth of all instances, if so. */
   shortageOf(growth: MemorySize): string | undefined;
   /** Whether the result is still needed. */
@@ -23,40 +103,29 @@ export interface FitCheckHost {
   onPassEnded(): void;
 }
 
-export type Obstacle = readonly [instance: Instance, error: unknown];
-
-/** The work of one slice, in instances that are read. Trying one costs `tryCost`. */
-const sliceWorkMax = 10_000;
-const tryCost = 100;
-/** A migration may take any time, so a slice also ends after this many ms. */
-export const sliceMsMax = 10;
-/** The pause between two passes: at least this many ms, and 1 ms for each 200 instances. */
-const pauseMsMin = 100;
-
-export class FitCheck {
-  readonly store: InstanceStore;
+/**
+ * The first pass tries all instances, and each later pass those that have changed. Once their size
+ * has changed by an eighth, all are tried again, to measure what the deploy adds to it. After a
+ * timeout, the check rests until that instance is removed.
+ */
+export class BackgroundCheck extends FitCheck {
+  readonly host: BackgroundCheckHost;
   /** A pass over an older version of the store does not count for `hasPassed`. */
   passedVersionMin = 0;
-  /** What adapting all instances adds to their memory, and why that is too much, if it is. */
-  growth = noGrowth;
+  /** The store's version at the start of the latest complete pass; -1 before the first. */
+  checkedVersion = -1;
+  /** The growth in the latest pass over all instances, and why that is too much, if it is. */
+  totalGrowth = noGrowth;
   shortage: string | undefined;
-  /** The sum so far, during a pass that tries all instances. */
-  #passGrowth: MemorySize | undefined;
-  /** The size of the store at the start of the latest such pass. */
+  /** The size of the store at the start of that pass. */
   #measuredBytes = 0;
   #passedVersion = -1;
-  readonly #host: FitCheckHost;
-  readonly #unfit = new Map<string, Obstacle>();
-  /** The store's version at the start of the latest complete pass; -1 before the first. */
-  #checkedVersion = -1;
   #isRunning = false;
   #cancelPause: (() => void) | undefined;
-  /** The instance whose migration has timed out. The check rests until it is removed. */
-  #slow: Instance | undefined;
 
-  constructor(host: FitCheckHost) {
-    this.#host = host;
-    this.store = host.store;
+  constructor(host: BackgroundCheckHost) {
+    super();
+    this.host = host;
   }
 
   /** Whether some pass has found that all instances fit. */
@@ -64,90 +133,53 @@ export class FitCheck {
     return this.#passedVersion >= this.passedVersionMin;
   }
 
-  get #hasTimedOut(): boolean {
-    return this.#slow !== undefined;
+  get hasResult(): boolean {
+    return this.checkedVersion >= 0;
   }
 
-  get hasResult(): boolean {
-    return this.#checkedVersion >= 0;
+  get fits(): boolean {
+    return this.hasResult && this.unfit.size === 0 && this.shortage === undefined;
   }
 
   get isCurrent(): boolean {
-    return this.#checkedVersion === this.store.version || this.#hasTimedOut;
-  }
-
-  get unfit(): ReadonlyMap<string, Obstacle> {
-    return this.#unfit;
+    return this.checkedVersion === this.host.store.version || this.endedBy !== undefined;
   }
 
   /** Schedules a pass if instances have changed, or a shortage has ended. If urgent, at once. */
   update(isUrgent: boolean): void {
-    if (this.#slow !== undefined && this.store.get(this.#slow.address) === undefined) {
-      this.#slow = undefined;
-      this.#checkedVersion = -1;
-    }
+    const { store, clock } = this.host;
+    if (this.endedBy !== undefined && store.get(this.endedBy) === undefined)
+      [this.endedBy, this.checkedVersion] = [undefined, -1];
     if (this.#isRunning || (this.#cancelPause && !isUrgent)) return;
-    if (this.isCurrent && (!this.shortage || this.#host.shortageOf(this.growth))) return;
+    if (this.isCurrent && (!this.shortage || this.host.shortageOf(this.totalGrowth))) return;
     this.#cancelPause?.();
     const hasPause = this.hasResult && !isUrgent;
     this.#isRunning = !hasPause;
-    const pauseMs = hasPause ? Math.max(pauseMsMin, Math.ceil(this.store.instanceCount / 200)) : 0;
-    this.#cancelPause = this.#host.clock.schedule(pauseMs, () => {
+    const pauseMs = hasPause ? Math.max(pauseMsMin, Math.ceil(store.instanceCount / 200)) : 0;
+    this.#cancelPause = clock.schedule(pauseMs, () => {
       this.#cancelPause = undefined;
       this.#isRunning = true;
-      this.#beginPass();
-      this.#checkFrom(0, this.store.version);
+      const bytes = store.heldBytes - store.receipts.bytes;
+      const isStale = Math.abs(bytes - this.#measuredBytes) > this.#measuredBytes / 8;
+      const since = isStale ? -1 : this.checkedVersion;
+      if (since < 0) [this.growth, this.#measuredBytes] = [noGrowth, bytes];
+      this.#checkFrom(0, since, store.version);
     });
   }
 
-  /** Counts the growth of an instance that `tryInstance` has skipped for a similar one. */
-  addGrowth(growth: MemorySize | false): void {
-    if (growth && this.#passGrowth) this.#passGrowth = addGrowth(this.#passGrowth, growth);
-  }
-
-  #beginPass(): void {
-    const bytes = this.store.heldBytes - this.store.receipts.bytes;
-    const isStale = Math.abs(bytes - this.#measuredBytes) > this.#measuredBytes / 8;
-    if (!this.hasResult || isStale) [this.#passGrowth, this.#measuredBytes] = [noGrowth, bytes];
-  }
-
-  #checkFrom(firstPage: number, version: number): void {
-    if (!this.#host.isNeeded()) return void (this.#isRunning = false);
-    const since = this.#passGrowth === undefined ? this.#checkedVersion : -1;
-    let page: number | undefined = firstPage;
-    const endMs = this.#host.clock.monotonicMs() + sliceMsMax;
-    for (let work = 0; page !== undefined && work < sliceWorkMax && !this.#hasTimedOut; ) {
-      const { instances, next } = this.store.table.pagesFrom(page, 1);
-      for (const instance of instances)
-        work += instance.version > since && this.#check(instance) ? tryCost : 1;
-      page = next;
-      if (instances.length > 0 && this.#host.clock.monotonicMs() > endMs) break;
-    }
-    if (page !== undefined && !this.#hasTimedOut)
-      return this.#host.clock.defer(() => this.#checkFrom(page, version));
-    for (const address of this.#unfit.keys())
-      if (this.store.get(address) === undefined) this.#unfit.delete(address);
-    this.#checkedVersion = version;
+  #checkFrom(page: number, since: number, version: number): void {
+    const { store, clock, tryInstance } = this.host;
+    if (!this.host.isNeeded()) return void (this.#isRunning = false);
+    const next = this.addSlice(store, { page, since }, tryInstance, () => clock.monotonicMs());
+    if (next !== undefined) return clock.defer(() => this.#checkFrom(next, since, version));
+    for (const address of this.unfit.keys())
+      if (store.get(address) === undefined) this.unfit.delete(address);
+    this.checkedVersion = version;
     this.#isRunning = false;
-    [this.growth, this.#passGrowth] = [this.#passGrowth ?? this.growth, undefined];
-    this.shortage = this.#host.shortageOf(this.growth);
-    if (this.#unfit.size === 0 && this.shortage === undefined) this.#passedVersion = version;
-    this.#host.onPassEnded();
+    if (since < 0) this.totalGrowth = this.growth;
+    this.shortage = this.host.shortageOf(this.totalGrowth);
+    if (this.fits) this.#passedVersion = version;
+    this.host.onPassEnded();
     this.update(false);
-  }
-
-  #check(instance: Instance): boolean {
-    // All other migrations may take as long, so a timeout ends the check for this code.
-    if (this.#hasTimedOut) return false;
-    this.#unfit.delete(instance.address);
-    try {
-      const growth = this.#host.tryInstance(instance);
-      this.addGrowth(growth);
-      return growth !== false;
-    } catch (error) {
-      if (error instanceof MigrationTimeout) this.#slow = instance;
-      this.#unfit.set(instance.address, [instance, error]);
-      return true;
-    }
   }
 }

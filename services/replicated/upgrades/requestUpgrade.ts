@@ -63,15 +63,20 @@ export async function upgrade(
   };
   const incompatibilities = new IncompatibilityList();
   const checkedVersions = new Map<ActorConnection, number>();
+  let shortage: string | undefined;
   for (const group of groups) {
+    let growth = noGrowth;
     for (let page: number | undefined = 0; page !== undefined; ) {
       const response: UpgradeCheckResult = await check(group, page);
       if (page === 0) checkedVersions.set(group, response.version);
-      incompatibilities.addAll(response);
+      for (const [label, count] of Object.entries(response.unfit))
+        incompatibilities.add(label, count, response.keys?.[label] ?? []);
+      growth = addGrowth(growth, response.growth ?? noGrowth);
       page = response.next;
+      if (page === undefined) shortage ??= describeShortage(growth, response.room);
     }
   }
-  const problem = incompatibilities.describe(release);
+  const problem = incompatibilities.describe(release) ?? shortage;
   if (problem !== undefined) throw decodeRejection({ error: problem, reason: 'unfit' });
   for (const [group, since] of checkedVersions) {
     // Each repetition of the command adapts another batch of instances.
@@ -91,22 +96,10 @@ function rethrowUpgradeError(cause: unknown): never {
 export class IncompatibilityList implements Incompatibilities {
   readonly unfit: Record<string, number> = {};
   readonly keys: Record<string, readonly string[]> = {};
-  /** The growth of the group whose batches are being added. */
-  #growth = noGrowth;
-  #shortage: string | undefined;
 
   add(label: string, count: number, keys: readonly string[]): void {
     this.unfit[label] = (this.unfit[label] ?? 0) + count;
     this.keys[label] = (this.keys[label] ?? []).concat(keys).slice(0, keysMax);
-  }
-
-  addAll({ unfit, keys, growth = noGrowth, room, next }: UpgradeCheckResult): void {
-    this.#growth = addGrowth(this.#growth, growth);
-    if (next === undefined) {
-      this.#shortage ??= describeShortage(this.#growth, room);
-      this.#growth = noGrowth;
-    }
-    for (const [label, count] of Object.entries(unfit)) this.add(label, count, keys?.[label] ?? []);
   }
 
   /** Returns the reason to refuse an upgrade to `version`, or undefined if there is none. */
@@ -122,7 +115,7 @@ export class IncompatibilityList implements Incompatibilities {
       otherLabels.length > 0 &&
         `version ${version} cannot take over ${this.#list(otherLabels, '\n- ', '\n- ')}`,
     ];
-    return labels.length === 0 ? this.#shortage : lines.filter((line) => line !== false).join('\n');
+    return labels.length === 0 ? undefined : lines.filter((line) => line !== false).join('\n');
   }
 
   #list(labels: readonly string[], opening: string, separator: string): string {

@@ -20,9 +20,10 @@ import { StoredCharts } from '../state/storedCharts.js';
 import { Backpressure } from '../stepRunner.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { reasonOf } from './fitCheck.js';
 import { upgrade } from './requestUpgrade.js';
 import { chartSetOf } from './skeleton.js';
-import { reasonOf, Upgrader } from './upgrader.js';
+import { Upgrader } from './upgrader.js';
 
 const actors = {
   work: activity(async () => {}),
@@ -347,7 +348,7 @@ describe('in a table with one instance on each page', () => {
   }
 
   it.each([
-    [0, 256],
+    [0, 100],
     [5, 3],
   ])('a query checks instances of %i ms each up to page %i', (ms, next) => {
     const { upgrader, host } = startUpgrader(257, { release: 1 });

@@ -10,15 +10,13 @@
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import type { MemorySize } from '../../operations/memory/processMemory.js';
 import type { DraftOptions } from '../evaluation/instanceDraft.js';
-import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { type MachineRelease, type Releases, versionedStateOf } from '../machineVersions.js';
 import { parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
-import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { type Instance, parseAddress } from '../state/instance.js';
-import { type InstanceStore, workOf } from '../state/instanceStore.js';
+import { type InstanceStore, type StoreCounters, workOf } from '../state/instanceStore.js';
 import { type Activation, type Catalog, StoredCharts } from '../state/storedCharts.js';
-import type { Draft } from '../stepResult.js';
+import type { ComputedDraft, Draft } from '../stepResult.js';
 import {
   Backpressure,
   endOfSpeculation,
@@ -28,17 +26,13 @@ import {
   upgradeEvent,
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
-import { assertKeepsConversions, parkedEventsOf } from './droppedConversions.js';
-import { sliceMsMax } from './fitCheck.js';
-import { addGrowth, growthOf, noGrowth } from './migrationGrowth.js';
-import {
-  IncompatibilityList,
-  type UpgradeCheckResult,
-  type UpgradeQuery,
-} from './requestUpgrade.js';
+import { assertKeepsConversions, type ParkedEvent, parkedEventsOf } from './droppedConversions.js';
+import { FitCheck, reasonOf, type StoredInstance } from './fitCheck.js';
+import { growthOf } from './migrationGrowth.js';
+import type { UpgradeCheckResult, UpgradeQuery } from './requestUpgrade.js';
 import { chartSetOf, isSameChart, previousReleaseOf } from './skeleton.js';
 
-/** How many instances one query checks, or one log entry upgrades. Rounded up to whole pages. */
+/** How many instances one log entry upgrades. Rounded up to whole pages. */
 const instancesPerBatch = 256;
 
 /**
@@ -110,34 +104,15 @@ export class Upgrader {
 
   /** Scans one batch of the table for instances that are incompatible with the new version. */
   check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
-    const { version, release, table } = this.host.getStore();
-    if (upgrade <= release)
+    const [store, check] = [this.host.getStore(), new FitCheck()];
+    const { version } = store;
+    if (upgrade <= store.release)
       return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
     const target = this.targetOf(upgrade);
-    const { nowMs } = this.host;
-    const endMs = nowMs() + sliceMsMax;
-    let next = page as number | undefined;
-    function* batch(): Generator<Instance> {
-      for (let count = 0; next !== undefined && count < instancesPerBatch; ) {
-        const pages = table.pagesFrom(next, 1);
-        [count, next] = [count + pages.instances.length, pages.next];
-        yield* pages.instances;
-        if (nowMs() > endMs) return;
-      }
-    }
-    let growth = noGrowth;
-    const { obstacles, hasTimedOut } = findIncompatibilities(batch(), (instance) => {
-      growth = addGrowth(growth, this.#growthOf(instance, target));
-    });
-    const { unfit, keys } = obstacles;
-    return {
-      unfit,
-      keys,
-      version,
-      growth,
-      room: this.host.getRoom(),
-      ...(next === undefined || hasTimedOut ? {} : { next }),
-    };
+    const trial = (instance: Instance): MemorySize => this.tryInstance(instance, target);
+    const next = check.addSlice(store, { page }, trial, this.host.nowMs);
+    const [{ unfit, keys }, room] = [check.list(), this.host.getRoom()];
+    return { unfit, keys, version, growth: check.growth, room, ...(next && { next }) };
   }
 
   /** Throws if an instance does not fit `target`. Returns its growth, or false if not tried. */
@@ -151,10 +126,11 @@ export class Upgrader {
     }
     // An instance that the active charts could not adapt either is no reason to keep those.
     if (instance.failure?.refusedBy !== undefined) return false;
-    return this.#growthOf(instance, target);
+    return this.tryInstance(instance, target);
   }
 
-  #growthOf(instance: Instance, target: MachineRelease): MemorySize {
+  /** Like `checkInstance`, but skips no instance. */
+  tryInstance(instance: Instance, target: MachineRelease): MemorySize {
     let adapted: Draft | undefined;
     this.host.runCheck(target, instance, () => (adapted = this.tryAdapting(instance, target)));
     return growthOf(instance, adapted);
@@ -184,15 +160,20 @@ export class Upgrader {
   protected recheck({ target, version, since, fullCount, timeoutClass }: Recheck): void {
     const changed = [...this.host.getStore().table.instances()].filter((it) => it.version > since);
     let count = 0;
-    const tryUpgrade = (instance: Instance): void => {
+    const trial = (instance: Instance): false => {
       const isFull = count++ < fullCount;
       this.#runStep(instance, undefined, () => {
         if (isFull) this.tryAdapting(instance, target);
         else this.tryMigrating(instance, target);
       });
+      return false;
     };
-    const { obstacles } = findIncompatibilities(changed, tryUpgrade, timeoutClass);
-    const problem = obstacles.describe(version);
+    const check = new FitCheck((error) => {
+      if (error instanceof CannotApply || error instanceof Backpressure) throw error;
+      return error instanceof timeoutClass;
+    });
+    for (const instance of changed) check.add(instance, trial);
+    const problem = check.list().describe(version);
     if (problem !== undefined) throw new Rejection('unfit', problem);
   }
 
@@ -298,18 +279,10 @@ export class Upgrader {
     return previousReleaseOf(instance, this.host.getStore(), this.host.releases);
   }
 
-  /** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
   protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
-    if (isLeftBehind(instance, release)) return undefined;
-    const store = this.host.getStore();
-    assertKeepsConversions(
-      instance,
-      store.charts,
-      release,
-      parkedEventsOf(store, instance.address),
-    );
-    const previous = this.#previousReleaseOf(instance);
-    return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
+    const [{ releases }, store] = [this.host, this.host.getStore()];
+    const parked = parkedEventsOf(store, instance.address);
+    return adaptCopy(instance, parked, store, { releases, release }, this.host.draftOptions());
   }
 
   /** Checks only that the state can be migrated. */
@@ -326,50 +299,20 @@ export class Upgrader {
 }
 
 /** Whether an instance has finished and its machine is removed. An upgrade then drops it. */
-export function isLeftBehind(
-  { address, text }: Pick<Instance, 'address' | 'text'>,
-  catalog: Catalog,
-): boolean {
+function isLeftBehind({ address, text }: StoredInstance, catalog: Catalog): boolean {
   return !catalog.machines.has(parseAddress(address).machine) && parseState(text).status === 'done';
 }
 
-/** Tries each instance. Stops after one that times out, because all others may take as long. */
-function findIncompatibilities(
-  instances: Iterable<Instance>,
-  tryUpgrade: (instance: Instance) => void,
-  timeoutClass: ErrorClass = MigrationTimeout,
-) {
-  const unfit: [Instance, unknown][] = [];
-  let hasTimedOut = false;
-  for (const instance of instances) {
-    try {
-      tryUpgrade(instance);
-    } catch (error) {
-      if (error instanceof CannotApply || error instanceof Backpressure) throw error;
-      unfit.push([instance, error]);
-      hasTimedOut = error instanceof timeoutClass;
-      if (hasTimedOut) break;
-    }
-  }
-  return { obstacles: describeObstacles(unfit), hasTimedOut };
-}
-
-/** Groups the instances that cannot be adapted by their machine, their state and the reason. */
-export function describeObstacles(
-  unfit: Iterable<readonly [Instance, unknown]>,
-): IncompatibilityList {
-  const obstacles = new IncompatibilityList();
-  for (const [instance, error] of unfit) {
-    const { machine, key } = parseAddress(instance.address);
-    const subject = `${machine} in ${JSON.stringify(statusAndValueOf(instance).value)}`;
-    const reason = reasonOf(error);
-    obstacles.add(reason === undefined ? subject : `${subject}\n${reason}`, 1, [key]);
-  }
-  return obstacles;
-}
-
-/** Returns why an instance cannot be adapted, or undefined if the new chart lacks its state. */
-export function reasonOf(thrown: unknown): string | undefined {
-  if (thrown instanceof MissingState) return undefined;
-  return (thrown instanceof Error ? thrown.message : String(thrown)).slice(0, 300);
+/** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
+export function adaptCopy(
+  instance: StoredInstance,
+  parked: readonly ParkedEvent[] | undefined,
+  group: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  { releases, release }: { readonly releases: Releases; readonly release: MachineRelease },
+  options: DraftOptions,
+): ComputedDraft | undefined {
+  if (isLeftBehind(instance, release)) return undefined;
+  assertKeepsConversions(instance, group.charts, release, parked);
+  const previous = previousReleaseOf(instance, group, releases);
+  return upgradeDraft({ previous, release }, instance, options);
 }

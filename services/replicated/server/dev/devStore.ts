@@ -16,6 +16,7 @@ import { toStored } from '../../state/commandCodec.js';
 import { parseAddress } from '../../state/instance.js';
 import type { ChartSet } from '../../state/storedCharts.js';
 import { describeUnfit, type UnfitInstance } from '../../upgrades/findUnfitInstances.js';
+import type { Obstacle } from '../../upgrades/fitCheck.js';
 
 export const devIdentity = { id: 'dev', cluster: 'dev', servers: { dev: 'dev' } } as const;
 
@@ -71,22 +72,21 @@ export class DevStore {
 
   async #untilActive(mayForget: boolean): Promise<readonly UnfitInstance[]> {
     const deployment = this.#instances.deployment()!;
-    const forgotten = new Map<string, UnfitInstance>();
+    const forgotten = new Map<string, Obstacle>();
     for (let index: number | undefined; ; await sleep(this.#clock, backoffMs('request'))) {
       if (this.#failure !== undefined) throw this.#failure;
       const { role, lastIndex, lastApplied } = this.server.status();
       if (role === 'leader') index ??= lastIndex;
       if (index === undefined || lastApplied < index) continue;
-      if (!deployment.lacksCode) return [...forgotten.values()];
-      const obstacles = (deployment.unfit ?? []).toSorted(([a], [b]) =>
-        a.address < b.address ? -1 : 1,
-      );
-      const unfit = obstacles.map(([it, error]) => describeUnfit(this.#releases.newest, it, error));
+      if (!deployment.lacksCode) return describeUnfit(this.#releases.newest, forgotten.values());
+      const obstacles = deployment.unfit ?? [];
       // After a timeout the check does not go on, so forgetting that instance would not help.
       const hasTimedOut = obstacles.some(([, error]) => error instanceof MigrationTimeout);
-      if (unfit.length > 0 && (!mayForget || hasTimedOut)) throw new UnfitInstances(unfit);
-      for (const [position, [{ address }]] of obstacles.entries()) {
-        forgotten.set(address, unfit[position]!);
+      if (obstacles.length > 0 && (!mayForget || hasTimedOut))
+        throw new UnfitInstances(describeUnfit(this.#releases.newest, obstacles));
+      for (const obstacle of obstacles) {
+        const [{ address }] = obstacle;
+        forgotten.set(address, obstacle);
         await this.server.execute(toStored({ kind: 'forget', ...parseAddress(address) }));
       }
     }
