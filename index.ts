@@ -140,7 +140,13 @@ export {
   type ProgressCall,
   type RetryOptions,
 } from './services/replicated/activities/activity.js';
+export type { DeployConsequence } from './services/replicated/admin/consequences.js';
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
+export {
+  type FitReport,
+  findUnfitInstances,
+  type UnfitInstance,
+} from './services/replicated/admin/findUnfitInstances.js';
 export type { HistoryOptions } from './services/replicated/admin/historyRecorder.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
 export type { EventOptions } from './services/replicated/client/eventOptions.js';
@@ -179,11 +185,6 @@ export {
   type StrictReplicated,
   typedSendToInstance,
 } from './services/replicated/strictTypes.js';
-export {
-  type FitReport,
-  findUnfitInstances,
-  type UnfitInstance,
-} from './services/replicated/upgrades/findUnfitInstances.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { boundMembers } from './services/sharding/shardable/delegateMembers.js';
 export type { ShardHolder } from './services/sharding/shardable/shardable.js';

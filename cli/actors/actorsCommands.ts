@@ -61,7 +61,7 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
     (machine: string, key: string, options: AdminOptions) =>
       actions.showActorHistory({ machine, key }, options),
   );
-  addSubcommand('check <module>', 'list the instances that could not follow new machines')
+  addSubcommand('check <module>', 'show what a deploy would do, and which instances do not fit')
     .option('--backup <file>', 'read this backup instead of a running cluster; - is stdin')
     .action((file: string, options: CheckActorsOptions) => actions.checkActors(file, options));
   addSubcommand('start <machine> <key>', 'create an instance, unless it exists')

@@ -1,8 +1,9 @@
 /** `raftchart actors check`: tries a module's machines on a backup or a running cluster. */
 import { RaftError } from '../../actors/raftError.js';
 import type { ActiveStates } from '../../services/operations/admin/actorAdmin.js';
+import type { DeployConsequence } from '../../services/replicated/admin/consequences.js';
+import { findUnfitInstances } from '../../services/replicated/admin/findUnfitInstances.js';
 import { definitionOf } from '../../services/replicated/replicate.js';
-import { findUnfitInstances } from '../../services/replicated/upgrades/findUnfitInstances.js';
 import { badInput, CliError } from '../cliError.js';
 import { openInput } from '../cluster/backup/streams.js';
 import { loadMachinesModule } from '../machines/machinesModule.js';
@@ -13,10 +14,31 @@ export interface CheckActorsOptions extends AdminOptions {
   readonly backup?: string;
 }
 
-/** How many instances the text lists. The JSON document has all. */
+/** How many instances or consequences the text lists. The JSON document has all. */
 const listedMax = 100;
 
-/** Lists the instances that could not follow, and then rejects if there are any. */
+const signs = {
+  move: '~',
+  start: '+',
+  cancel: '-',
+  fire: '!',
+  reschedule: '~',
+  send: '+',
+  lack: '?',
+};
+
+function consequenceText({ machine, kind, subject, count, keys }: DeployConsequence): string {
+  const examples = keys.map((key) => JSON.stringify(key)).concat(count > keys.length ? '…' : []);
+  const action = `${kind} ${subject}${kind === 'fire' ? ' at once' : ''}`;
+  return `${signs[kind]} ${count} of ${machine} will ${action} (${examples.join(', ')})`;
+}
+
+function shorten(lines: readonly string[]): string[] {
+  const rest = lines.length - listedMax;
+  return lines.slice(0, listedMax).concat(rest > 0 ? `and ${rest} more; --json lists all` : []);
+}
+
+/** Prints what a deploy would do, and then rejects if some instances could not follow. */
 export async function checkActors(file: string, options: CheckActorsOptions): Promise<void> {
   const { machines } = await loadMachinesModule(file);
   const { backup } = options;
@@ -28,15 +50,15 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     if (error instanceof RaftError) throw new CliError(`${file}: ${error.message}`);
     throw backup === undefined ? error : badInput(`${backup}: ${error.message}`, error);
   });
-  const { version, instanceCount, unfit, shortage, removedActivities } = report;
-  const lines = unfit
-    .slice(0, listedMax)
-    .map(
-      ({ machine, key, state, reason }) =>
-        `${machine}/${key} in ${stateText(state as ActiveStates) || 'its only state'}: ${reason}`,
-    );
-  if (unfit.length > listedMax)
-    lines.push(`and ${unfit.length - listedMax} more; --json lists all`);
+  const { version, instanceCount, unfit, shortage, removedActivities, consequences = [] } = report;
+  const lines = shorten(consequences.map(consequenceText));
+  if (consequences.some(({ kind }) => kind === 'lack'))
+    lines.push('a deploy adds no fields: read them with a default, or add them in `migrate`');
+  const refusals = unfit.map(
+    ({ machine, key, state, reason }) =>
+      `${machine}/${key} in ${stateText(state as ActiveStates) || 'its only state'}: ${reason}`,
+  );
+  for (const line of shorten(refusals)) lines.push(line);
   const isSameVersion = version === machines.version;
   const target = isSameVersion
     ? `version ${version}`

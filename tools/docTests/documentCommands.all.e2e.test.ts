@@ -32,6 +32,9 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'cat revenue/mr-out-0': /^ann 42\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
   'npx raftchart actors show order 8 --http 127.0.0.1:7202': /\bopen\b/u,
+  'npx raftchart actors check ./ordersWithFee.ts --http 127.0.0.1:7201': outputOn(
+    'docs/2-guides/actors/deploy.md',
+  ),
   'node pay.js': /^paid\n$/u,
   'node client.js': /^1\n$/u,
   'node shipOrder.js':
@@ -42,10 +45,10 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
 const queriesCluster =
   /^(?:redis-cli|curl) |\braftchart (?:actors|get|member|set|shards|snapshot|status|transfer)\b/u;
 
-/** Returns a pattern for the abridged output in the README: its pieces, in their order. */
-function readmeOutput(): RegExp {
+/** Returns a pattern for the abridged output on a page: its pieces, in their order. */
+function outputOn(name: string): RegExp {
   const { text } = documentBlocks().find(
-    ({ page, language }) => page === 'README.md' && language === 'txt',
+    ({ page, language }) => page === name && language === 'txt',
   )!;
   const escaped = text.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&');
   return new RegExp(escaped.replaceAll(/\n|…/gu, '[^]*'), 'u');
@@ -53,7 +56,7 @@ function readmeOutput(): RegExp {
 
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {
-  'node examples/ownRaft/check.js --bug figure8': readmeOutput(),
+  'node examples/ownRaft/check.js --bug figure8': outputOn('README.md'),
   'node --test login.test.js':
     /ended with 1: [^]*after wrong → right → logOut → wrong → right: isIn is false/u,
   'npx raftchart check stale.jsonl --model kv':

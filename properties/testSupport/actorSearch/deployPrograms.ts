@@ -6,12 +6,12 @@ import { assign, createMachine, raise, spawnChild } from 'xstate';
 import type { InstanceDescription } from '../../../services/operations/admin/actorAdmin.js';
 import { activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../../services/replicated/admin/findUnfitInstances.js';
 import {
   type MachinesByName,
   type Replicated,
   replicate,
 } from '../../../services/replicated/replicate.js';
-import { findUnfitInstances } from '../../../services/replicated/upgrades/findUnfitInstances.js';
 import type { Dice } from '../runs/dice.js';
 import {
   type ClientScenario,

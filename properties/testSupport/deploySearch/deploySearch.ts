@@ -18,10 +18,10 @@
 
 import type { ActorAdmin } from '../../../services/operations/admin/actorAdmin.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../../services/replicated/admin/findUnfitInstances.js';
 import { definitionOf, type Replicated } from '../../../services/replicated/replicate.js';
 import { startWorker } from '../../../services/replicated/server/client/nodeWorker.js';
 import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
-import { findUnfitInstances } from '../../../services/replicated/upgrades/findUnfitInstances.js';
 import { chartSetOf } from '../../../services/replicated/upgrades/skeleton.js';
 import { Violated } from '../actorSearch/clientWorld.js';
 import { overrideLimits } from '../actorSearch/limitOverrides.js';

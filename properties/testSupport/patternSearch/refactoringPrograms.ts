@@ -7,8 +7,8 @@
 import { assign, createMachine, spawnChild } from 'xstate';
 import { activity } from '../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../services/replicated/admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../../services/replicated/admin/findUnfitInstances.js';
 import { type Replicated, replicate } from '../../../services/replicated/replicate.js';
-import { findUnfitInstances } from '../../../services/replicated/upgrades/findUnfitInstances.js';
 import {
   type ClientScenario,
   checkEqual,

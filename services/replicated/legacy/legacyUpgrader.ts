@@ -4,12 +4,11 @@
  */
 import { supports } from '../../../actors/capabilities.js';
 import type { MachineRelease } from '../machineVersions.js';
-import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
 import { payloadLevelProblem } from '../upgrades/payloadVersions.js';
 import type { UpgradeCheckResult, UpgradeQuery } from '../upgrades/requestUpgrade.js';
-import { recheckedMax, Upgrader } from '../upgrades/upgrader.js';
+import { Upgrader } from '../upgrades/upgrader.js';
 import { olderServerReason } from './singleActorStepper.js';
 
 export class LegacyUpgrader extends Upgrader {
@@ -31,11 +30,8 @@ export class LegacyUpgrader extends Upgrader {
     const store = this.host.getStore();
     if (store.logsResults) return super.begin(version, since);
     // Release 0.1.0 has no check.
-    if (since !== undefined && supports(store.rules, 'failedInstances')) {
-      const fullCount = store.hasActorSystems ? recheckedMax : 0;
-      const target = this.host.releases.get(version);
-      this.recheck({ target, version, since, fullCount, timeoutClass: MigrationTimeout });
-    }
+    if (since !== undefined && supports(store.rules, 'failedInstances'))
+      this.recheck(this.host.releases.get(version), version, since);
     if (store.hasActorSystems) store.upgradedFrom ||= store.release;
     store.release = version;
     this.rescan();

@@ -13,6 +13,7 @@ import {
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { findUnfitInstances } from '../admin/findUnfitInstances.js';
 import { replicate } from '../replicate.js';
 import { mayStep } from '../results/seals.js';
 import { attachSearch } from '../searchHooks.js';
@@ -20,7 +21,6 @@ import { messageLimits } from '../state/outbox.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
-import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import { instance } from './instanceLogic.js';
 import { sendToInstance } from './sendToInstance.js';
 

@@ -6,10 +6,10 @@ import { eventually } from '../../../properties/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { findUnfitInstances } from '../admin/findUnfitInstances.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { shardOfAddress } from '../state/shardMapping.js';
-import { findUnfitInstances } from '../upgrades/findUnfitInstances.js';
 import type { MachineServer } from './machineServer.js';
 import { serveMachines } from './nodeServeMachines.js';
 import {

@@ -3,6 +3,7 @@ import { assign, createMachine, fromCallback, raise, setup, spawnChild } from 'x
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { findUnfitInstances } from '../admin/findUnfitInstances.js';
 import { type MachineRelease, type PayloadMigrations } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { type Replicated, replicate } from '../replicate.js';
@@ -15,7 +16,6 @@ import { createWebClient } from '../web/webClient.js';
 import { createWebHandler } from '../web/webHandler.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { assertKeepsConversions, ConversionCheck, parkedEventsOf } from './droppedConversions.js';
-import { findUnfitInstances } from './findUnfitInstances.js';
 import { assertClientVersion, senderVersionOf, versionOfSender } from './payloadVersions.js';
 import { chartSetOf } from './skeleton.js';
 

@@ -402,7 +402,7 @@ describe('a server with other charts', () => {
       onUnfit: vi.fn(),
       getMemory: vi.fn(),
       isReplaying: vi.fn(() => false),
-      checkInstance: vi.fn(),
+      checkInstance: vi.fn(() => ({ bytes: 0, heapBytes: 0 })),
     };
     const deployment = new Deployment(host as never);
     const statusAfter = (ms: number) => {

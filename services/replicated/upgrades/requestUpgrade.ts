@@ -18,7 +18,7 @@ export interface UpgradeQuery {
   readonly page: number;
 }
 
-export interface UpgradeCheckResult extends Incompatibilities {
+export interface UpgradeCheckResult {
   /** The sequence number of the latest change to any instance, at the time of this response. */
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
@@ -28,14 +28,7 @@ export interface UpgradeCheckResult extends Incompatibilities {
   /** What the upgrade adds to the memory of this batch, and what it may add to the whole group. */
   readonly growth?: MemorySize;
   readonly room?: Room | undefined;
-}
-
-/**
- * The instances that are incompatible with a new version, grouped by label. A label names a machine
- * and a state, such as `order in "packing"`. If the new version has that state, the label also has
- * a second line with the reason.
- */
-export interface Incompatibilities {
+  /** The counts of unfit instances by label: `order in "packing"`, and a line with any reason. */
   readonly unfit: Readonly<Record<string, number>>;
   /** The keys of the first few instances for each label. Older servers do not send them. */
   readonly keys?: Readonly<Record<string, readonly string[]>>;
@@ -93,7 +86,7 @@ function rethrowUpgradeError(cause: unknown): never {
   throw decodeRejection({ error: refusal, reason: 'unfit' });
 }
 
-export class IncompatibilityList implements Incompatibilities {
+export class IncompatibilityList {
   readonly unfit: Record<string, number> = {};
   readonly keys: Record<string, readonly string[]> = {};
 

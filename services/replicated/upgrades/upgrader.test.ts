@@ -326,6 +326,7 @@ describe('in a table with one instance on each page', () => {
       release: 2,
       upgradedFrom: 1,
       work: 0,
+      hasActorSystems: true,
       table: { pagesFrom, instances: () => all },
       outbox: { parkedOf: () => [] },
       get: (address: string) => all[Number(address.slice(2))],

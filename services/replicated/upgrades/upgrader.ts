@@ -13,6 +13,7 @@ import type { DraftOptions } from '../evaluation/instanceDraft.js';
 import { type MachineRelease, type Releases, versionedStateOf } from '../machineVersions.js';
 import { parseState } from '../packing/packedState.js';
 import { Rejection } from '../rejection.js';
+import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import { type InstanceStore, type StoreCounters, workOf } from '../state/instanceStore.js';
 import { type Activation, type Catalog, StoredCharts } from '../state/storedCharts.js';
@@ -40,7 +41,7 @@ const instancesPerBatch = 256;
  * applied. To avoid blocking, the others get only a check of their state, and are marked as failed
  * later if they cannot be adapted.
  */
-export const recheckedMax = 1_000;
+const recheckedMax = 1_000;
 
 export interface SweepPosition {
   /**
@@ -50,19 +51,6 @@ export interface SweepPosition {
    */
   nextPage: number | undefined;
   hasSkippedInstances: boolean;
-}
-
-type ErrorClass = abstract new (...args: never[]) => Error;
-
-interface Recheck {
-  /** This server's code for `version`. */
-  readonly target: MachineRelease;
-  readonly version: number;
-  /** The store version after which instances are checked, and how many get a full check. */
-  readonly since: number;
-  readonly fullCount: number;
-  /** The error that ends the check. */
-  readonly timeoutClass: ErrorClass;
 }
 
 export interface UpgraderHost {
@@ -151,17 +139,17 @@ export class Upgrader {
     const { lastNumber } = this.host.getStore();
     const step = { address: '', event: upgradeEvent, seed: 0, base: undefined, lastNumber };
     const set = this.host.runStep(step, () => chartSetOf(this.targetOf(version)));
-    const target = this.host.releases.codeFor(version);
-    if (since !== undefined)
-      this.recheck({ target, version, since, fullCount: recheckedMax, timeoutClass: StepTimeout });
+    if (since !== undefined) this.recheck(this.host.releases.codeFor(version), version, since);
     this.activate({ set, release: version, adapts: true });
   }
 
-  protected recheck({ target, version, since, fullCount, timeoutClass }: Recheck): void {
-    const changed = [...this.host.getStore().table.instances()].filter((it) => it.version > since);
+  /** `target` is this server's code for `version`. */
+  protected recheck(target: MachineRelease, version: number, since: number): void {
+    const { table, hasActorSystems, logsResults } = this.host.getStore();
+    const changed = [...table.instances()].filter((it) => it.version > since);
     let count = 0;
     const trial = (instance: Instance): false => {
-      const isFull = count++ < fullCount;
+      const isFull = hasActorSystems && count++ < recheckedMax;
       this.#runStep(instance, undefined, () => {
         if (isFull) this.tryAdapting(instance, target);
         else this.tryMigrating(instance, target);
@@ -170,7 +158,7 @@ export class Upgrader {
     };
     const check = new FitCheck((error) => {
       if (error instanceof CannotApply || error instanceof Backpressure) throw error;
-      return error instanceof timeoutClass;
+      return error instanceof (logsResults ? StepTimeout : MigrationTimeout);
     });
     for (const instance of changed) check.add(instance, trial);
     const problem = check.list().describe(version);

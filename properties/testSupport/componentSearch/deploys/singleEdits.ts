@@ -7,6 +7,7 @@
  */
 
 import { actorAdmin } from '../../../../services/replicated/admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../../../services/replicated/admin/findUnfitInstances.js';
 import { type Migrate, Releases } from '../../../../services/replicated/machineVersions.js';
 import {
   definitionOf,
@@ -20,7 +21,6 @@ import { InstanceStore } from '../../../../services/replicated/state/instanceSto
 import { type ComputedDraft } from '../../../../services/replicated/stepResult.js';
 import { stepSemanticsOf } from '../../../../services/replicated/stepSemanticsOf.js';
 import { upgradeDraft } from '../../../../services/replicated/upgrades/adaptInstance.js';
-import { findUnfitInstances } from '../../../../services/replicated/upgrades/findUnfitInstances.js';
 import { oncePerShape } from '../../../../services/replicated/upgrades/fittingShapes.js';
 import {
   chartSetOf,

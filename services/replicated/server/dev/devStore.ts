@@ -8,6 +8,7 @@ import type { LogStore } from '../../../../actors/store/logStore.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
+import { describeUnfit, type UnfitInstance } from '../../admin/findUnfitInstances.js';
 import type { Instances } from '../../instances.js';
 import type { Releases } from '../../machineVersions.js';
 import { definitionOf, type Replicated } from '../../replicate.js';
@@ -15,7 +16,6 @@ import { MigrationTimeout } from '../../sandbox/timeLimit.js';
 import { toStored } from '../../state/commandCodec.js';
 import { parseAddress } from '../../state/instance.js';
 import type { ChartSet } from '../../state/storedCharts.js';
-import { describeUnfit, type UnfitInstance } from '../../upgrades/findUnfitInstances.js';
 import type { Obstacle } from '../../upgrades/fitCheck.js';
 
 export const devIdentity = { id: 'dev', cluster: 'dev', servers: { dev: 'dev' } } as const;

@@ -18,11 +18,12 @@ import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
 import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
 import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
-import { conversionsOf, type ParkedEvent, parkedEventsOf } from './droppedConversions.js';
-import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from './fitCheck.js';
-import { describeShortage, growthOf, noGrowth } from './migrationGrowth.js';
-import { chartSetOf } from './skeleton.js';
-import { adaptCopy } from './upgrader.js';
+import { conversionsOf, type ParkedEvent, parkedEventsOf } from '../upgrades/droppedConversions.js';
+import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from '../upgrades/fitCheck.js';
+import { describeShortage, growthOf, noGrowth } from '../upgrades/migrationGrowth.js';
+import { chartSetOf } from '../upgrades/skeleton.js';
+import { adaptCopy } from '../upgrades/upgrader.js';
+import { Consequences, type DeployConsequence } from './consequences.js';
 
 /** An instance that new machines could not take over. */
 export interface UnfitInstance {
@@ -44,6 +45,8 @@ export interface FitReport {
   readonly shortage?: string;
   /** The activities that only a worker with the old code has, as `machine/activity`, if any. */
   readonly removedActivities?: readonly string[];
+  /** What the deploy would do to the instances that fit, and the fields that they lack, if any. */
+  readonly consequences?: readonly DeployConsequence[];
 }
 
 /**
@@ -65,14 +68,14 @@ export async function findUnfitInstances(
   let shortage: string | undefined;
   const check = new FitCheck((it) => it instanceof MigrationTimeout && ++timeoutCount === 3);
   const [addresses, removed] = [new Set<string>(), new Set<string>()];
+  const plan = new Consequences(release);
   const chartsByVersion = new Map<number, StoredCharts>();
   for await (const page of 'dump' in source ? readCluster(source) : readBackup(source)) {
     if (page.release === 0) continue;
     assertHasVersions(page, releases);
     version = Math.min(version, page.release);
     if (page.charts !== undefined) chartsByVersion.set(page.release, page.charts);
-    for (const charts of chartsByVersion.values())
-      assertSkipsNoConversion(charts, version, release);
+    for (const it of chartsByVersion.values()) assertSkipsNoConversion(it, version, release);
     for (const name of removedActivitiesOf(page, releases)) removed.add(name);
     const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, release];
     const stepContext = { at, seed: 0, runsOnce: true };
@@ -82,15 +85,20 @@ export async function findUnfitInstances(
       lastNumber,
       finalKeptMs,
     };
+    const set = chartSetOf(release);
+    const charts = page.charts?.packed.active.id === set.id ? page.charts : page.charts?.with(set);
     for (const instance of page.instances) {
       // An instance in a moving shard can be in two groups, and must fit in both.
       if (check.unfit.has(instance.address)) continue;
       check.add(instance, ({ address }) => {
+        const isFirst = !addresses.has(address);
         addresses.add(address);
         const parked = page.parked?.[address] as readonly ParkedEvent[] | undefined;
         const adapted = withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
           adaptCopy(instance, parked, page, { releases, release }, options),
         );
+        const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
+        if (isFirst) plan.add(instance, isKept ? undefined : adapted, at);
         return growthOf(instance, adapted);
       });
     }
@@ -98,12 +106,14 @@ export async function findUnfitInstances(
     shortage ??= describeShortage(check.growth, page.room);
     if (page.room !== undefined) check.growth = noGrowth;
   }
+  const consequences = plan.list();
   return {
     version,
     instanceCount: addresses.size,
     unfit: describeUnfit(release, check.unfit.values()),
     ...(shortage !== undefined && { shortage }),
     ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
+    ...(consequences.length > 0 && { consequences }),
   };
 }
 

@@ -3,14 +3,14 @@ import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { backup } from '../../operations/backup/backup.js';
-import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Migrate } from '../machineVersions.js';
 import { definitionOf, replicate } from '../replicate.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { StoredCharts } from '../state/storedCharts.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { chartSetOf } from '../upgrades/skeleton.js';
+import { actorAdmin } from './createActorAdmin.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
-import { chartSetOf } from './skeleton.js';
 
 const order = createMachine({
   initial: 'open',

@@ -1,0 +1,89 @@
+import { expect, it } from 'vitest';
+import { createMachine } from 'xstate';
+import { InstantGroup } from '../../../properties/testSupport/componentSearch/deploys/instantGroup.js';
+import { activity } from '../activities/activity.js';
+import { replicate } from '../replicate.js';
+import { actorAdmin } from './createActorAdmin.js';
+import { findUnfitInstances } from './findUnfitInstances.js';
+
+const actors = { bill: activity(() => new Promise(() => {})) };
+const chart = (open: object, root: object = {}) =>
+  createMachine({ initial: 'open', states: { open, late: {} }, ...root } as never, { actors });
+type Chart = ReturnType<typeof chart>;
+
+/** Checks `next` against four instances that are 5 s old, and a new one. */
+async function plan(old: Chart, next: Chart, options: object = {}) {
+  const [group, machines] = [
+    new InstantGroup(replicate({ m: old })),
+    replicate({ m: next }, options),
+  ];
+  for (const key of 'abcd') group.send(key, 'look');
+  await group.clock.pass(5_000);
+  group.send('e', 'look');
+  const { unfit, consequences = [] } = await findUnfitInstances(
+    machines,
+    actorAdmin(group.connection),
+  );
+  expect(unfit).toEqual([]);
+  const lines = consequences.map(({ count, kind, subject }) => `${count} ${kind} ${subject}`);
+  return { lines, consequences, group, machines };
+}
+
+const [invoke, after] = [{ src: 'bill' }, { 9000: 'late' }];
+
+it.each([
+  [{ invoke, after }, { invoke, after, on: { go: 'late' } }, []],
+  [{}, { invoke, after }, ['5 start the actor bill', '5 start the timer after 9000 in open']],
+  [{ invoke, after }, {}, ['5 cancel the actor bill', '5 cancel the timer after 9000 in open']],
+  [{ invoke }, { type: 'final' }, ['5 move from open to open (done)', '5 cancel the actor bill']],
+])('the edit from %j to %j has the consequences %j', async (old, next, expected) => {
+  expect((await plan(chart(old), chart(next))).lines).toEqual(expected);
+});
+
+it('the timers that it says fire at once do so in the deploy', async () => {
+  const { consequences, group, machines } = await plan(
+    chart({ after }),
+    chart({ after: { 3000: 'late' } }),
+  );
+  expect(consequences).toMatchObject([
+    { machine: 'm', kind: 'fire', count: 4, keys: ['a', 'b', 'c'] },
+    { machine: 'm', kind: 'reschedule', count: 1, keys: ['e'] },
+  ]);
+  group.restart(machines);
+  await group.clock.pass(1_000);
+  expect(['d', 'e'].map((key) => group.stateOf(key).value)).toEqual(['late', 'open']);
+});
+
+const priced = chart({}, { context: { price: { net: 1 }, note: undefined } });
+
+it.each([
+  ['an object', { price: { net: 1, tax: 0 }, note: { text: '' }, items: [] }],
+  [
+    'a function of its input',
+    ({ input }: any) => ({ price: { tax: input.price.net / 5 }, items: [...input.items.slice()] }),
+  ],
+])('names the new fields of a context that is %s, which stay absent', async (_, context) => {
+  const { lines, group, machines } = await plan(priced, chart({ after }, { context }));
+  expect(lines.slice(1)).toEqual(['5 lack context.items', '5 lack context.price.tax']);
+  group.restart(machines);
+  await group.clock.pass(1_000);
+  expect(group.stateOf('a').context.price).toEqual({ net: 1 });
+});
+
+it('counts what is left after `migrate`', async () => {
+  const migrate = (old: any) =>
+    old.key === 'e' ? old : { ...old, value: 'late', context: { fee: 0 } };
+  const { lines } = await plan(priced, chart({}, { context: { fee: 0 } }), { version: 2, migrate });
+  expect(lines).toEqual(['4 move from open to late', '1 lack context.fee']);
+});
+
+it('names the new fields of a child', async () => {
+  const parent = (context: object) =>
+    chart({ invoke: { id: 'cart', src: chart({}, { context }) } });
+  const { lines } = await plan(parent({}), parent({ sum: 0 }));
+  expect(lines).toEqual(['5 lack context.sum of the actor cart']);
+});
+
+it('accepts a context function that rejects every input', async () => {
+  expect((await plan(priced, chart({}, { context: () => JSON.parse('{') }))).lines).toEqual([]);
+});

@@ -1,0 +1,163 @@
+/**
+ * Counts what a deploy would do, by comparing each instance with its adapted copy. Timers and
+ * children that go on keep their numbers, whatever their new names are.
+ */
+import type { AnyStateMachine } from 'xstate';
+import { isInline, parseBuiltInEvent } from '../../../machines/xstateInternals.js';
+import { withActivityActors } from '../evaluation/actorSystem.js';
+import { childLogic, type HostedLogic } from '../evaluation/hostedLogic.js';
+import { type MachineRelease, publicAddressOf } from '../machineVersions.js';
+import { isMessageEvent } from '../messages/encodeMessage.js';
+import { fieldsOf } from '../packing/pack.js';
+import { type PackedActor, type PackedState, parseState } from '../packing/packedState.js';
+import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
+import { withinTimeLimit } from '../sandbox/timeLimit.js';
+import { parseAddress } from '../state/instance.js';
+import type { ComputedDraft, DraftBase } from '../stepResult.js';
+
+const kinds = ['move', 'start', 'cancel', 'fire', 'reschedule', 'send', 'lack'] as const;
+
+/** One thing that a deploy would do to some instances of a machine. */
+export interface DeployConsequence {
+  readonly machine: string;
+  /** `move` changes the state, `fire` makes a timer due at once, and `lack` names a field. */
+  readonly kind: 'move' | 'start' | 'cancel' | 'fire' | 'reschedule' | 'send' | 'lack';
+  /** The states, actor, timer, message or context field, as text for a reader. */
+  readonly subject: string;
+  /** The number of instances. */
+  readonly count: number;
+  /** The keys of up to three of them. */
+  readonly keys: readonly string[];
+}
+
+type Finding = readonly [DeployConsequence['kind'], subject: string];
+
+export class Consequences {
+  readonly #release: MachineRelease;
+  readonly #byLabel = new Map<string, DeployConsequence>();
+  readonly #initialContexts = new Map<AnyStateMachine, unknown>();
+
+  constructor(release: MachineRelease) {
+    this.#release = release;
+  }
+
+  /** `adapted` is undefined for an instance that the deploy leaves as it is. */
+  add(stored: DraftBase, adapted: ComputedDraft | undefined, nowMs: number): void {
+    const { machine, key } = publicAddressOf(this.#release, stored.address);
+    const findings = [
+      ...(adapted ? changesOf(stored, adapted, nowMs) : []),
+      ...this.#lackedFields(stored.address, adapted?.state ?? parseState(stored.text)),
+    ];
+    const labelOf = ([kind, text]: Finding): string => `${machine} ${kinds.indexOf(kind)} ${text}`;
+    for (const [label, [kind, subject]] of new Map(findings.map((it) => [labelOf(it), it]))) {
+      const { count = 0, keys: known = [] } = this.#byLabel.get(label) ?? {};
+      const keys = [...known, key].sort().slice(0, 3);
+      this.#byLabel.set(label, { machine, kind, subject, count: count + 1, keys });
+    }
+  }
+
+  list(): DeployConsequence[] {
+    return [...this.#byLabel.keys()].sort().map((label) => this.#byLabel.get(label)!);
+  }
+
+  *#lackedFields(address: string, root: PackedState): Iterable<Finding> {
+    const { machine, key } = parseAddress(address);
+    const hosted = this.#release.machines.get(machine);
+    if (hosted === undefined || root.status === 'done') return;
+    const initial = this.#initialContextOf(hosted.chart.original, () => hosted.inputFor(key));
+    for (const path of lackedPaths(initial, root.context, 'context')) yield ['lack', path];
+    const logics = new Map<number, HostedLogic | undefined>([[0, hosted.chart]]);
+    for (const actor of root.actors ?? []) {
+      const logic = childLogic(logics.get(actor.parent), actor.src);
+      logics.set(actor.number, logic);
+      if (logic?.kind !== 'machine' || actor.hasEnded) continue;
+      const expected = this.#initialContextOf(logic.original, () => undefined);
+      for (const path of lackedPaths(expected, actor.state?.context, 'context'))
+        yield ['lack', `${path} of ${nameOf(actor)}`];
+    }
+  }
+
+  #initialContextOf(machine: AnyStateMachine, getInput: () => unknown): unknown {
+    const context: unknown = machine.config.context;
+    if (typeof context !== 'function') return context;
+    if (this.#initialContexts.has(machine)) return this.#initialContexts.get(machine);
+    let initial: unknown;
+    for (const input of [getInput, () => anything]) {
+      const create = (): unknown => context({ input: input(), self: anything, spawn: anything });
+      try {
+        initial ??= withinTimeLimit(systemInterrupter(), this.#release.stepTimeoutMs, create);
+      } catch {
+        // The fields are unknown if the function accepts neither input.
+      }
+    }
+    this.#initialContexts.set(machine, initial);
+    return initial;
+  }
+}
+
+/** Stands in for an instance's input, which is not stored. It has every property and method. */
+const anything: object = new Proxy(() => anything, {
+  get(_, name): unknown {
+    if (name === Symbol.iterator) return () => [].values();
+    return name === Symbol.toPrimitive ? () => 0 : anything;
+  },
+});
+
+function* lackedPaths(initial: any, packed: unknown, path: string): Iterable<string> {
+  const stored: any = fieldsOf(packed);
+  const isRecord = (it: unknown): boolean => !!it && Object.getPrototypeOf(it) === Object.prototype;
+  if (!isRecord(initial) || !isRecord(stored) || '$undefined' in stored) return;
+  for (const [name, value] of Object.entries(initial)) {
+    if (Object.hasOwn(stored, name)) yield* lackedPaths(value, stored[name], `${path}.${name}`);
+    else yield `${path}.${name}`;
+  }
+}
+
+function* changesOf(stored: DraftBase, adapted: ComputedDraft, nowMs: number): Iterable<Finding> {
+  const [old, next] = [workOf(stored, parseState(stored.text)), workOf(adapted, adapted.state)];
+  for (const [id, { name }] of old) if (!next.has(id)) yield ['cancel', name];
+  for (const [id, { name, value, dueMs = Number.POSITIVE_INFINITY }] of next) {
+    const before = old.get(id);
+    const wasDueMs = before?.dueMs ?? Number.POSITIVE_INFINITY;
+    if (dueMs <= nowMs && wasDueMs > nowMs) yield ['fire', name];
+    else if (before === undefined) yield ['start', name];
+    else if (dueMs !== wasDueMs) yield ['reschedule', name];
+    else if (value !== before.value)
+      yield ['move', `${name} from ${before.value} to ${value}`.trim()];
+  }
+  for (const { event, machine, link } of adapted.emitted.filter(isMessageEvent))
+    if (link === undefined) yield ['send', `${event.type} to ${machine}`];
+}
+
+interface Work {
+  readonly name: string;
+  readonly value?: string | undefined;
+  readonly dueMs?: number;
+}
+
+/** Returns the root, the running children and the timers of an instance. */
+function workOf(instance: DraftBase, state: PackedState): Map<string, Work> {
+  const { timers, activities } = instance.failure ?? instance;
+  const value = stateText(state.value) + (state.status === 'done' ? ' (done)' : '');
+  const work = new Map<string, Work>([['root', { name: '', value }]]);
+  if (state.status === 'done') return work;
+  for (const it of withActivityActors({ key: '', state, timers, activities }).state.actors ?? [])
+    if (!it.hasEnded)
+      work.set(`actor ${it.number}`, { name: nameOf(it), value: stateText(it.state?.value) });
+  for (const { number, event, dueMs } of timers) {
+    const type = String(Object(event).type);
+    const { kind, about = '' } = parseBuiltInEvent(type) ?? {};
+    const name = kind === 'after' ? `after ${about.replace(/\.(\(machine\)\.)?/u, ' in ')}` : type;
+    if (event !== undefined) work.set(`timer ${number}`, { name: `the timer ${name}`, dueMs });
+  }
+  return work;
+}
+
+const nameOf = ({ id, src }: PackedActor): string => `the actor ${isInline(src) ? id : src}`;
+
+/** Lists the innermost active states. The order of the regions does not count. */
+function stateText(value: unknown = {}, prefix = ''): string {
+  if (typeof value === 'string') return prefix + value;
+  const parts = Object.entries(value!).map(([key, child]) => stateText(child, `${prefix}${key}.`));
+  return parts.sort().join(', ') || prefix.slice(0, -1) || 'its only state';
+}
