@@ -60,7 +60,7 @@ it.each([
   ['an object', { price: { net: 1, tax: 0 }, note: { text: '' }, items: [] }],
   [
     'a function of its input',
-    ({ input }: any) => ({ price: { tax: input.price.net / 5 }, items: [...input.items.slice()] }),
+    ({ input }: any) => ({ price: { tax: input.price.net / 5 }, items: [...input.items.keys()] }),
   ],
 ])('names the new fields of a context that is %s, which stay absent', async (_, context) => {
   const { lines, group, machines } = await plan(priced, chart({ after }, { context }));
