@@ -97,6 +97,8 @@ export const capabilities = {
   invocationKeys: 8,
   /** Replicated actors: a seal records where the leader has ended a turn of timers or messages. */
   turns: 8,
+  /** A stored chart describes its `always`, `after`, `onDone` and `onError` transitions. */
+  reactions: 8,
 } as const;
 
 export type Capability = keyof typeof capabilities;

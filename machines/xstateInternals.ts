@@ -268,6 +268,12 @@ export function evaluateGuard(
   return check(snapshot, { context: snapshot.context, event }, { guards: [guard] });
 }
 
+/** Evaluates any guard of the snapshot's machine. */
+export function passesGuard(guard: unknown, snapshot: AnyMachineSnapshot, event: object): boolean {
+  const all = and([guard as never]) as unknown as { check(...args: readonly object[]): boolean };
+  return all.check(snapshot, { context: snapshot.context, event }, all);
+}
+
 /** Returns the arguments of a built-in action or guard, or undefined for any other function. */
 export function builtInArguments(value: object): readonly unknown[] | undefined {
   if (!('resolve' in value || 'check' in value)) return undefined;
@@ -326,6 +332,11 @@ export function defaultInvokeId(stateId: string, index: number): string {
 export function invokedSources({ config }: AnyStateNode): readonly unknown[] {
   const { invoke = [] } = config as { readonly invoke?: InvokeConfig | readonly InvokeConfig[] };
   return [invoke].flat().map(({ src }) => src);
+}
+
+/** Returns the `id` of a state's invocation as written, which may equal the generated one. */
+export function writtenInvokeId({ config }: AnyStateNode, index: number): string | undefined {
+  return ([config.invoke].flat()[index] as { readonly id?: string }).id;
 }
 
 interface InvokeConfig {
@@ -388,6 +399,14 @@ export type AfterEventType = `xstate.after.${string}`;
 /** Returns the type of the event that a state's `after` raises, which is also the timer's id. */
 export function afterEventType(stateId: string, delay: number | string): string {
   return `xstate.after.${delay}.${stateId}`;
+}
+
+export function isAfterEventType(type: unknown): boolean {
+  return typeof type === 'string' && type.startsWith('xstate.after.');
+}
+
+export function doneStateEventType(stateId: string): string {
+  return `xstate.done.state.${stateId}`;
 }
 
 /** The parts of a machine's snapshot other than its state value. */
@@ -754,7 +773,7 @@ export function finishMachine(
 ): AnyMachineSnapshot {
   const { context, children } = snapshot;
   const mapper: unknown = finalState.machine.root.output;
-  const doneEvent = { type: `xstate.done.state.${finalState.id}`, output: undefined };
+  const doneEvent = { type: doneStateEventType(finalState.id), output: undefined };
   const output: unknown =
     typeof mapper === 'function' ? mapper({ context, event: doneEvent, self: scope.self }) : mapper;
   // As in XState, the stopped children stay in the snapshot.

@@ -85,7 +85,11 @@ import { activityTextsOf } from './upgrades/outdatedWorkers.js';
 import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
 import { activitiesByKey, chartSetOf } from './upgrades/skeleton.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
-import { linkedMachinesOf, validateMachine } from './validation/validateMachine.js';
+import {
+  linkedMachinesOf,
+  unnamedSiblingsIn,
+  validateMachine,
+} from './validation/validateMachine.js';
 import { validatePayloads } from './validation/validatePayloads.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
@@ -443,6 +447,8 @@ function createRelease<Ms extends MachinesByName>(
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   for (const [name, machine] of entries) {
+    for (const place of unnamedSiblingsIn(machine))
+      warnOnce(`${name} has several ${place}; give each an \`id\`, or a deploy may be refused`);
     for (const child of linkedMachinesOf(machine)) {
       if (hosted.has(storedNames.get(child) ?? child)) continue;
       const known = Object.keys(machines).join(', ');

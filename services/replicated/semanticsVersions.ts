@@ -20,7 +20,7 @@
  *    stays so.
  * 8. Paused and failed instances have the same inbox. The output of a child that has missed its
  *    cancellation reaches the parent as `@undelivered`. An activity gets its idempotency key when
- *    it is invoked, and not with its first claim.
+ *    it is invoked, and not with its first claim. A state records its finished work.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.

@@ -34,6 +34,7 @@ export interface StepBase {
   readonly state: PackedState;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
+  readonly recordsWork?: boolean;
 }
 
 export interface StepResult {

@@ -118,11 +118,14 @@ const editNames = Object.keys(edits) as EditName[];
 
 /** Whether the manual promises that every instance of the previous edition fits this one. */
 export function isOrdinary({ edits: names, places }: Edition, previous: Edition): boolean {
-  const isAmbiguous = previous.places.some(
-    ({ name, logics }) =>
-      logics.filter(({ naming }) => naming === 'anonymous').length === 1 &&
-      places.find((it) => it.name === name)!.logics.length > logics.length,
-  );
+  const unnamedOf = (logics: Logic[]): string[] =>
+    logics.flatMap(({ naming, name }) => (naming === 'anonymous' ? name : []));
+  const isAmbiguous = previous.places.some(({ name, logics: old }) => {
+    const { logics } = places.find((it) => it.name === name)!;
+    const unnamed = unnamedOf(old);
+    if (unnamed.length === 1) return logics.length > old.length;
+    return unnamed.length > 1 && unnamed.join() !== unnamedOf(logics).join();
+  });
   if (isAmbiguous) return false;
   const isMigrated = names.includes('raiseVersion');
   return names.every((name) =>

@@ -65,11 +65,7 @@ export const deployMutants: readonly Mutant[] = [
     'invoke-found-by-position',
     'After a deploy, an invoked child gets the inline logic at its old position.',
     [logic, progress],
-    [
-      'upgrades/adaptInstance.ts',
-      'sites.get(srcOf(old)) === next.definition.src',
-      'srcOf(old) === next.definition.src',
-    ],
+    ['upgrades/matchWork.ts', 'inPlaceOf(old, before, after)', 'after[before.indexOf(old)]'],
   ),
   mutant(
     'worker-finds-by-position',

@@ -152,12 +152,13 @@ export function keyOfActivity(
   store: InstanceStore,
   invoked: InvokedActivity | PendingActivity,
 ): string | undefined {
-  const { instance, activity } = invoked;
-  const isStored = 'digest' in instance;
+  const chart = chartOfActivity(store, invoked);
+  return chart && activityKeyOf(chart, store.release, invoked.activity.source);
+}
+
+export function chartOfActivity({ charts }: InstanceStore, { instance }: InvokedActivity) {
   const { machine } = parseAddress(instance.address);
-  const chart =
-    (isStored && store.charts?.chartOf(instance)) || store.charts?.machines.get(machine);
-  return chart && activityKeyOf(chart, store.release, activity.source);
+  return ('digest' in instance && charts?.chartOf(instance)) || charts?.machines.get(machine);
 }
 
 /** Whether a claim was made for other code than the active one, which must not start under it. */

@@ -1,11 +1,11 @@
 /** Compares the code that a worker's heartbeat describes with what a group needs. */
 import { supports } from '../../../actors/capabilities.js';
-import { activityKeyOf, activityKeysOf } from '../state/codeIdentity.js';
+import { activityKeyOf, activityKeysOf, placedKeyOf } from '../state/codeIdentity.js';
 import { parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { StoredChart } from '../state/storedCharts.js';
 import { logicNameOf } from './activity.js';
-import { type InvokedActivity, keyOfActivity } from './activityClaims.js';
+import { chartOfActivity, type InvokedActivity, keyOfActivity } from './activityClaims.js';
 import type { Heartbeat } from './workerProtocol.js';
 
 /** What a worker must have to run an activity. */
@@ -15,23 +15,28 @@ export interface NeededCode {
   readonly release: number;
   /** Undefined below feature level 7. */
   readonly key: string | undefined;
+  readonly placedKey?: string | undefined;
   readonly hasCheckpoint?: boolean;
 }
 
 export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): NeededCode {
+  const key = supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined;
   return {
     machine: parseAddress(invoked.instance.address).machine,
     name: logicNameOf(invoked.activity.source),
     release: store.release,
-    key: supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined,
+    key,
+    placedKey: key && placedKeyOf(chartOfActivity(store, invoked)!, key, invoked.activity.source),
     hasCheckpoint: invoked.activity.checkpoint !== undefined,
   };
 }
 
 export function canRun({ activities, keys, release }: Heartbeat, needed: NeededCode): boolean {
-  const { machine, name, key } = needed;
+  const { machine, name, key, placedKey = key } = needed;
   if (release < needed.release || !Object.hasOwn(activities, machine)) return false;
-  if (key && keys) return keys.includes(key);
+  // A worker of release 0.6.0 names no places.
+  const hasPlaces = placedKey !== key && keys?.some((it) => it.startsWith(`${key}@`));
+  if (key && keys) return keys.includes(hasPlaces ? placedKey! : key);
   // A worker of release 0.5.0 would start over.
   if (needed.hasCheckpoint && !keys) return false;
   // A worker without keys does not tell which earlier versions it has.
@@ -55,7 +60,8 @@ export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): 
       const key = supports(rules, 'codeIdentity')
         ? activityKeyOf(chart, release, source)
         : undefined;
-      const needed = { machine: chart.name, name: logicNameOf(source), release, key };
+      const placedKey = key && placedKeyOf(chart, key, source);
+      const needed = { machine: chart.name, name: logicNameOf(source), release, key, placedKey };
       return canRun(heartbeat, needed) ? [] : `${chart.publicName}/${needed.name}`;
     });
   if (charts === undefined || release === 0) return [];

@@ -21,6 +21,7 @@ import {
   type AnyActorRef,
   type AnyActorScope,
   type AnyMachineSnapshot,
+  type AnyTransitionDefinition,
   createActor,
   type EventObject,
 } from 'xstate';
@@ -29,12 +30,14 @@ import { withLazyFields } from '../../../actors/wire/lazyFields.js';
 import { linkDefinitionOf, replyType } from '../../../machines/replicatedParts.js';
 import {
   activeNodes,
+  activeStateNodes,
   type BoundAction,
   blankLogic,
   blankSnapshot,
   builtInActionTypes,
   HostedSystem,
   hostedActor,
+  isAfterEventType,
   parseBuiltInEvent,
   type ScheduledEvent,
   type SystemHost,
@@ -47,6 +50,7 @@ import { childLogicsOf } from '../packing/childLogic.js';
 import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
 import { plainDataExtension, withActors } from '../packing/packExtensions.js';
 import {
+  type FinishedWork,
   type Link,
   type PackedActor,
   type PackedMachineState,
@@ -73,7 +77,18 @@ import {
   timerDelayMs,
 } from '../stepResult.js';
 import { effectsRemedy } from '../validation/validateMachine.js';
+import { hasStayedIn, withFiredTimer } from './finishedWork.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import {
+  type ActorUpgrade,
+  compute,
+  doneEventOf,
+  eventlessTrigger,
+  hasEnabledAlways,
+  isComplete,
+  moveRemedy,
+  type TransitionTime,
+} from './upgradeStep.js';
 
 /** Limits on the actors of one instance. A step that exceeds a limit is rejected. */
 export const systemLimits = {
@@ -92,16 +107,6 @@ export interface SystemOptions {
   readonly effects: 'leader' | undefined;
 }
 
-/** A child actor to start, because a new version of the machine invokes it in an active state. */
-export interface NewInvocation {
-  readonly parent: number;
-  readonly id: string;
-  readonly src: string;
-  readonly systemId: string | undefined;
-  readonly isSynced: boolean;
-  input(snapshot: AnyMachineSnapshot, self: AnyActorRef): unknown;
-}
-
 interface ActorRecord {
   readonly number: number;
   readonly actor: AnyActorRef;
@@ -114,6 +119,7 @@ interface ActorRecord {
   /** An ended actor that this machine version cannot restore. It is stored again unchanged. */
   unresolvedActor?: PackedActor;
   link?: Link | undefined;
+  finishedWork?: FinishedWork;
 }
 
 type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
@@ -140,6 +146,8 @@ export class ActorSystem implements SystemHost {
   #deliveredEvent: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
+  /** The transitions of this step. They are collected only if it matters which states they exit. */
+  #taken: (readonly [AnyActorRef, AnyTransitionDefinition])[] | undefined;
   #hasCaller = false;
   #reply: ReplyEvent | undefined;
   /** Set from the end of an activity until it has sent its outcome, which is its last act. */
@@ -153,7 +161,7 @@ export class ActorSystem implements SystemHost {
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /** Creates an actor system for one call of `begin`, `deliver` or `invoke`. */
+  /** Creates an actor system for one call of `begin`, `deliver` or `upgrade`. */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
@@ -175,6 +183,7 @@ export class ActorSystem implements SystemHost {
     this.#receiver = this.#members.get(to)?.actor;
     this.#deliveredEvent = unpack(event, 'event', this.#references.extension) as EventObject;
     const { type, value } = this.#deliveredEvent as ReportEvent;
+    const isRecorded = base.recordsWork === true && this.#recordTimer(to, type);
     if (fallbacks !== undefined) this.#bubble([to, ...fallbacks]);
     else if (this.#receiver === undefined) return this.#finish(restored);
     else if (type !== activityEventTypes.event) {
@@ -188,7 +197,20 @@ export class ActorSystem implements SystemHost {
     } else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
-    return this.#finish(restored);
+    return this.#finish(restored, isRecorded);
+  }
+
+  /** Returns true if the event is that of an `after`, which has then been recorded as fired. */
+  #recordTimer(actorNumber: number, type: string): boolean {
+    const member = isAfterEventType(type) ? this.#members.get(actorNumber) : undefined;
+    if (member?.logic?.kind !== 'machine' || !hostedActor.isRunning(member.actor)) return false;
+    const record = withFiredTimer(member.actor.getSnapshot(), type, member.finishedWork);
+    this.#setFinishedWork(member, record);
+    return record !== undefined;
+  }
+
+  #setFinishedWork(member: ActorRecord, record: FinishedWork | undefined): void {
+    if (record !== undefined) [member.finishedWork, this.#taken] = [record, []];
   }
 
   /** Offers the delivered event to these actors in turn, until one handles it. */
@@ -205,26 +227,59 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  /** Starts the child actors that an upgrade has added, and returns the serialized state. */
-  invoke(base: StepBase, invocations: readonly NewInvocation[]): StepResult {
+  /** Starts the children that an upgrade has added, and takes the transitions that it enables. */
+  upgrade(base: StepBase, upgrades: readonly ActorUpgrade[], time: TransitionTime): StepResult {
     const restored = this.#restore(base);
-    // oxlint-disable-next-line typescript/unbound-method -- `input` does not use `this`
-    const children = invocations.map(({ parent: number, id, src, systemId, isSynced, input }) => {
-      const { actor: parent, logic } = this.#members.get(number)!;
+    this.#taken = [];
+    const children = upgrades.flatMap((it) => this.#createInvoked(it));
+    if (time !== 'never') for (const it of upgrades) this.#settle(it, time);
+    // As in XState, the children of a state that is left at once never start.
+    for (const child of children) if (!hostedActor.isStopped(child)) child.start();
+    const result = this.#finish(restored, true);
+    for (const { number, stranded } of upgrades) {
+      const [state, subject] = stranded.find(([{ id }]) => this.#hasStayedIn(number, id)) ?? [];
+      if (state === undefined) continue;
+      throw new Error(`${state.id} would wait for ${subject}, which is past; ${moveRemedy}`);
+    }
+    return result;
+  }
+
+  #createInvoked({ number, invocations }: ActorUpgrade): AnyActorRef[] {
+    const { actor: parent, logic } = this.#members.get(number)!;
+    return invocations.map(({ id, src, systemId, onSnapshot, input: mapper }) => {
       const snapshot = parent.getSnapshot() as AnyMachineSnapshot;
-      const options = { id, src, parent, systemId, syncSnapshot: isSynced };
-      const child = createActor(childLogic(logic, src)!.original, {
-        ...options,
-        input: input(snapshot, parent),
-      } as never);
-      hostedActor.setSnapshot(parent, {
-        ...snapshot,
-        children: { ...snapshot.children, [id]: child },
-      });
+      const input = compute(`the input of the new invocation ${id}`, mapper, snapshot, parent);
+      const options = { id, src, parent, systemId, syncSnapshot: Boolean(onSnapshot), input };
+      const child = createActor(childLogic(logic, src as string)!.original, options as never);
+      const children = { ...snapshot.children, [id]: child };
+      hostedActor.setSnapshot(parent, { ...snapshot, children });
       return child;
     });
-    for (const child of children) if (!hostedActor.isStopped(child)) child.start();
-    return this.#finish(restored, true);
+  }
+
+  #settle({ number, completed }: ActorUpgrade, time: TransitionTime): void {
+    const { actor } = this.#members.get(number)!;
+    const send = (event: EventObject): void => {
+      if (time === 'now') return this.relay(actor, event);
+      this.schedule({ source: actor, target: actor, event: { ...event }, delay: 0, id: undefined });
+    };
+    const trigger = eventlessTrigger((field) => {
+      const problem = `an \`always\` leads to code that reads event.${field}, but has no event`;
+      if (this.#phase !== 'over') this.#rejectStep(`${problem}; use the context, or ${moveRemedy}`);
+    });
+    if (hostedActor.isRunning(actor) && hasEnabledAlways(actor.getSnapshot())) send(trigger);
+    for (const node of completed)
+      if (
+        this.#hasStayedIn(number, node.id) &&
+        isComplete(node, activeStateNodes(actor.getSnapshot()))
+      )
+        send(doneEventOf(node, actor.getSnapshot(), actor));
+  }
+
+  #hasStayedIn(actorNumber: number, stateId: string): boolean {
+    const { actor } = this.#members.get(actorNumber)!;
+    const taken = this.#taken!.flatMap(([taker, it]) => (taker === actor ? [it] : []));
+    return hasStayedIn(actor.getSnapshot(), stateId, taken);
   }
 
   // ---- restoring
@@ -240,6 +295,7 @@ export class ActorSystem implements SystemHost {
     for (const packed of actors) this.#restoreChild(packed);
     // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
     this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
+    this.#setFinishedWork(root, state.finishedWork);
     const inputs =
       actors.length === 0
         ? undefined
@@ -298,6 +354,7 @@ export class ActorSystem implements SystemHost {
     try {
       const { machine } = logic as HostedChart;
       this.#setSnapshot(member, resolveMachineState(machine, packed.state, this.#references));
+      this.#setFinishedWork(member, packed.state.finishedWork);
     } catch (error) {
       if (packed.hasEnded !== true) throw error;
       const { status, value, context, output } = packed.state;
@@ -388,8 +445,13 @@ export class ActorSystem implements SystemHost {
     return member;
   }
 
-  onMicrostep(actor: AnyActorRef, event: EventObject, taken: readonly unknown[]): void {
+  onMicrostep(
+    actor: AnyActorRef,
+    event: EventObject,
+    taken: readonly AnyTransitionDefinition[],
+  ): void {
     reportTransitions(taken);
+    if (this.#taken !== undefined) for (const it of taken) this.#taken.push([actor, it]);
     if (actor !== this.#receiver) return;
     // Only the first microstep tells whether the event was handled, because XState reports the
     // eventless transitions that follow with the same event.
@@ -557,7 +619,7 @@ export class ActorSystem implements SystemHost {
 
   // ---- serializing
 
-  #finish(base: StepBase | undefined, isUpgrade = false): StepResult {
+  #finish(base: StepBase | undefined, isKnownChange = false): StepResult {
     this.#phase = 'over';
     for (const member of this.#members.values())
       if (isLastStepChild(member)) this.#startChild(member);
@@ -566,7 +628,7 @@ export class ActorSystem implements SystemHost {
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
     this.#cancelOrphans();
-    const isChanged = base === undefined || isUpgrade || this.#hasChanges();
+    const isChanged = base === undefined || isKnownChange || this.#hasChanges();
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
     // An event for an activity may contain actor references, to which the activity can send later.
@@ -614,8 +676,9 @@ export class ActorSystem implements SystemHost {
 
   #hasChanges(): boolean {
     if (this.#emitted.length + this.#timers.length > 0) return true;
-    for (const { actor, previousSnapshot } of this.#members.values()) {
+    for (const { actor, previousSnapshot, number, finishedWork } of this.#members.values()) {
       if (actor.getSnapshot() !== previousSnapshot) return true;
+      if (finishedWork?.some(([stateId]) => !this.#hasStayedIn(number, stateId))) return true;
     }
     return false;
   }
@@ -719,7 +782,7 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  #packMachine({ actor, logic }: ActorRecord): PackedMachineState {
+  #packMachine({ actor, logic, number, finishedWork }: ActorRecord): PackedMachineState {
     const snapshot = actor.getSnapshot() as AnyMachineSnapshot;
     const state: Writable<PackedMachineState> = packSnapshot(snapshot, this.#references.extension);
     const order = (logic as HostedChart).isOrderSensitive ? entryOrderOf(snapshot) : undefined;
@@ -730,6 +793,8 @@ export class ActorSystem implements SystemHost {
     });
     if (order !== undefined) state.order = order;
     if (children.length > 0) state.childIds = children;
+    const record = finishedWork?.filter(([stateId]) => this.#hasStayedIn(number, stateId));
+    if (record !== undefined && record.length > 0) state.finishedWork = record;
     return state;
   }
 

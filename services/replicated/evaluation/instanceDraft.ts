@@ -67,7 +67,7 @@ export function stepDraft(
   const runner = (hosted && semantics.runnerOf(hosted))!;
   const from = (state: PackedState): StepBase => {
     if (state.status !== 'active') throw inactiveInstanceError(base);
-    return { key, state, timers, activities };
+    return { key, state, timers, activities, recordsWork: semantics.recordsWork };
   };
   const isCached = text.length >= semantics.cachedLengthMin && base.release === release.version;
   let result: EncodedResult;

@@ -32,6 +32,8 @@ export interface StepSemantics {
   /** Migrates a state for a read or an upgrade, and for a step. */
   readonly migrate: typeof migrateState;
   readonly migrateForStep: typeof migrateState;
+  /** Whether a state keeps the record of `finishedWork.ts`. */
+  readonly recordsWork: boolean;
   /** The length from which a state is cached between steps. */
   readonly cachedLengthMin: number;
   /** An action may mutate its event, and a step that is interrupted or discarded runs again. */
@@ -51,6 +53,7 @@ export const currentSteps: StepSemantics = {
   enterSandbox,
   migrate: migrateState,
   migrateForStep: migrateState,
+  recordsWork: true,
   cachedLengthMin: largeStateLengthMin,
   copy: copyPacked,
   assertStorable(state) {

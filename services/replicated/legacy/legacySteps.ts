@@ -1,4 +1,5 @@
 /** The steps of entries below feature level 6, which every server evaluates. */
+
 import type { EventObject } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
@@ -15,8 +16,10 @@ import type { StepContext } from '../sandbox/stepContext.js';
 import { actorSystemRules } from '../semanticsVersions.js';
 import { largeStateLengthMin, withLargeMark } from '../state/instance.js';
 import type { Delivery, StepBase, StepResult } from '../stepResult.js';
+import type { UpgradeSemantics } from '../upgrades/matchWork.js';
 import { needsActorSystem } from '../validation/validateMachine.js';
 import { DeterminismCheck, stepKindOf } from './determinismCheck.js';
+import { legacyMatcher } from './legacyMatcher.js';
 import {
   areTrapsEnabled,
   enterLocalTime,
@@ -29,13 +32,15 @@ import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
 /** The steps at feature levels 6 and 7, where the first claim makes the idempotency key. */
 export const level7Steps: StepSemantics = {
   ...currentSteps,
+  recordsWork: false,
   identify: (_, number) => ({ number }),
 };
 
 export function legacySteps(rules: number): StepSemantics {
   const runners = new WeakMap<HostedMachine, MachineRunner>();
-  const steps: { -readonly [Part in keyof StepSemantics]: StepSemantics[Part] } = {
+  const steps: { -readonly [Part in keyof UpgradeSemantics]: UpgradeSemantics[Part] } = {
     ...level7Steps,
+    matcher: legacyMatcher,
     runnerOf(machine) {
       if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, rules));
       return runners.get(machine)!;

@@ -30,7 +30,12 @@ export interface PackedMachineState {
   readonly order?: readonly string[];
   /** The id and the actor number of each child, in the order of `snapshot.children`. */
   readonly childIds?: readonly (readonly [id: string, number: number])[];
+  /** See `../evaluation/finishedWork.ts`. Absent below feature level 8. */
+  readonly finishedWork?: FinishedWork;
 }
+
+/** Work that the chart lacks has the reach of its old transitions (`../upgrades/reactions.ts`). */
+export type FinishedWork = readonly (readonly [stateId: string, name: string, reach?: number])[];
 
 /** The complete state of an instance, as it is stored and sent to clients. */
 export interface PackedState extends PackedMachineState {

@@ -2,7 +2,9 @@
  * Delays a shard move while a deploy has reached only one of its groups. A group checks its
  * instances before it switches charts, and instances that arrive later would bypass that check.
  */
+
 import type { InstanceStore } from '../state/instanceStore.js';
+import { baseLayoutOf } from '../state/storedCharts.js';
 
 export interface ChartsInUse {
   readonly version: number;
@@ -15,7 +17,9 @@ export interface ChartsInUse {
 export function chartsInUse(store: InstanceStore): ChartsInUse | undefined {
   const { charts, release, instanceCount } = store;
   if (charts === undefined || release === 0) return undefined;
-  const layouts = charts.packed.active.charts.map(({ name, layout }) => [name, layout] as const);
+  const layouts = charts.packed.active.charts.map(
+    ({ name, layout }) => [name, baseLayoutOf(layout)] as const,
+  );
   return { version: release, layouts, hasInstances: instanceCount > 0 };
 }
 

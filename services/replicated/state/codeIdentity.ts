@@ -4,13 +4,7 @@
  */
 import { defaultInvokeId, isInline } from '../../../machines/xstateInternals.js';
 import { digestOf, formatDigest } from './instance.js';
-import type { ChartSkeleton, InlineSite, StoredChart } from './storedCharts.js';
-
-interface StateConfig {
-  readonly id: string;
-  readonly invoke?: readonly { readonly id: string; readonly src: string }[];
-  readonly states?: Readonly<Record<string, StateConfig>>;
-}
+import type { ChartSkeleton, InlineSite, StateConfig, StoredChart } from './storedCharts.js';
 
 const sitesBySkeleton = new WeakMap<ChartSkeleton, ReadonlyMap<string, InlineSite>>();
 
@@ -101,6 +95,31 @@ export function activityKeyOf(
   }
   const key = activityKeysOf(chart).get(JSON.stringify(path));
   return key && `${version} ${key}`;
+}
+
+const textlessCharts = new WeakMap<StoredChart, StoredChart>();
+
+/**
+ * Extends a key that depends on a function's text by the function's place among its siblings,
+ * because another build may give that text to a sibling. Any other key stays as it is.
+ */
+export function placedKeyOf(chart: StoredChart, key: string, source: string): string {
+  if (!textlessCharts.has(chart))
+    textlessCharts.set(chart, { ...chart, skeleton: withoutTexts(chart.skeleton) });
+  const place = activityKeyOf(textlessCharts.get(chart)!, 0, source)!.slice(2);
+  return key.endsWith(place) ? key : `${key}@${place}`;
+}
+
+function withoutTexts(skeleton: ChartSkeleton): ChartSkeleton {
+  const inline = Object.entries(skeleton.inline ?? {}).map(([src, it]) => [
+    src,
+    { ...it, code: it.code && 'any' },
+  ]);
+  const actors = Object.entries(skeleton.actors).map(([src, it]) => [
+    src,
+    typeof it === 'object' ? withoutTexts(it) : it,
+  ]);
+  return { ...skeleton, inline: Object.fromEntries(inline), actors: Object.fromEntries(actors) };
 }
 
 /** Whether a key of `on` matches an event type. */

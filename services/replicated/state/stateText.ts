@@ -10,7 +10,9 @@ const headsMax = 1_024;
 /** A longer state is parsed only when one of its fields is read. */
 const parsedLengthMax = 1_024;
 const stateFields =
-  'status value context output error history order childIds actors lastActor'.split(' ');
+  'status value context output error history order childIds finishedWork actors lastActor'.split(
+    ' ',
+  );
 
 /** Returns the status and the value of a state. Equal states share the object: never change it. */
 export function headOf(text: string): StateHead {

@@ -4,7 +4,9 @@
  *
  * The layout of a chart is a hash of all that stored instances depend on: its states, delays and
  * invocations. An instance whose layout is not the active one must be adapted before its next step.
+ * A hash of the chart's reactions follows after a `+`. It needs feature level 8.
  */
+import { supports } from '../../../actors/capabilities.js';
 import type { InlinePlace } from '../packing/childLogic.js';
 import { digestOf, type Instance, parseAddress } from './instance.js';
 
@@ -24,10 +26,24 @@ export interface ChartSkeleton {
   readonly inline?: Readonly<Record<string, InlineSite>>;
 }
 
+/** A state in the `config` of a skeleton. */
+export interface StateConfig {
+  readonly id: string;
+  readonly type: string;
+  readonly after?: object;
+  readonly invoke?: readonly { readonly id: string; readonly src: string }[];
+  readonly states?: Readonly<Record<string, StateConfig>>;
+}
+
 export interface InlineSite extends InlinePlace {
   /** A hash of the text of the logic's function. */
   readonly code?: string;
 }
+
+/** By state and event: the reach of the transitions, and for an `after` a hash of their text. */
+export type Reactions = Readonly<
+  Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>
+>;
 
 export interface StoredChart {
   /** The name under which the instances are stored, and the name in the code. */
@@ -37,6 +53,8 @@ export interface StoredChart {
   readonly skeleton: ChartSkeleton;
   /** For each of the skeleton's events, a hash of its transitions. Release 0.5.0 records none. */
   readonly handlers?: Readonly<Record<string, string>>;
+  /** See `../upgrades/reactions.ts`. The key is empty for the root, and `/src` for a child. */
+  readonly reactions?: Readonly<Record<string, Reactions>>;
   /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
   readonly conversions?: Readonly<Record<string, number>>;
 }
@@ -76,6 +94,19 @@ export interface PackedCharts {
 export const unknownLayout = '';
 /** How many earlier charts are kept for each machine. */
 const earlierChartsMax = 16;
+
+/** Returns the part of a layout on which all feature levels agree. */
+export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
+
+/** Returns the charts as a group records them under this version of the semantics. */
+export function recordedAt(rules: number, set: ChartSet): ChartSet {
+  if (supports(rules, 'reactions')) return set;
+  const charts = set.charts.map(({ reactions: _, ...it }) => ({
+    ...it,
+    layout: baseLayoutOf(it.layout),
+  }));
+  return { ...set, charts };
+}
 
 /** The active and the earlier charts of a group. It is immutable. */
 export class StoredCharts implements Catalog {

@@ -559,8 +559,8 @@ describe('a deploy', () => {
     ['a computed delay that becomes a number', named(() => 9_000), named(7_000), [8_000]],
     ['a number that becomes computed', named(9_000), named(() => 7_000), [8_000]],
     ['a fired reminder that moves to the present', reminded, after({ 4000: {} }), [10_000]],
-    ['a fired reminder that moves to the future', reminded, after({ 4001: {} }), [5_001, 10_000]],
-    ['a fired reminder that becomes two', reminded, after({ 20: {}, 30: {} }), [1_030, 10_000]],
+    ['a fired reminder that moves to the future', reminded, after({ 4001: {} }), [10_000]],
+    ['a second reminder', reminded, after({ 10: {}, 30: {} }), [1_030, 10_000]],
     ['a fired timer with a guard', guarded, guarded, [10_000]],
     ['a fired timer that stays in its state', reminded, after({ 10: 'open' }), [10_000]],
   ])('sets the deadlines for %s', (_, before, next, expected) => {
@@ -587,12 +587,12 @@ describe('a deploy', () => {
   const keep = assign(({ self }: any) => ({ ref: self.getSnapshot().children.p }));
 
   it.each<[string, object, object, unknown[] | string]>([
-    ['its text', invoking(a, b), invoking(b, a), [a, b]],
+    ['no text', invoking(a, b), invoking(b, a), 'ambiguous'],
     [
-      'its text although the inputs change',
+      'no text although the inputs change',
       withInputs({ p: a, q: b }),
       withInputs({ r: b, s: a }),
-      [a, b],
+      'ambiguous',
     ],
     [
       'its invocation although a spawn shared it',
@@ -606,9 +606,9 @@ describe('a deploy', () => {
       { exit: spawning({ p: b }).entry, initial: 's', states: { s: spawning({ p: c }) } },
       [b],
     ],
-    ['its actions', { invoke: twins }, { invoke: twins.toReversed() }, [x, y]],
-    ['its input', withInputs({ p: x, q: y }), withInputs({ q: y, p: x }), [x, y]],
-    ['being the only edited one', invoking(a, b), invoking(c, a), [a, c]],
+    ['no actions', { invoke: twins }, { invoke: twins.toReversed() }, 'ambiguous'],
+    ['no input', withInputs({ p: x, q: y }), withInputs({ q: y, p: x }), 'ambiguous'],
+    ['no place if a text has moved', invoking(a, b), invoking(c, a), 'ambiguous'],
     ['its id', spawning({ p: a, q: b }), spawning({ q: y, p: x }), [x, y]],
     [
       'its id and trigger',
@@ -630,7 +630,7 @@ describe('a deploy', () => {
       [],
     ],
     ['no other id', spawning({ p: a }), spawning({ q: a }), 'ambiguous'],
-    ['no position', invoking(a, b), invoking(c, x), '`id`'],
+    ['its place', invoking(a, b), invoking(c, x), [c, x]],
     ['no place if they split', withInputs({ p: a, q: a }), withInputs({ p: a, q: b }), 'ambiguous'],
   ])('finds inline logic by %s', (_, before, next, expected) => {
     const instance = running(open(before));
@@ -643,10 +643,10 @@ describe('a deploy', () => {
   });
 
   it.each([
-    ['ab', 'ba', 'a1 b0'],
+    ['ab', 'ba', 'ambiguous'],
     ['aa', 'aa', 'a0 a1'],
     ['aa', 'bb', 'a0 a1'],
-    ['ab', 'b', 'b0'],
+    ['ab', 'b', 'ambiguous'],
     ['aa', 'a', 'ambiguous'],
     ['a', 'ba', 'ambiguous'],
   ])('pairs invocations of one src with the inputs %s and %s: %s', (before, next, expected) => {
@@ -871,8 +871,6 @@ describe('states of one name', () => {
       { left: parent('open'), idle },
       { left: parent('active'), idle },
     ],
-    ['the outer one is nested, and the inner one renamed', { left: parent('open') }, wrapped(long)],
-    ['both are nested', { left: parent('open') }, { left: only('wrap', parent('open')) }],
     [
       'their region is renamed, and a delay edited',
       { left: parent('open') },
@@ -905,11 +903,12 @@ describe('states of one name', () => {
     }
   });
 
-  it('are ambiguous if the outer one is nested and edited, and the inner one renamed', () => {
-    const [instance, next] = [
-      running(regions({ left: parent('open') })),
-      regions(wrapped(busy(70_000))),
-    ];
+  it.each([
+    ['the outer one is nested, and the inner one renamed', wrapped(long)],
+    ['the outer one is also edited', wrapped(busy(70_000))],
+    ['both are nested', { left: only('wrap', parent('open')) }],
+  ])('are ambiguous if %s', (_, after) => {
+    const [instance, next] = [running(regions({ left: parent('open') })), regions(after)];
     expect(() => deploy(instance, next, moveTo(running(next).snapshot.value))).toThrow('`id`');
   });
 

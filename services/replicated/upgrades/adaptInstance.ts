@@ -1,27 +1,28 @@
 /**
  * Adapts one instance to a new version of its machine: migrates its state, and makes the timers and
  * invocations of all its actors match the new charts. If that is not possible, it throws, and the
- * upgrade is rejected. No entry or exit actions run.
+ * upgrade is rejected.
  *
- * - An `after` is due at the time when its state was entered plus the new delay. If the entry time
- *   cannot be derived from a timer, the delay counts from the upgrade. An `after` that has already
- *   fired does not fire again, unless the instance would otherwise be stuck in that state.
- * - A delayed `raise` or `sendTo` keeps its deadline. The new chart must still handle its event.
- * - An invocation that exists in both charts keeps running (`inlineLogic.ts`). An invocation
- *   that the new chart lacks is stopped, and one that it adds is started.
+ * 1. Names identify work (`matchWork.ts`). Removed work stops, and added work starts.
+ * 2. Finished work is not done again while its state is active (`../evaluation/finishedWork.ts`).
+ * 3. Adapting is a step, which takes the enabled `always` and `onDone` transitions. An instance
+ *    that would then wait for something past does not fit (`reactions.ts`).
  */
 
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 'xstate';
+import type { AnyStateNode, EventObject } from 'xstate';
 import {
   activeStateNodes,
   afterEventType,
   defaultInvokeId,
+  doneStateEventType,
   implementationsOf,
   isInline,
   parseBuiltInEvent,
   transitionsByEvent,
+  writtenInvokeId,
 } from '../../../machines/xstateInternals.js';
-import { type NewInvocation, withActivityActors } from '../evaluation/actorSystem.js';
+import { withActivityActors } from '../evaluation/actorSystem.js';
+import { timerNameOf } from '../evaluation/finishedWork.js';
 import {
   activitySource,
   childLogic,
@@ -30,11 +31,18 @@ import {
 } from '../evaluation/hostedLogic.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
+import {
+  type ActorUpgrade,
+  compute,
+  doneEventOf,
+  isComplete,
+  unavailableEvent,
+} from '../evaluation/upgradeStep.js';
 import { noActor } from '../failure.js';
 import { endActor, type MachineRelease } from '../machineVersions.js';
 import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
 import { cancellationsBetween } from '../messages/links.js';
-import { copyJson, type Packed } from '../packing/pack.js';
+import { copyJson, type Packed, pack } from '../packing/pack.js';
 import {
   type PackedActor,
   type PackedMachineState,
@@ -43,22 +51,26 @@ import {
   resolveSnapshot,
   snapshotTemplateOf,
   stringifyState,
+  withChildViews,
 } from '../packing/packedState.js';
 import { inSandbox } from '../sandbox/sandbox.js';
-import { matchesEvent } from '../state/codeIdentity.js';
 import { type Activity, parseAddress, type Timer } from '../state/instance.js';
 import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
-import { MissingState } from '../stepRunner.js';
+import { MissingState, upgradeEvent } from '../stepRunner.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
+import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
+import { adaptHistory, type StateMatches, unpaired } from './matchStates.js';
 import {
-  hashOfUse,
-  inlineSitesOf,
-  matchInlineSites,
-  movedSpawnOf,
-  twinsIn,
-} from './inlineLogic.js';
-import { guessedStates, matchByRules, matchStates } from './matchStates.js';
+  childRemedy,
+  type Delayed,
+  type Invoked,
+  type Matcher,
+  matchByNames,
+  type UpgradeSemantics,
+  type Work,
+} from './matchWork.js';
+import { handlesEvent, reach, reactionTo } from './reactions.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
@@ -95,6 +107,8 @@ export function upgradeDraft(
   const draft = upgrade.draft();
   const { event: failedEvent, from: eventVersion } =
     draft.timers.find(({ number }) => number === 0) ?? redelivery;
+  // If the failed activity is gone, `retry` only resumes the instance.
+  const isCured = !event && failure.activities.length > 0 && draft.activities.length === 0;
   const state = { ...draft.state, status: 'error' } as const;
   return {
     ...draft,
@@ -109,21 +123,13 @@ export function upgradeDraft(
       hasTimedOut: undefined,
       from: eventVersion,
       ...(failedEvent === undefined ? {} : { event: upgrade.renameOutcome(failedEvent) }),
+      ...(isCured && options.stepContext.runsOnce && { event: upgradeEvent, to: noActor }),
       timers: draft.timers.filter(({ number }) => number !== 0),
       activities: draft.activities,
     },
     reason,
   };
 }
-
-type InvokeDefinition = AnyStateNode['invoke'][number];
-
-interface Invocation {
-  readonly node: AnyStateNode;
-  readonly definition: InvokeDefinition;
-}
-
-type MatchRule = (old: Invocation, next: Invocation) => boolean;
 
 /** The state of one machine actor, under either the old or the new version of its machine. */
 interface ActorVersion {
@@ -132,12 +138,12 @@ interface ActorVersion {
   readonly nodes: readonly AnyStateNode[];
 }
 
-interface ActorChange {
-  readonly number: number;
+interface ActorChange extends ActorUpgrade {
   readonly before: ActorVersion;
   readonly after: ActorVersion;
-  /** Maps each active state of the new chart to its counterpart in the old chart. */
-  readonly matches: ReadonlyMap<AnyStateNode, AnyStateNode>;
+  readonly matches: StateMatches;
+  /** The record of finished work, by old state and name. */
+  readonly finished: ReadonlyMap<AnyStateNode | undefined, Map<string, number | undefined>>;
 }
 
 class InstanceUpgrade {
@@ -158,7 +164,8 @@ class InstanceUpgrade {
   #lastNumber: number;
   /** The children whose invocations have been found in the new chart. */
   readonly #invoked = new Set<number>();
-  readonly #newInvocations: NewInvocation[] = [];
+  readonly #changes: ActorChange[] = [];
+  readonly #matcher: Matcher;
   /** Maps the old id of each invocation in the root actor to its new id. */
   readonly #rootIds = new Map<string, string>();
 
@@ -171,6 +178,8 @@ class InstanceUpgrade {
     this.#machineName = machine;
     this.#key = key;
     this.#timers = timers;
+    const { matcher }: UpgradeSemantics = options.semantics;
+    this.#matcher = (!this.#isLogged && matcher) || matchByNames;
     // An attempt or a failed event can be older than its instance.
     if (this.#isLogged && from < change.release.version && convertsPayloads(change.release, 0))
       this.#payloads = new PayloadConverter(change.release, address, options.stepContext);
@@ -194,13 +203,15 @@ class InstanceUpgrade {
   draft(): ComputedDraft {
     const { previous, release } = this.#change;
     const hosted = release.machines.get(this.#machineName)!;
+    const oldChart = previous.machines.get(this.#machineName)?.chart;
+    this.#root = this.#withHistory(this.#root, oldChart, hosted.chart);
     if (!hosted.hasState(this.#root)) throw new MissingState();
     const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
-    if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
+    if (isFinal || this.#root.status !== 'active') return this.#finalDraft(hosted.chart);
     // Drop the timer that removes a finished instance, as `migrate` may have made it active.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
     this.#timers = this.#timers.map((timer) => this.#convertTimer(timer));
-    this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
+    this.#logics.set(0, [oldChart, hosted.chart]);
     this.#adaptMachine(0);
     // Parents have lower numbers, so each child was already renamed or stopped by its parent.
     for (const number of this.#actors.keys()) this.#adaptChild(this.#actors.get(number)!);
@@ -214,7 +225,8 @@ class InstanceUpgrade {
     const options = { ...this.#options, lastNumber: this.#lastNumber };
     const base = { ...this.#base, timers, activities };
     const stepBase = { key: this.#key, state, timers, activities };
-    const invoke = () => hosted.createSystem(this.#key).invoke(stepBase, this.#newInvocations);
+    const time = this.#isLogged ? ((base.failure ?? base.pause) ? 'later' : 'now') : 'never';
+    const invoke = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const result = inSandbox(options.stepContext, salt, invoke, options.semantics.enterSandbox);
     // The check of a deploy stores no draft, so it must meet an invalid message here.
@@ -225,7 +237,25 @@ class InstanceUpgrade {
     return applyStep(base, { ...result, emitted }, release, options);
   }
 
-  #finalDraft(): ComputedDraft {
+  #withHistory<S extends PackedMachineState>(
+    state: S,
+    old: HostedChart | undefined,
+    next: HostedChart,
+  ) {
+    return this.#isLogged ? adaptHistory(state, old?.machine.root, next.machine.root) : state;
+  }
+
+  #finalDraft({ machine }: HostedChart): ComputedDraft {
+    if (this.#isLogged && this.#root.status === 'active' && machine.root.output !== undefined) {
+      const snapshot = resolveSnapshot(machine, this.#root);
+      const outputOf = (): Packed => {
+        const event = doneEventOf(machine.root, snapshot);
+        const output = compute('the output', machine.root.output, snapshot, undefined, event);
+        return pack(output, 'output', withChildViews);
+      };
+      const { output = inSandbox(this.#options.stepContext, this.#key, outputOf) } = this.#root;
+      this.#root = { ...this.#root, output };
+    }
     const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
     const emitted = this.#oldState.status === 'done' ? [] : cancellationsBetween(this.#oldState);
     const noEffects = { emitted, timers: [], kept: [], started: [], effects: [] };
@@ -265,20 +295,17 @@ class InstanceUpgrade {
     );
     const named = places.filter(([, site]) => site.id === id);
     const origins = named.length > 0 ? named : places;
-    const matches = origins.flatMap(
-      ([other, it]) =>
-        matchInlineSites(before.original, it.state, after.original, it.state).get(other) ??
-        movedSpawnOf(before.original, after.original, it) ??
-        [],
-    );
+    const newSites = inlineSitesOf(after.original);
+    const matches = origins.flatMap(([, it]) => findSpawn(it, sites, newSites) ?? []);
     const logics = new Set(matches.map((match) => childLogic(after, match)));
     // A later deploy must again find all places from which the child may come.
     if (matches.length === origins.length && logics.size === 1)
-      return inlineSitesOf(after.original).get(matches[0]!)!.storedAs ?? matches[0]!;
+      return newSites.get(matches[0]!)!.storedAs ?? matches[0]!;
     if (hasEnded === true) return '';
     const { state } = sites.get(src)!;
     const problem = `the new chart lacks the inline logic of the child ${id}, or it is ambiguous`;
-    throw new Error(`${problem}; ${inlineRemedy} in ${state}; or ${childRemedy}`);
+    const remedy = `first deploy an edit that only gives an \`id\` to each spawn in ${state}`;
+    throw new Error(`${problem}; ${remedy}; or keep it, or ${childRemedy}`);
   }
 
   #adaptChild(child: PackedActor): void {
@@ -300,7 +327,7 @@ class InstanceUpgrade {
     ) {
       const problem = logic === undefined ? 'lacks' : 'has another kind of logic for';
       throw new Error(
-        `the new chart ${problem} ${src}, which the child ${id} runs; ${childRemedy}`,
+        `the new chart ${problem} ${src}, which the child ${id} runs; keep it, or ${childRemedy}`,
       );
     }
     if (logic.kind === 'machine') this.#adaptMachine(number);
@@ -324,7 +351,7 @@ class InstanceUpgrade {
   #adaptMachine(number: number): void {
     const [oldChart, chart] = this.#logics.get(number) as [HostedChart | undefined, HostedChart];
     const actor = this.#actors.get(number);
-    const state = actor?.state ?? this.#root;
+    const state = actor?.state ? this.#withHistory(actor.state, oldChart, chart) : this.#root;
     const oldState =
       this.#oldState.actors?.find((candidate) => candidate.number === number)?.state ??
       this.#oldState;
@@ -338,25 +365,66 @@ class InstanceUpgrade {
     const wasActive = oldTemplate !== undefined && oldTemplate.status === 'active';
     const oldNodes = wasActive ? activeStateNodes(oldTemplate) : [];
     const nodes = activeStateNodes(template);
+    const recordOf = ({ id }: AnyStateNode) =>
+      new Map(oldState.finishedWork?.filter((it) => it[0] === id).map((it) => [it[1], it[2]]));
     const change: ActorChange = {
       number,
       before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
       after: { chart, state, nodes },
-      matches: matchStates(oldNodes, nodes, this.#isLogged),
+      matches: this.#matcher.states(oldNodes, nodes),
+      finished: new Map(oldNodes.map((node) => [node, recordOf(node)])),
+      invocations: [],
+      completed: [],
+      stranded: [],
     };
+    this.#changes.push(change);
     this.#adaptAfterTimers(change);
     this.#assertEventsHandled(change);
     const childIds = this.#adaptInvocations(change);
-    const { childIds: _, ...rest } = state;
+    if (this.#isLogged) this.#findCompleted(change);
+    const finishedWork = nodes.flatMap((node) =>
+      [...(finishedIn(change, node) ?? [])].map(([name, was = 0]) => [node.id, name, was] as const),
+    );
+    const { childIds: _, finishedWork: _old, ...rest } = state;
     const order = this.#isLogged ? orderAfter(change) : undefined;
     const adapted = {
       ...rest,
       value: template.value,
       ...(childIds.length > 0 && { childIds }),
       ...(order && { order }),
+      ...(this.#options.semantics.recordsWork && { finishedWork }),
     };
     if (actor === undefined) this.#root = adapted;
     else this.#actors.set(number, { ...actor, state: adapted });
+  }
+
+  /** Finds the complete states whose `onDone` the actor has not been offered. */
+  #findCompleted(change: ActorChange): void {
+    const { number, before, after, matches } = change;
+    for (const node of after.nodes.filter((it) => isComplete(it, after.nodes)).reverse()) {
+      const [old, type] = [matches.get(node), doneStateEventType(node.id)];
+      const oldType = old && isComplete(old, before.nodes) && doneStateEventType(old.id);
+      // An earlier deploy may have left the event to a timer.
+      const waiting = this.#timers.find(
+        (it) => (it.to ?? 0) === number && Object(it.event).type === oldType,
+      );
+      if (waiting?.number === 0) continue;
+      this.#timers = this.#timers.filter((it) => it !== waiting);
+      const reaction = oldType && !waiting ? reactionTo(before.chart, old, oldType) : undefined;
+      const was = reaction ? reaction.reach || (finishedIn(change, node)!.get('onDone') ?? 0) : -1;
+      if (was === reach.stays) finishedIn(change, node)!.set('onDone', was);
+      const isNew = reactionTo(after.chart, node, type).reach > Math.min(was, reach.mayMove);
+      if (!isNew || !after.nodes.some((it) => transitionsByEvent(it).has(type))) continue;
+      if (was === reach.stays) change.stranded.push([node, type]);
+      else change.completed.push(node);
+    }
+  }
+
+  /** Notes if the new chart moves on the event of finished work more surely than the old one. */
+  #checkPast(change: ActorChange, { node, name }: Work, type: string, was?: number): void {
+    const known = Math.max(was ?? finishedIn(change, node)!.get(name) ?? 0, reach.stays);
+    if (this.#isLogged && reactionTo(change.after.chart, node, type).reach > known)
+      change.stranded.push([node, type]);
   }
 
   // ---- timers
@@ -368,70 +436,77 @@ class InstanceUpgrade {
       id !== undefined &&
       parseBuiltInEvent((event as unknown as EventObject).type)?.kind === 'after';
     const pending = new Map(this.#timers.filter(isAfterTimer).map((timer) => [timer.id!, timer]));
-    const timers = change.after.nodes.flatMap((node) => this.#afterTimersOf(node, change, pending));
+    const { number, before, after, matches, finished } = change;
+    const nowMs = this.#options.stepContext.at;
+    const olds = this.#delaysIn(before, number).map((it) => ({
+      ...it,
+      timer: pending.get(typeOf(it)),
+    }));
+    const news = this.#delaysIn(after, number);
+    const entryOf = (node: AnyStateNode | undefined): number | undefined =>
+      olds
+        .map((it) => (it.node === node ? armedMsOf(it, nowMs) : undefined))
+        .find((ms) => ms !== undefined);
+    const pairs = this.#matcher.timers(olds, news, matches, ({ node, delay }) => {
+      const ms = entryOf(matches.get(node));
+      return ms !== undefined && ms + (this.#delayMs(delay, number, after, ms) ?? 0) > nowMs;
+    });
+    const fired = news.filter((next) => {
+      const old = pairs.get(next);
+      if (old === undefined) return finishedIn(change, next.node)?.has(next.name);
+      if (old.timer !== undefined) return false;
+      if (finished.get(old.node)!.has(old.name) || !this.#isLogged) return true;
+      // Without a record, a timer that would have ended its state cannot have been taken.
+      return Math.min(next.reach, old.reach) < reach.exits;
+    });
+    const timers = news
+      .filter((it) => !fired.includes(it))
+      .map((next) => {
+        const old = pairs.get(next);
+        return this.#timerOf(change, next, old, entryOf(old?.node ?? matches.get(next.node)));
+      });
+    updateRecord(change, olds, pairs, ({ timer }) => timer === undefined);
+    for (const next of fired) {
+      this.#checkPast(change, next, typeOf(next), pairs.get(next)?.reach);
+      finishedIn(change, next.node)?.set(next.name, next.reach);
+    }
     this.#timers = this.#timers.filter((timer) => !isAfterTimer(timer)).concat(timers);
   }
 
-  #afterTimersOf(
-    node: AnyStateNode,
-    change: ActorChange,
-    pending: ReadonlyMap<string, Timer>,
-  ): readonly Timer[] {
-    const { number, before, after } = change;
-    const nowMs = this.#options.stepContext.at;
-    const oldNode = change.matches.get(node);
-    const oldDelays = oldNode === undefined ? [] : delaysOf(oldNode);
-    const timerOf = (delay: Delay) => oldNode && pending.get(afterEventType(oldNode.id, delay));
-    const enteredMs = oldDelays
-      .map((delay) => this.#armedMs(timerOf(delay), delay, number, before))
-      .find((ms) => ms !== undefined);
-    const delays = delaysOf(node);
-    const firedDelays = oldDelays.filter((delay) => timerOf(delay) === undefined);
-    let unmatchedFiredCount = firedDelays.filter((delay) => !delays.includes(delay)).length;
-    // Reuse the old timers for changed delays, because `upgradeDraft` finds a timer by its number.
-    const unmatchedTimers = oldDelays.flatMap((candidate) =>
-      delays.includes(candidate) ? [] : (timerOf(candidate) ?? []),
+  #delaysIn(version: ActorVersion, number: number): Delayed[] {
+    return version.nodes.flatMap((node) =>
+      [...new Set(node.after.map(({ delay }) => delay as Delay))].map((delay) => {
+        const reaction = reactionTo(version.chart, node, typeOf({ node, delay }));
+        const delayMs = this.#delayMs(delay, number, version, this.#options.stepContext.at);
+        return { node, delay, delayMs, ...reaction, name: timerNameOf(delay) };
+      }),
     );
-    return delays.flatMap((delay): Timer[] => {
-      const type = afterEventType(node.id, delay);
-      const startMs = enteredMs ?? nowMs;
-      const delayMs = this.#delayMs(delay, number, after, startMs);
-      const keptTimer = oldDelays.includes(delay) ? timerOf(delay) : undefined;
-      if (keptTimer !== undefined) {
-        const oldDelayMs = this.#delayMs(delay, number, before, startMs);
-        // A skeleton has no functions, so it cannot tell whether a computed delay has changed.
-        const isComputed =
-          implementationOf(delay, before) === undefined &&
-          typeof implementationOf(delay, after) === 'function';
-        const keepsDeadline =
-          isComputed || delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
-        const dueMs = keepsDeadline ? keptTimer.dueMs : startMs + delayMs;
-        return [{ ...keptTimer, id: type, event: { type }, dueMs }];
-      }
-      const transitions = node.after.filter((transition) => transition.eventType === type);
-      const isDueInFuture = enteredMs !== undefined && enteredMs + (delayMs ?? 0) > nowMs;
-      if (!isDueInFuture && !alwaysExits(node, transitions)) {
-        const isTargetless = transitions.every(({ target }) => target === undefined);
-        if (firedDelays.includes(delay) || (isTargetless && unmatchedFiredCount-- > 0)) return [];
-      }
-      if (delayMs === undefined) {
-        const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
-        throw new Error(`${problem}; compute it from the context`);
-      }
-      const actor = number === 0 ? {} : { actor: number, to: number };
-      const armedField = typeof delay === 'string' ? { armedMs: startMs } : {};
-      const timerNumber = unmatchedTimers.shift()?.number ?? ++this.#lastNumber;
-      const dueMs = startMs + delayMs;
-      return [{ id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armedField }];
-    });
   }
 
-  #armedMs(timer: Timer | undefined, delay: Delay, number: number, version: ActorVersion) {
-    if (timer === undefined || timer.number === 0) return undefined;
-    if (timer.armedMs !== undefined) return timer.armedMs;
-    const nowMs = this.#options.stepContext.at;
-    const delayMs = this.#delayMs(delay, number, version, nowMs);
-    return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
+  /** An `after` counts from the entry into its state if that is known, or else from the upgrade. */
+  #timerOf(change: ActorChange, next: Delayed, old?: Delayed, enteredMs?: number): Timer {
+    const [{ number, before, after }, { node, delay }, type] = [change, next, typeOf(next)];
+    const startMs = enteredMs ?? this.#options.stepContext.at;
+    const delayMs = this.#delayMs(delay, number, after, startMs);
+    if (old?.timer !== undefined && old.delay === delay) {
+      const oldDelayMs = this.#delayMs(delay, number, before, startMs);
+      // A skeleton has no functions, so it cannot tell whether a computed delay has changed.
+      const isComputed =
+        implementationOf(delay, before) === undefined &&
+        typeof implementationOf(delay, after) === 'function';
+      const keepsDeadline =
+        isComputed || delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
+      const dueMs = keepsDeadline ? old.timer.dueMs : startMs + delayMs;
+      return { ...old.timer, id: type, event: { type }, dueMs };
+    }
+    if (delayMs === undefined) {
+      const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
+      throw new Error(`${problem}; compute it from the context`);
+    }
+    const actor = number === 0 ? {} : { actor: number, to: number };
+    const armedField = typeof delay === 'string' ? { armedMs: startMs } : {};
+    const [dueMs, timerNumber] = [startMs + delayMs, old?.timer?.number ?? ++this.#lastNumber];
+    return { id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armedField };
   }
 
   /** Computes a delay as of the time `atMs`. Returns undefined if it throws or reads the event. */
@@ -444,11 +519,11 @@ class InstanceUpgrade {
     const context = { ...this.#options.stepContext, at: atMs };
     const salt = `delay ${this.#base.address} ${number}`;
     try {
-      const compute = (): number => {
+      const evaluate = (): number => {
         const snapshot = resolveSnapshot(machine, copyJson(version.state));
         return timerDelayMs(implementation({ context: snapshot.context, event: unavailableEvent }));
       };
-      return inSandbox(context, salt, compute, this.#options.semantics.enterSandbox);
+      return inSandbox(context, salt, evaluate, this.#options.semantics.enterSandbox);
     } catch {
       return undefined;
     }
@@ -477,66 +552,47 @@ class InstanceUpgrade {
    * Renames or stops an actor's invoked children to match the new chart, and records the children
    * to start. Returns the remaining children.
    */
-  #adaptInvocations({ number, before, after, matches }: ActorChange) {
+  #adaptInvocations(change: ActorChange) {
+    const { number, before, after, matches } = change;
     const children = new Map(after.state.childIds);
     const oldChildIds = new Set(before.state.childIds?.map(([id]) => id));
-    const childOf = ({ definition }: Invocation) =>
-      this.#actors.get(children.get(definition.id) ?? 0);
-    // Skip the children that `migrate` has removed.
-    const oldInvocations = invocationsIn(before.nodes).filter(
-      ({ definition: { id } }) => children.has(id) || !oldChildIds.has(id),
-    );
-    const srcOf = (old: Invocation) => childOf(old)?.src ?? (old.definition.src as string);
-    const newInvocations = invocationsIn(after.nodes);
-    const isSameInline: MatchRule = (old, next) => {
-      if (!this.#isLogged) return inlineCount(old.node) === inlineCount(next.node);
-      if (srcOf(old) !== old.definition.src) return srcOf(old) === next.definition.src;
-      const sites = matchInlineSites(
-        before.chart.original,
-        old.node.id,
-        after.chart.original,
-        next.node.id,
-      );
-      return sites.get(srcOf(old)) === next.definition.src;
-    };
-    const isStrict = this.#isLogged;
-    const guessed = isStrict
-      ? guessedStates(before.nodes, after.nodes, matches)
-      : new Set<AnyStateNode>();
-    const pairing = { srcOf, matches, guessed, isSameInline, isStrict };
-    const pairs = pairInvocations(oldInvocations, newInvocations, pairing);
-    const keptInvocations = new Set(pairs.values());
-    const addedInvocations = newInvocations.filter((invocation) => !pairs.has(invocation));
+    const olds = invocationsIn(before, true)
+      // Skip the children that `migrate` has removed.
+      .filter(({ definition: { id } }) => children.has(id) || !oldChildIds.has(id))
+      .map((old): Invoked => {
+        const child = this.#actors.get(children.get(old.definition.id) ?? 0);
+        return { ...old, child, src: child?.src ?? old.src };
+      });
+    const news = invocationsIn(after, false);
+    const pairs = this.#matcher.invocations(olds, news, matches);
+    const [removed, added] = unpaired(olds, news, pairs);
+    for (const next of added) {
+      if (!finishedIn(change, next.node)?.has(next.name)) change.invocations.push(next.definition);
+      else this.#checkPast(change, next, `xstate.done.actor.${next.definition.id}`);
+    }
+    updateRecord(change, olds, pairs, ({ child }) => child === undefined || child.hasEnded);
     const renames = new Map<string, string | undefined>();
-    for (const old of oldInvocations.filter((invocation) => !keptInvocations.has(invocation))) {
-      const child = childOf(old);
-      const replacement = addedInvocations.find(({ node }) => matches.get(node) === old.node);
-      if (replacement !== undefined && child !== undefined && child.hasEnded !== true)
-        throw replacedChildError(child, replacement);
-      // If an added invocation is in truth the old one, its work would be done twice.
-      const mayBeOld = ({ node, definition }: Invocation): boolean =>
-        isInline(definition.src) && (matches.get(node) === old.node || guessed.has(node));
-      if (isStrict && isInline(srcOf(old)) && !hasOwnId(old) && addedInvocations.some(mayBeOld))
-        throw ambiguityError(old);
+    for (const { child } of removed) {
       if (child === undefined) continue;
       endActor(this.#actors, child.number);
       renames.set(child.id, undefined);
     }
-    for (const [{ definition }, old] of pairs) {
-      if (number === 0) this.#rootIds.set(old.definition.id, definition.id);
-      const child = childOf(old);
+    for (const [next, old] of pairs) {
+      const [{ id, systemId, onSnapshot }, { src }] = [next.definition, next];
+      if (number === 0) this.#rootIds.set(old.definition.id, id);
+      const child = old.child && this.#actors.get(old.child.number);
+      const outcome = `xstate.${Object(child?.state ?? child?.snapshot).status ?? 'done'}.actor.`;
+      const was = reactionTo(before.chart, old.node, outcome + old.definition.id);
+      // Without a child, the invocation may as well have been stopped by an action.
+      if (child ? child.hasEnded : !was.isAssumed)
+        this.#checkPast(change, next, outcome + id, was.reach);
       if (child === undefined) continue;
-      const { id, src, systemId, isSynced } = describeInvocation(definition);
+      const isSynced = Boolean(onSnapshot);
       const isReregistered = child.hasEnded !== true && systemId !== old.definition.systemId;
       const linkFields = { isSynced: isSynced || undefined, ...(isReregistered && { systemId }) };
       this.#actors.set(child.number, { ...child, id, src, ...linkFields });
       this.#invoked.add(child.number);
       renames.set(child.id, id);
-    }
-    for (const { definition } of addedInvocations) {
-      const input = (snapshot: AnyMachineSnapshot, self: AnyActorRef) =>
-        inputOf(definition, snapshot, self);
-      this.#newInvocations.push({ parent: number, ...describeInvocation(definition), input });
     }
     return [...children].flatMap(([oldId, child]) => {
       const id = renames.has(oldId) ? renames.get(oldId) : oldId;
@@ -545,131 +601,51 @@ class InstanceUpgrade {
   }
 }
 
-const inlineRemedy = 'first deploy an edit that only gives an `id` to the inline logic';
-const childRemedy = 'keep it, or change or remove the child in `migrate`';
-
-function replacedChildError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
-  const label = (source: unknown) => (isInline(source) ? 'inline logic' : source);
-  const [newSource, oldSource] = [String(label(definition.src)), String(label(src))];
-  const problem = `${node.id} invokes ${newSource} while ${id} runs ${oldSource}`;
-  const naming = isInline(src) && isInline(definition.src) ? `${inlineRemedy}; or ` : '';
-  return new Error(
-    `${problem}; ${naming}wait for its end, or change or remove the child in \`migrate\``,
-  );
-}
-
-function ambiguityError({ node, definition: { src } }: Invocation): Error {
-  const subject = `${isInline(src) ? 'inline logic' : (src as string)} in ${node.id}`;
-  const remedy = 'first deploy an edit that only gives it an `id`, and keep that id';
-  return new Error(`${subject} is ambiguous in the new chart; ${remedy}`);
-}
-
-interface Pairing extends Pick<ActorChange, 'matches'> {
-  readonly srcOf: (old: Invocation) => string;
-  readonly guessed: ReadonlySet<AnyStateNode>;
-  readonly isSameInline: MatchRule;
-  /** Whether to throw where only the order could decide. */
-  readonly isStrict: boolean;
-}
-
-function pairInvocations(
-  oldInvocations: readonly Invocation[],
-  newInvocations: readonly Invocation[],
-  { srcOf, matches, guessed, isSameInline, isStrict }: Pairing,
-): ReadonlyMap<Invocation, Invocation> {
-  const hasSameName: MatchRule = (old, { definition }) =>
-    !isInline(definition.src) && srcOf(old) === definition.src;
-  const areInline: MatchRule = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
-  const isInSameState: MatchRule = (old, next) =>
-    matches.get(next.node) === old.node && !guessed.has(next.node);
-  const hasSameId: MatchRule = (old, next) =>
-    hasOwnId(old) && old.definition.id === next.definition.id;
-  const isInNewState: MatchRule = (old, next) =>
-    !hasStateId(old.node.machine.root, next.node.id) || matches.has(next.node);
-  const pairs = new Map<Invocation, Invocation>();
-  const unambiguous =
-    (rule: MatchRule): MatchRule =>
-    (old, next) => {
-      if (!rule(old, next)) return false;
-      const paired = new Set([old, next, ...pairs.keys(), ...pairs.values()]);
-      const hasRival =
-        oldInvocations.some((it) => !paired.has(it) && rule(it, next)) ||
-        newInvocations.some((it) => !paired.has(it) && rule(old, it));
-      if (hasRival && isStrict) throw ambiguityError(old);
-      return true;
-    };
-  const matchRules: readonly MatchRule[] = [
-    (old, next) =>
-      hasSameId(old, next) &&
-      (hasSameName(old, next) || areInline(old, next)) &&
-      isInNewState(old, next),
-    (old, next) =>
-      isStrict && isInSameState(old, next) && hasSameName(old, next) && isSameTwin(old, next),
-    unambiguous((old, next) => isInSameState(old, next) && hasSameName(old, next)),
-    (old, next) => isInSameState(old, next) && areInline(old, next) && isSameInline(old, next),
-    // The invocation was moved to another active state.
-    unambiguous((old, next) => hasSameName(old, next) && isInNewState(old, next)),
-  ];
-  return matchByRules(oldInvocations, newInvocations, matchRules, pairs);
-}
-
-/** Tells apart the invocations of one `src` in one state by their inputs and transitions. */
-function isSameTwin(old: Invocation, next: Invocation): boolean {
-  const twins = twinsIn(old.node, old.definition.src);
-  if (!twins.includes(old.definition)) return false;
-  if (new Set(twins.map(hashOfUse)).size > 1)
-    return hashOfUse(old.definition) === hashOfUse(next.definition);
-  // All look the same, as in a chart that release 0.5.0 has recorded, so they keep their order.
-  const countOf = ({ node, definition }: Invocation): number =>
-    node.invoke.filter(({ src }) => src === definition.src).length;
-  return countOf(old) === countOf(next);
-}
-
-function invocationsIn(nodes: readonly AnyStateNode[]): readonly Invocation[] {
-  return nodes.flatMap((node) => node.invoke.map((definition) => ({ node, definition })));
-}
-
-function hasOwnId({ node, definition }: Invocation): boolean {
-  return definition.id !== defaultInvokeId(node.id, node.invoke.indexOf(definition));
-}
-
-function inlineCount(node: AnyStateNode): number {
-  return node.invoke.filter(({ src }) => isInline(src)).length;
-}
-
-function hasStateId(node: AnyStateNode, id: string): boolean {
-  return node.id === id || Object.values(node.states).some((child) => hasStateId(child, id));
-}
-
-function describeInvocation({ id, src, systemId, onSnapshot }: InvokeDefinition) {
-  return { id, src: src as string, systemId, isSynced: Boolean(onSnapshot) };
-}
-
-function inputOf(
-  { id, input }: InvokeDefinition,
-  { context }: AnyMachineSnapshot,
-  self: AnyActorRef,
-) {
-  if (typeof input !== 'function') return input;
-  try {
-    return input({ context, event: unavailableEvent, self }) as unknown;
-  } catch (cause) {
-    const problem = `the input of the new invocation ${id} cannot be computed`;
-    throw new Error(`${problem} (${(cause as Error).message}); compute it from the context`, {
-      cause,
+/** A stored chart has the ids of all invocations, but a text only for alike siblings. */
+function invocationsIn({ chart, nodes }: ActorVersion, isOld: boolean): Invoked[] {
+  return nodes.flatMap((node) => {
+    const counts = new Map<string, number>();
+    return node.invoke.map((definition, n) => {
+      const src = definition.src as string;
+      const ownId = definition.id === defaultInvokeId(node.id, n) ? undefined : definition.id;
+      const hasUse = !isOld || twinsIn(node, src).includes(definition);
+      const code = isInline(src)
+        ? inlineSitesOf(chart.original).get(src)?.code
+        : hasUse
+          ? hashOfUse(definition)
+          : undefined;
+      const label = ownId ? `id ${ownId}` : isInline(src) ? 'inline' : `src ${src}`;
+      counts.set(label, (counts.get(label) ?? 0) + 1);
+      const id = isOld ? ownId : writtenInvokeId(node, n);
+      const reaction = reactionTo(chart, node, `xstate.done.actor.${definition.id}`);
+      return {
+        ...reaction,
+        node,
+        definition,
+        src,
+        id,
+        code,
+        name: `${label} ${counts.get(label)}`,
+      };
     });
-  }
+  });
 }
 
-/** Stands in for the event that caused a state's entry, which is not stored. Reading it throws. */
-const unavailableEvent = new Proxy(
-  {},
-  {
-    get(): never {
-      throw new Error('an upgrade has no event');
-    },
-  },
-);
+function finishedIn({ finished, matches }: ActorChange, node: AnyStateNode) {
+  return finished.get(matches.get(node));
+}
+
+/** Forgets the old names of the work that continues, and records the finished work that is gone. */
+function updateRecord<T extends Work>(
+  { finished }: ActorChange,
+  olds: readonly T[],
+  pairs: ReadonlyMap<T, T>,
+  hasFinished: (old: T) => boolean | undefined,
+): void {
+  for (const { node, name } of pairs.values()) finished.get(node)!.delete(name);
+  for (const old of unpaired(olds, [], pairs)[0])
+    if (hasFinished(old)) finished.get(old.node)!.set(old.name, old.reach);
+}
 
 /** Returns the storage format of a logic's state. The kinds `effect` and `activity` share one. */
 function stateFormatOf({ kind }: HostedLogic): string {
@@ -691,23 +667,15 @@ function implementationOf(delay: Delay, { chart }: ActorVersion) {
   return implementationsOf(chart.machine).delays[delay];
 }
 
-function delaysOf(node: AnyStateNode): readonly Delay[] {
-  return [...new Set(node.after.map(({ delay }) => delay as Delay))];
+function typeOf({ node, delay }: Pick<Delayed, 'node' | 'delay'>): string {
+  return afterEventType(node.id, delay);
 }
 
-/** Whether one of these transitions is always taken, and each of them exits or re-enters `node`. */
-function alwaysExits(node: AnyStateNode, transitions: AnyStateNode['after']): boolean {
-  const isOutside = (target: AnyStateNode | undefined): boolean =>
-    target === undefined || (target !== node && isOutside(target.parent));
-  const exitsState = ({ target, reenter }: (typeof transitions)[number]) =>
-    target !== undefined && (reenter || target.every(isOutside));
-  return transitions.some(({ guard }) => guard === undefined) && transitions.every(exitsState);
-}
-
-/** Whether any state of a chart has a transition for this event type. */
-function handlesEvent(node: AnyStateNode, type: string): boolean {
-  if ([...transitionsByEvent(node).keys()].some((it) => matchesEvent(it, type))) return true;
-  return Object.values(node.states).some((child) => handlesEvent(child, type));
+function armedMsOf({ timer, delayMs }: Delayed, nowMs: number): number | undefined {
+  if (timer === undefined || timer.number === 0) return undefined;
+  return (
+    timer.armedMs ?? (delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs))
+  );
 }
 
 /** Carries over the order in which XState tries eventless transitions. New states come last. */

@@ -31,7 +31,7 @@ import type { SystemCommand } from '../activities/systemCommand.js';
 import type { MachineRelease, Releases } from '../machineVersions.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type GroupMemory, reserveFraction } from '../state/memoryBudget.js';
-import type { Activation, ChartSet } from '../state/storedCharts.js';
+import { type Activation, type ChartSet, recordedAt } from '../state/storedCharts.js';
 import { leaderStatus } from './describeVersions.js';
 import { BackgroundCheck, type Obstacle } from './fitCheck.js';
 import { oncePerShape } from './fittingShapes.js';
@@ -209,7 +209,7 @@ export class Deployment {
     const { log, releases, assumedCharts } = this.#host;
     const store = this.#host.getStore();
     if (hasCodeFor(store, releases)) return undefined;
-    const set = chartSetOf(releases.codeFor(store.release));
+    const set = recordedAt(store.rules, chartSetOf(releases.codeFor(store.release)));
     if (store.release === 0) return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
     if (store.charts === undefined) return this.#activationOf(assumedCharts ?? set, store.release);
     const search = this.#pollMembers();

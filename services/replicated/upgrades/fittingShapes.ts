@@ -1,34 +1,16 @@
 /**
- * Spares the check of a deploy most instances. Without a migration, whether an instance fits
- * usually depends only on its shape: its chart, its state, and the kinds of its timers and
- * activities. Then one instance of each shape is tried, and no other instance's text is read.
- *
- * The charts tell when more matters: the context for a new invocation or a new computed delay, the
- * history for a removed state, and the children's states for an edit of their logic. Each instance
- * is tried in those cases, and so is each one that does not fit, so that all of them are named.
+ * Spares the check of a deploy most instances. If adapting runs none of the machine's code, whether
+ * an instance fits depends only on its shape: its chart, its state, and the kinds of its pending
+ * and finished work. Then one instance of each shape is tried, and each one of a shape that does
+ * not fit, so that all of those are named.
  */
 import type { StateValue } from 'xstate';
+import { parseBuiltInEvent } from '../../../machines/xstateInternals.js';
 import { statusAndValueOf } from '../listing/instanceSummary.js';
-import { inlineSitesIn } from '../state/codeIdentity.js';
 import type { Instance } from '../state/instance.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
-
-/** A state in the `config` of a skeleton. */
-interface State {
-  readonly id: string;
-  readonly type: string;
-  readonly after?: object;
-  readonly invoke?: readonly { readonly src: string }[];
-  readonly states?: Readonly<Record<string, State>>;
-}
-
-/** The skeleton that instances follow, and the one that they must fit. */
-type Edit = readonly [old: ChartSkeleton, next: ChartSkeleton];
-
-/** For each shape that has been tried and fits, the result if it holds for all its instances. */
-type Shapes<T> = Map<string, { readonly result: T } | false>;
+import type { ChartSet, ChartSkeleton, StateConfig, StoredChart } from '../state/storedCharts.js';
 
 const shapesMax = 10_000;
 
@@ -39,101 +21,97 @@ export function oncePerShape<T>(
   tryInstance: (instance: Instance) => T,
   onSkipped?: (resultOfShape: T) => void,
 ): (instance: Instance) => T | false {
-  const shapesByChart = new Map<StoredChart, Shapes<T> | 'all'>();
-  const targetOf = ({ name }: StoredChart) => target.charts.find((chart) => chart.name === name);
+  /** For each shape that has been tried and fits, the result if it holds for all its instances. */
+  const shapesByChart = new Map<StoredChart, Map<string, { result: T } | false> | 'all'>();
   return (instance) => {
     const isPlain = instance.release === target.version && instance.failure === undefined;
-    const stored = isPlain ? store.charts?.chartOf(instance) : undefined;
-    const own = stored && targetOf(stored);
-    if (stored === undefined || own === undefined) return tryInstance(instance);
-    const edit: Edit = [stored.skeleton, own.skeleton];
-    if (!shapesByChart.has(stored))
-      shapesByChart.set(stored, stored.layout === own.layout && keepsAll(edit) ? 'all' : new Map());
-    const shapes = shapesByChart.get(stored)!;
-    if (shapes === 'all') return false;
-    const shape = shapeOf(instance, stored);
-    const known = shapes.get(shape);
-    if (known) {
-      onSkipped?.(known.result);
-      return false;
+    const old = isPlain ? store.charts?.chartOf(instance) : undefined;
+    const next = target.charts.find(({ name }) => name === old?.name);
+    if (old === undefined || next === undefined) return tryInstance(instance);
+    if (!shapesByChart.has(old)) {
+      const keepsAll = old.layout === next.layout && keepsEvents(old.skeleton, next.skeleton);
+      shapesByChart.set(old, keepsAll ? 'all' : new Map());
     }
+    const shapes = shapesByChart.get(old)!;
+    if (shapes === 'all') return false;
+    const shape = shapeOf(instance);
+    const known = shapes.get(shape);
+    if (known) onSkipped?.(known.result);
+    if (known) return false;
     const result = tryInstance(instance);
     if (!shapes.has(shape) && shapes.size < shapesMax)
-      shapes.set(
-        shape,
-        isDecidedByShape(edit, statusAndValueOf(instance).value as StateValue) && { result },
-      );
+      shapes.set(shape, isDecidedByShape(old, next, instance) && { result });
     return result;
   };
 }
 
-function shapeOf(instance: Instance, { skeleton }: StoredChart): string {
+function shapeOf(instance: Instance): string {
   let shape = labelOfInstance(instance);
-  for (const { event, to } of instance.timers)
-    shape += `\n${to ? 'child ' : ''}${Object(event).type}`;
-  // Only inline logic is recognized by its id. Other ids may differ in each instance.
-  for (const { source, id } of instance.activities)
-    shape += `\n${source} ${inlineSitesIn(skeleton).get(source)?.id === undefined ? '' : id}`;
-  return shape;
+  for (const { event, to } of instance.timers) shape += `\n${!to} ${Object(event).type}`;
+  for (const { source } of instance.activities) shape += `\n${source}`;
+  return shape + (instance.text.match(/"finishedWork":.*?\]\]/gu)?.join() ?? '');
 }
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-function statesIn(state: State): State[] {
-  return [state, ...Object.values(state.states ?? {}).flatMap(statesIn)];
+function keepsEvents({ events = [], actors }: ChartSkeleton, next: ChartSkeleton): boolean {
+  const isKept = ([src, it]: [string, unknown]): boolean =>
+    typeof it !== 'object' || keepsEvents(it as ChartSkeleton, next.actors[src] as ChartSkeleton);
+  return events.every((it) => next.events?.includes(it)) && Object.entries(actors).every(isKept);
 }
 
-function isDecidedByShape(edit: Edit, value: StateValue): boolean {
-  const [old, next] = edit.map(({ config }) => statesIn(config as State)) as [State[], State[]];
-  const ids = new Set(next.map(({ id }) => id));
-  if (old.some(({ type }) => type === 'history') && old.some(({ id }) => !ids.has(id)))
-    return false;
-  // The shape names the activities, but no other children.
-  const hidden = Object.keys(edit[0].actors).filter((src) => edit[0].actors[src] !== 'activity');
-  return hidden.every((src) => keepsLogic(edit, src)) && keepsState(edit, old[0]!, next[0], value);
+/** Returns the states in `value`, or else all states. */
+function statesIn(state: StateConfig, value?: StateValue): StateConfig[] {
+  const active = typeof value === 'string' ? { [value]: {} } : value;
+  const children = Object.entries(state.states ?? {}).filter(([key]) => !active || active[key]);
+  return [state, ...children.flatMap(([key, child]) => statesIn(child, active?.[key]))];
 }
 
-/** Whether the new chart has all states, events and logic of the old one. */
-function keepsAll(edit: Edit): boolean {
-  const [old, next] = edit;
+/** Whether the edit leaves the active states, history and children alone, but for delays. */
+function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instance): boolean {
+  const [a, b] = [old.skeleton, next.skeleton];
+  const value = statusAndValueOf(instance).value as StateValue;
+  const [before, after] = [statesIn(a.config as never, value), statesIn(b.config as never, value)];
+  const outlineOf = ({ id, type, invoke, states = {} }: StateConfig) => [
+    id,
+    type,
+    invoke,
+    type === 'parallel' && Object.keys(states),
+  ];
+  const isNumber = (delay: string, { delays = {} }: ChartSkeleton): boolean =>
+    Number.isFinite(Number(delay)) || Object.hasOwn(delays, delay);
+  const computedOf = (states: StateConfig[], chart: ChartSkeleton): string[][] =>
+    states.map((it) => Object.keys(it.after ?? {}).filter((delay) => !isNumber(delay, chart)));
+  const mayReact = (key: string, id: string): boolean =>
+    Object.entries(next.reactions![key]![id] ?? {}).some(([type, [reach]]) => {
+      const { kind, isOfActor } = parseBuiltInEvent(type) ?? {};
+      const isEdited = reach !== old.reactions?.[key]?.[id]?.[type]?.[0];
+      return kind === 'after' ? isEdited && key !== '' : isEdited || !isOfActor;
+    });
+  // The shape names the activities, but no other children. A number stands for an enclosing chart.
+  const isKept = (it: unknown, other: unknown): boolean =>
+    it === 'activity' ||
+    (typeof it !== 'number' &&
+      isSame(it, other) &&
+      Object.values(Object(it).actors ?? {}).every((child) => isKept(child, child)));
   return (
-    (old.events ?? []).every((type) => next.events?.includes(type)) &&
-    Object.keys(old.actors).every((src) => keepsLogic(edit, src)) &&
-    keepsState(edit, old.config as State, next.config as State, undefined)
+    !(
+      statesIn(a.config as never).some(({ type }) => type === 'history') &&
+      !keepsStates(a.config as never, b.config as never)
+    ) &&
+    isSame([a.inline, a.links, before.map(outlineOf)], [b.inline, b.links, after.map(outlineOf)]) &&
+    isSame(computedOf(before, a), computedOf(after, b)) &&
+    Object.entries(a.actors).every(([src, it]) => isKept(it, b.actors[src])) &&
+    !after.some(({ id }) => mayReact('', id)) &&
+    !Object.entries(next.reactions!).some(
+      ([key, it]) => key && Object.keys(it).some((id) => mayReact(key, id)),
+    )
   );
 }
 
-function keepsLogic(edit: Edit, src: string): boolean {
-  const [old, next] = edit.map(({ actors }) => actors[src]);
-  const [oldSite, site] = edit.map((skeleton) => inlineSitesIn(skeleton).get(src));
-  const [wasLink, isLink] = edit.map(({ links = [] }) => links.includes(src));
-  if (wasLink !== isLink) return false;
-  // A number stands for an enclosing chart, in any of its states.
-  if (!isSame(oldSite, site) || typeof old === 'number') return false;
-  return typeof old === 'object' && typeof next === 'object' ? keepsAll([old, next]) : old === next;
-}
-
-/** Whether the states in `value`, or else all states, are adapted without running any code. */
-function keepsState(
-  edit: Edit,
-  old: State,
-  next: State | undefined,
-  value: StateValue | undefined,
-): boolean {
-  if (old.id !== next?.id || old.type !== next.type || !isSame(old.invoke, next.invoke))
-    return false;
-  const { invoke = [], after = {}, states = {} } = next;
-  if (invoke.length > 1 && !invoke.every(({ src }) => keepsLogic(edit, src))) return false;
-  const isNumber = (delay: string, { delays = {} }: ChartSkeleton) =>
-    Number.isFinite(Number(delay)) || Object.hasOwn(delays, delay);
-  const needsNoCode = (delay: string) =>
-    isNumber(delay, edit[1]) ||
-    (Object.hasOwn(old.after ?? {}, delay) && !isNumber(delay, edit[0]));
-  if (!Object.keys(after).every(needsNoCode)) return false;
-  const children = Object.entries(old.states ?? {});
-  if (old.type === 'parallel' && children.length !== Object.keys(states).length) return false;
-  const active = typeof value === 'string' ? { [value]: {} } : value;
-  return children
-    .filter(([key]) => active === undefined || Object.hasOwn(active, key))
-    .every(([key, child]) => keepsState(edit, child, states[key], active?.[key]));
+function keepsStates({ id, states = {} }: StateConfig, next: StateConfig | undefined): boolean {
+  return (
+    id === next?.id &&
+    Object.keys(states).every((key) => keepsStates(states[key]!, next.states![key]))
+  );
 }

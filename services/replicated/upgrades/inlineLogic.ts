@@ -1,6 +1,6 @@
 /**
- * Finds inline logic again after an edit. Its `src` is only its position in one chart, so it is
- * matched by its state, its trigger, its id, and as a last resort the text of its function.
+ * Describes the places of inline logic, whose `src` is only its position in one chart. The hashes
+ * of its text are stored, so they must not change.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
@@ -10,6 +10,7 @@ import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packi
 import { inlineSitesIn } from '../state/codeIdentity.js';
 import { digestOf, formatDigest } from '../state/instance.js';
 import type { ChartSkeleton, InlineSite } from '../state/storedCharts.js';
+import { inPlaceOf } from './matchWork.js';
 
 type Sites = ReadonlyMap<string, InlineSite>;
 
@@ -40,7 +41,7 @@ export function inlineSitesOf(machine: AnyStateMachine): Sites {
 
 export function hashOfLogic(logic: AnyActorLogic): string {
   const link = linkDefinitionOf(logic);
-  if (link !== undefined) return hashOfText(textOf(link));
+  if (link !== undefined) return hashOfConfig(link);
   const text = isMachine(logic)
     ? JSON.stringify([logic.id, Object.keys(logic.states).sort()])
     : String((activityDefinitionOf(logic)?.work ?? logic?.config) as unknown);
@@ -50,7 +51,7 @@ export function hashOfLogic(logic: AnyActorLogic): string {
 /** Hashes an invocation's input and transitions. One from a skeleton has that hash in `use`. */
 export function hashOfUse(definition: AnyStateNode['invoke'][number] & { use?: string }): string {
   const { input, onDone, onError, use } = definition;
-  return use ?? hashOfText(textOf([input, onDone, onError]));
+  return use ?? hashOfConfig([input, onDone, onError]);
 }
 
 /** Returns a state's invocations of one named `src` that have no id, if there are several. */
@@ -74,6 +75,8 @@ function textOf(value: unknown, depth = 0): string {
     .join('');
 }
 
+export const hashOfConfig = (value: unknown): string => hashOfText(textOf(value));
+
 function hashOfText(text: string): string {
   return formatDigest(digestOf(text.replaceAll(/[\s"';,]/gu, ''), ''));
 }
@@ -94,65 +97,21 @@ export function storedSitesOf(machine: AnyStateMachine): Pick<ChartSkeleton, 'in
   return stored.length === 0 ? {} : { inline: Object.fromEntries(stored) };
 }
 
-/** Maps the `src` of each site in an old state to that in its new state, unless it is ambiguous. */
-export function matchInlineSites(
-  before: AnyStateMachine,
-  oldState: string,
-  after: AnyStateMachine,
-  newState: string,
-): ReadonlyMap<string, string> {
-  const sitesIn = (machine: AnyStateMachine, id: string) =>
-    new Map([...inlineSitesOf(machine)].filter(([, { state }]) => state === id));
-  const [oldSites, newSites] = [sitesIn(before, oldState), sitesIn(after, newState)];
-  const matches = new Map<string, string>();
-  /** Pairs the remaining sites that have the same key, in order, if each side has as many. */
-  const pairBy = (
-    keyOf: (site: InlineSite) => string | undefined,
-    allowsSeveral: (old: InlineSite) => boolean,
-  ): void => {
-    for (const key of new Set([...oldSites.values()].map(keyOf))) {
-      const withKey = (sites: Sites) => [...sites].filter(([, site]) => keyOf(site) === key);
-      const [olds, news] = [withKey(oldSites), withKey(newSites)];
-      if (key === undefined || olds.length !== news.length) continue;
-      if (olds.length > 1 && !olds.every(([, site]) => allowsSeveral(site))) continue;
-      for (const [n, [src, { id }]] of olds.entries()) {
-        const [newSrc, { id: newId = id }] = news[n]!;
-        if (id !== undefined && id !== newId) continue;
-        matches.set(src, newSrc);
-        oldSites.delete(src);
-        newSites.delete(newSrc);
-      }
-    }
-  };
-  pairBy(
-    ({ trigger, id }) => id && `${trigger} ${id}`,
-    () => false,
-  );
-  // The event that spawns a child may get another name.
-  pairBy(
-    ({ trigger, id }) => (trigger === 'invoke' ? undefined : id),
-    () => false,
-  );
-  pairBy(
-    ({ trigger, code }) => code && `${trigger} ${code}`,
-    () => true,
-  );
-  // Release 0.5.0 has recorded no text, so the order in its charts is taken to be unedited.
-  pairBy(
-    ({ trigger }) => trigger,
-    ({ id, code }) => (id ?? code) === undefined,
-  );
-  return matches;
-}
-
-/** Returns the new `src` of a spawn in any state, if no other spawn of either chart has its id. */
-export function movedSpawnOf(
-  before: AnyStateMachine,
-  after: AnyStateMachine,
-  { id }: InlineSite,
-): string | undefined {
-  const spawnsIn = (machine: AnyStateMachine) =>
-    [...inlineSitesOf(machine)].filter(([, site]) => site.id === id && site.trigger !== 'invoke');
-  const [olds, news] = [spawnsIn(before), spawnsIn(after)];
-  return id !== undefined && olds.length === 1 && news.length === 1 ? news[0]![0] : undefined;
+/** Returns the `src` that the logic of an old site has in a new chart, unless it is in doubt. */
+export function findSpawn(old: InlineSite, before: Sites, after: Sites): string | undefined {
+  const [olds, news] = [[...before.values()], [...after.values()]];
+  const srcOf = (site?: InlineSite) => [...after].find(([, it]) => it === site)?.[0];
+  const isHere = (it: InlineSite): boolean => it.state === old.state && it.trigger === old.trigger;
+  // An id holds in the narrowest scope that has it: its place, its state, or the chart.
+  for (const isInScope of old.id
+    ? [isHere, (it: InlineSite) => it.state === old.state, Boolean]
+    : []) {
+    const [a, b] = [olds, news].map((all) => all.filter((it) => it.id === old.id && isInScope(it)));
+    if (a!.length === 1 && b!.length === 1) return srcOf(b![0]);
+  }
+  const restOf = (own: InlineSite[], others: InlineSite[]): InlineSite[] =>
+    own.filter(
+      (it) => isHere(it) && (!it.id || it.id === old.id || !others.some(({ id }) => id === it.id)),
+    );
+  return srcOf(inPlaceOf(old, restOf(olds, news), restOf(news, olds)));
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type AnyStateNode, createMachine } from 'xstate';
-import { guessedStates, matchStates } from './matchStates.js';
+import { matchStates } from './matchStates.js';
 
 const only = (key: string, state: object = {}) => ({ initial: key, states: { [key]: state } });
 const nodesOf = (node: AnyStateNode): AnyStateNode[] => [
@@ -13,13 +13,13 @@ const regions = (states: object) =>
 it('a state that gains parents continues, although other regions have states just like it', () => {
   const flat = { a: only('open'), b: only('open'), c: only('open') };
   const nested = regions({ ...flat, a: only('x', only('y', flat.a)) });
-  const moved = [...matchStates(regions(flat), nested, true)].filter(([a, b]) => a.id !== b.id);
+  const moved = [...matchStates(regions(flat), nested)].filter(([a, b]) => a.id !== b.id);
   expect(moved.flat().map(({ id }) => id)).toEqual(['m.a.x.y.open', 'm.a.open']);
 });
 
-it('of renamed regions and their parts, those with an id or a unique name are not guessed', () => {
+it('of renamed regions and their parts, those with an id or a unique name continue', () => {
   const before = regions({ a: { id: 'kept' }, b: only('unique'), c: only('old') });
   const after = regions({ x: { id: 'kept' }, y: only('unique'), z: only('new') });
-  const guessed = guessedStates(before, after, matchStates(before, after, true));
-  expect([...guessed].map(({ key }) => key)).toEqual(['y', 'z', 'new']);
+  const continued = [...matchStates(before, after).keys()];
+  expect(continued.map(({ key }) => key)).toEqual(['m', 'x', 'unique']);
 });

@@ -1,129 +1,117 @@
-/** Decides which state of a new chart continues which active state of the old one. */
+/** Decides which state of a new chart continues which state of the old one. */
 import type { AnyStateNode } from 'xstate';
-import { isInline } from '../../../machines/xstateInternals.js';
+import { contains } from '../evaluation/finishedWork.js';
+import type { PackedMachineState } from '../packing/packedState.js';
+
+/** Maps the active states of the new chart to those of the old chart. */
+export type StateMatches = ReadonlyMap<AnyStateNode, AnyStateNode>;
 
 /**
- * Maps the active states of the new chart to those of the old chart. States are matched by id, or
- * else by name. A state that the old chart lacks entirely is assumed to be renamed, and matches the
- * old state in the same position. Any other state counts as newly entered. Both lists must be in
- * the order in which the chart defines the states.
+ * A state continues the one with its id, or with its name in the same parent. A state that the old
+ * chart lacks has been nested if only one old state has its name, and renamed if only one is left
+ * in its place. Both lists are in document order.
  */
 export function matchStates(
   oldNodes: readonly AnyStateNode[],
-  newNodes: readonly AnyStateNode[],
-  isLogged: boolean,
-): ReadonlyMap<AnyStateNode, AnyStateNode> {
-  const matches = new Map<AnyStateNode, AnyStateNode>();
-  const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
-    node.parent !== undefined &&
-    old.parent !== undefined &&
-    matches.get(node.parent) === old.parent;
-  const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
-  /** Returns the counterpart of the nearest ancestor that has one. */
-  const anchorOf = ({ parent }: AnyStateNode): AnyStateNode | undefined =>
-    parent && (matches.get(parent) ?? anchorOf(parent));
-  const oldAnchorOf = ({ parent }: AnyStateNode): AnyStateNode | undefined =>
-    parent && ([...matches.values()].includes(parent) ? parent : oldAnchorOf(parent));
-  const isNestedInPlace = (old: AnyStateNode, node: AnyStateNode): boolean => {
-    const anchor = anchorOf(node);
-    if (!isNew(node) || oldAnchorOf(old) !== anchor) return false;
-    const oldRivals = oldNodes.filter((it) => it.key === old.key && oldAnchorOf(it) === anchor);
-    const newRivals = newNodes.filter((it) => it.key === old.key && anchorOf(it) === anchor);
-    return oldRivals.length === 1 && newRivals.length === 1;
-  };
-  const hasOwnWork = (old: AnyStateNode, node: AnyStateNode): boolean => {
-    const work = workOf(node);
-    const isAlike = (it: AnyStateNode) => it.key === node.key && workOf(it) === work;
-    const isOnly = isAlike(old) && oldNodes.filter(isAlike).length === 1;
-    return work !== '' && isOnly && newNodes.filter(isAlike).length === 1;
-  };
+  nodes: readonly AnyStateNode[],
+): StateMatches {
+  if (oldNodes.length === 0) return new Map();
+  const matches = new Map([[nodes[0]!, oldNodes[0]!]]);
+  const sizeOf = (node: AnyStateNode): number =>
+    [...oldNodes, ...nodes].filter((it) => contains(node, it)).length;
   const rules: readonly ((old: AnyStateNode, node: AnyStateNode) => boolean)[] = [
-    (old, node) => old.parent === undefined && node.parent === undefined,
-    (old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)),
-    // Match the remaining states by name, in case they were moved or their parent was renamed.
+    (old, node) => old.id === node.id,
+    (old, node) => old.key === node.key && old.parent === matches.get(node.parent!),
     (old, node) =>
       old.key === node.key &&
-      isNew(node) &&
-      !isAmbiguous(node, newNodes) &&
-      !(isLogged && isAmbiguous(old, oldNodes)),
-    // A namesake in another region is no rival for a state that has only gained or lost parents.
+      !isEntered(node, matches) &&
+      oldAnchorOf(old, matches) === matches.get(anchorOf(node, matches)!),
     (old, node) =>
-      old.key === node.key && (isSibling(old, node) || (isLogged && isNestedInPlace(old, node))),
-    // Of several namesakes, take the only one with the same timers and invocations.
-    (old, node) => isLogged && old.key === node.key && isNew(node) && hasOwnWork(old, node),
-    (old, node) =>
-      isSibling(old, node) &&
-      (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
+      old.parent === matches.get(node.parent!) &&
+      !isEntered(node, matches) &&
+      sizeOf(old) === sizeOf(node),
   ];
-  return matchByRules(oldNodes, newNodes, rules, matches);
-}
-
-/** Describes the delays and the invoked logic of a state. The text is empty if it has none. */
-function workOf({ after, invoke }: AnyStateNode): string {
-  const sources = invoke.map(({ src }) => (isInline(src) ? 'inline' : (src as string)));
-  return [...new Set(after.map(({ delay }) => String(delay))), ...sources].toSorted().join();
-}
-
-/**
- * Returns the states that only their position has matched, and their parts: renamed regions, and
- * edited states whose counterpart contains a namesake.
- */
-export function guessedStates(
-  oldNodes: readonly AnyStateNode[],
-  nodes: readonly AnyStateNode[],
-  matches: ReadonlyMap<AnyStateNode, AnyStateNode>,
-): ReadonlySet<AnyStateNode> {
-  const guessed = new Set<AnyStateNode>();
-  const hasSeveralOwn = (a: AnyStateNode, b: AnyStateNode): boolean =>
-    a.type === 'parallel' &&
-    Object.keys(a.states).filter((key) => !Object.hasOwn(b.states, key)).length > 1;
-  for (const node of nodes) {
-    const [old, { parent }] = [matches.get(node), node];
-    if (parent === undefined || old?.id === node.id) continue;
-    if (old?.key === node.key && !isAmbiguous(node, nodes) && !isAmbiguous(old, oldNodes)) continue;
-    const oldParent = old?.key === node.key ? undefined : matches.get(parent);
-    const hasRivals =
-      oldParent && (hasSeveralOwn(parent, oldParent) || hasSeveralOwn(oldParent, parent));
-    const mayBeInner =
-      old !== undefined &&
-      old.key !== node.key &&
-      workOf(old) !== workOf(node) &&
-      isAmbiguous(old, within(old, oldNodes));
-    if (guessed.has(parent) || hasRivals || mayBeInner) guessed.add(node);
-  }
-  return guessed;
-}
-
-function within({ path }: AnyStateNode, nodes: readonly AnyStateNode[]): AnyStateNode[] {
-  return nodes.filter((node) => path.every((key, depth) => node.path[depth] === key));
-}
-
-function hasPath(root: AnyStateNode, path: readonly string[]): boolean {
-  let node: AnyStateNode | undefined = root;
-  for (const key of path) node = node?.states[key];
-  return node !== undefined;
-}
-
-function isAmbiguous(node: AnyStateNode, nodes: readonly AnyStateNode[]): boolean {
-  return nodes.some((other) => other !== node && other.key === node.key);
-}
-
-/** Maps new items to old items, one rule after another. Each item is matched at most once. */
-export function matchByRules<T>(
-  oldItems: readonly T[],
-  newItems: readonly T[],
-  rules: readonly ((old: T, next: T) => boolean)[],
-  matches = new Map<T, T>(),
-): ReadonlyMap<T, T> {
-  const unmatched = new Set(oldItems);
-  for (const isMatch of rules) {
-    for (const next of newItems) {
-      if (matches.has(next)) continue;
-      const old = [...unmatched].find((candidate) => isMatch(candidate, next));
-      if (old === undefined) continue;
-      matches.set(next, old);
-      unmatched.delete(old);
-    }
-  }
+  // A match can settle the states below it, so the earlier rules get another turn.
+  while (rules.some((rule) => pairUnique(oldNodes, nodes, rule, matches)));
   return matches;
+}
+
+/** Pairs the remaining items for which `rule` leaves no choice. Returns whether there were any. */
+export function pairUnique<T>(
+  oldItems: readonly T[],
+  items: readonly T[],
+  rule: (old: T, next: T) => boolean,
+  pairs: Map<T, T>,
+): boolean {
+  const [olds, news] = unpaired(oldItems, items, pairs);
+  const { size } = pairs;
+  for (const next of news) {
+    const [old, rival] = olds.filter((it) => rule(it, next));
+    if (old && !rival && !news.some((it) => it !== next && rule(old, it))) pairs.set(next, old);
+  }
+  return pairs.size > size;
+}
+
+export function unpaired<T>(olds: readonly T[], news: readonly T[], pairs: ReadonlyMap<T, T>) {
+  const paired = new Set(pairs.values());
+  return [olds.filter((it) => !paired.has(it)), news.filter((it) => !pairs.has(it))] as const;
+}
+
+/** Returns the innermost state that continues, of a new state and its ancestors. */
+function anchorOf(node: AnyStateNode | undefined, matches: StateMatches): AnyStateNode | undefined {
+  return node === undefined || matches.has(node) ? node : anchorOf(node.parent, matches);
+}
+
+function oldAnchorOf(old: AnyStateNode, matches: StateMatches): AnyStateNode {
+  return [...matches.values()].includes(old) ? old : oldAnchorOf(old.parent!, matches);
+}
+
+/** Whether `migrate` has moved to a state that the old chart has too. Its work starts anew. */
+export function isEntered(node: AnyStateNode, matches: StateMatches): boolean {
+  const anchor = anchorOf(node, matches);
+  if (anchor === undefined || anchor === node) return anchor === undefined;
+  return stateAt(matches.get(anchor), node.path.slice(anchor.path.length)) !== undefined;
+}
+
+/** Whether a new state may be an old one, or one of its ancestors or descendants. */
+export function areRelated(old: AnyStateNode, node: AnyStateNode, matches: StateMatches): boolean {
+  if (isEntered(node, matches)) return false;
+  const [a, b] = [oldAnchorOf(old, matches), matches.get(anchorOf(node, matches)!)!];
+  return contains(a, b) || contains(b, a);
+}
+
+function stateAt(from: AnyStateNode | undefined, path: readonly string[]) {
+  return path.reduce<AnyStateNode | undefined>((node, key) => node?.states[key], from);
+}
+
+export function statesIn(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(statesIn)];
+}
+
+/** Gives the values of history states their ids in the new chart. Throws if one would be lost. */
+export function adaptHistory<S extends PackedMachineState>(
+  state: S,
+  oldRoot: AnyStateNode | undefined,
+  root: AnyStateNode,
+): S {
+  if (state.history === undefined) return state;
+  const [olds, nodes] = [statesIn(oldRoot ?? root), statesIn(root)];
+  const find = (id: string): AnyStateNode | undefined =>
+    nodes.find((it) => it.id === id) ??
+    stateAt(root, olds.find((it) => it.id === id)?.path ?? ['']) ??
+    nodes.find(({ path }) => [root.id, ...path].join('.') === id);
+  const isHistory = (node?: AnyStateNode): boolean => node?.type === 'history';
+  const kept = olds.filter(isHistory).map(({ id }) => find(id));
+  const added = nodes.filter((it) => isHistory(it) && !kept.includes(it));
+  const entries = Object.entries(state.history).flatMap(([id, ids]) => {
+    const [own, values] = [find(id), ids.map(find)];
+    const holds = ({ parent }: AnyStateNode) => values.every((it) => contains(parent!, it?.parent));
+    // A history state that is gone may have another name.
+    const [heir, rival] = isHistory(own) ? [own] : added.filter((it) => !values[0] || holds(it));
+    if (heir === undefined) return [];
+    if (!rival && holds(heir)) return [[heir.id, values.map((it) => it!.id)]];
+    const problem = `the history state ${id} cannot return to ${ids.join(', ')} in the new chart`;
+    throw new Error(`${problem}; keep these states, or change \`history\` in \`migrate\``);
+  });
+  return { ...state, history: Object.fromEntries(entries) };
 }

@@ -22,13 +22,14 @@ import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { childLogicsOf, isMachine } from '../packing/childLogic.js';
-import { activityKeyOf, activityKeysOf } from '../state/codeIdentity.js';
+import { activityKeyOf, activityKeysOf, placedKeyOf } from '../state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';
 import type { StoreCounters } from '../state/instanceStore.js';
-import type { ChartSet, ChartSkeleton, StoredChart } from '../state/storedCharts.js';
+import type { ChartSet, ChartSkeleton, Reactions, StoredChart } from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
+import { reach, reactionsByMachine, reactionsOf } from './reactions.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
 const placeholders = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();
@@ -43,7 +44,7 @@ export function chartSetOf(release: MachineRelease): ChartSet {
     storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
   );
   const withEvents = (chart: StoredChart): StoredChart => ({
-    ...chart,
+    ...withReactions(chart, release.machines.get(chart.name)!.chart.original),
     handlers: hashHandlers(release.machines.get(chart.name)!.chart.original.root),
     ...conversionsOf(release, chart.name),
   });
@@ -59,6 +60,20 @@ export function chartSetOf(release: MachineRelease): ChartSet {
   return set;
 }
 
+/** The id of a set does not cover the reactions, so that all releases agree on it. */
+function withReactions(chart: StoredChart, root: AnyStateMachine): StoredChart {
+  const reactions: Record<string, Reactions> = {};
+  const visit = (machine: AnyStateMachine, { actors }: ChartSkeleton, key: string): void => {
+    reactions[key] = reactionsOf(machine);
+    for (const [src, it] of Object.entries(actors))
+      if (typeof it === 'object')
+        visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
+  };
+  visit(root, chart.skeleton, '');
+  const reaches = JSON.stringify(reactions, (_, it) => (Array.isArray(it) ? it[0] : it));
+  return { ...chart, reactions, layout: `${chart.layout}+${hashOf(reaches)}` };
+}
+
 /** Returns the logic of all activities that a worker with this code can run. */
 export function activitiesByKey(releases: Releases): ReadonlyMap<string, AnyActorLogic> {
   const logics = new Map<string, AnyActorLogic>();
@@ -66,7 +81,8 @@ export function activitiesByKey(releases: Releases): ReadonlyMap<string, AnyActo
     for (const chart of chartSetOf(release).charts) {
       for (const source of activityKeysOf(chart).keys()) {
         const logic = release.machines.get(chart.name)!.activityLogic(source)!;
-        logics.set(activityKeyOf(chart, release.version, source)!, logic);
+        const key = activityKeyOf(chart, release.version, source)!;
+        logics.set(key, logic).set(placedKeyOf(chart, key, source), logic);
       }
     }
   }
@@ -173,7 +189,9 @@ export function previousReleaseOf(
   const stored = charts.chartOf(instance);
   const { machine } = parseAddress(instance.address);
   const own = chartSetOf(code).charts.find(({ name }) => name === machine);
-  if (code.version === version && (stored === undefined || isSameChart(stored, own))) return code;
+  const isActive =
+    charts.packed.active.id === chartSetOf(code).id && charts.hasActiveLayout(instance);
+  if (code.version === version && (!stored || isActive || isSameChart(stored, own))) return code;
   const machines = stored === undefined ? code.machines : placeholderFor(stored);
   return { ...code, version, machines, migrate: undefined, earlier: undefined };
 }
@@ -193,7 +211,7 @@ function textOf(chart: StoredChart): string {
 function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {
   if (!placeholders.has(chart)) {
     const { name, skeleton } = chart;
-    const machine = machineOf(skeleton, []);
+    const machine = machineOf(chart, skeleton, [], '');
     const hosted = new HostedMachine({ name, machine, input: () => undefined, traps: false });
     placeholders.set(chart, new Map([[name, hosted]]));
   }
@@ -201,8 +219,10 @@ function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> 
 }
 
 function machineOf(
+  chart: StoredChart,
   skeleton: ChartSkeleton,
   ancestors: readonly AnyStateMachine[],
+  key: string,
 ): AnyStateMachine {
   const { config, delays = {}, events = [] } = skeleton;
   const on = Object.fromEntries(events.map((type) => [type, {}]));
@@ -210,12 +230,17 @@ function machineOf(
   const actors: Record<string, AnyActorLogic> = {};
   const machine = createMachine({ ...config, on }, { actors, delays });
   restoreInlineSites(machine, skeleton);
+  // Unchanged machines may differ from the charts of release 0.5.0, so nothing counts as new there.
+  const assumed = chart.handlers === undefined ? reach.exits : reach.mayMove;
+  reactionsByMachine.set(machine, chart.reactions?.[key] ?? assumed);
   const path = [...ancestors, machine];
   for (const [name, logic] of Object.entries(skeleton.actors)) {
     if (skeleton.links?.includes(name)) actors[name] = linkLogic('placeholder');
     else if (logic === 'reducer') actors[name] = fromTransition((state) => state, undefined);
     else if (logic === 'activity') actors[name] = fromPromise(async () => {});
-    else actors[name] = typeof logic === 'number' ? path[logic]! : machineOf(logic, path);
+    else
+      actors[name] =
+        typeof logic === 'number' ? path[logic]! : machineOf(chart, logic, path, `${key}/${name}`);
   }
   return machine;
 }

@@ -16,7 +16,7 @@ import { Rejection } from '../rejection.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import { type InstanceStore, type StoreCounters, workOf } from '../state/instanceStore.js';
-import { type Activation, type Catalog, StoredCharts } from '../state/storedCharts.js';
+import { type Activation, type Catalog, recordedAt, StoredCharts } from '../state/storedCharts.js';
 import type { ComputedDraft, Draft } from '../stepResult.js';
 import {
   Backpressure,
@@ -136,9 +136,11 @@ export class Upgrader {
    * `since` is incompatible.
    */
   begin(version: number, since: number | undefined): void {
-    const { lastNumber } = this.host.getStore();
+    const { lastNumber, rules } = this.host.getStore();
     const step = { address: '', event: upgradeEvent, seed: 0, base: undefined, lastNumber };
-    const set = this.host.runStep(step, () => chartSetOf(this.targetOf(version)));
+    const set = this.host.runStep(step, () =>
+      recordedAt(rules, chartSetOf(this.targetOf(version))),
+    );
     if (since !== undefined) this.recheck(this.host.releases.codeFor(version), version, since);
     this.activate({ set, release: version, adapts: true });
   }

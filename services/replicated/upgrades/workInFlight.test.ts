@@ -61,14 +61,13 @@ describe('inline logic', () => {
     ['events', 'cba', ['a a']],
     ['spawnIds', 'cba', ['a a', 'b b']],
     ['invokeIds', 'cba', ['a a', 'b b', 'c c']],
-    ['texts', 'ba', ['a a', 'b b']],
-    ['inputs', 'cba', ['a a', 'b b', 'c c']],
-    ['spawnInputs', 'ba', ['a a', 'b b']],
-    ['inputs', 'cd', 'refused'],
+    ['texts', 'ba', 'refused'],
+    ['inputs', 'cba', 'refused'],
+    ['spawnInputs', 'ba', 'refused'],
     ['events', 'cb', 'refused'],
     ['spawnIds', 'cb', 'refused'],
     ['invokeIds', 'cb', 'refused'],
-    ['texts', 'cd', 'refused'],
+    ['texts', 'cd', ['c a', 'd b']],
   ] as const)('that is told apart by %s, from ab to %s: %s', async (kind, names, expected) => {
     const { deployment, send } = await start(edition(kind, 'ab'));
     await send('a');
@@ -146,6 +145,7 @@ describe('inline logic', () => {
     ['events', 'cba', 1, 1],
     ['invokeIds', 'cba', 1, 2],
     ['texts', 'cb', 1, 1],
+    ['texts', 'ba', 1, 0],
     ['invokeIds', 'ab', 2, 0],
   ] as const)(
     'with %s runs on a worker with %s of version %i only as it was invoked',
@@ -166,9 +166,10 @@ describe('inline logic', () => {
 });
 
 it.each([
-  ['ab', 'ba', { a: 'a', b: 'b' }],
-  ['ab', 'cab', { a: 'a', b: 'b', c: 'c' }],
-  ['ab', 'b', { b: 'b' }],
+  ['ab', 'ac', { a: 'a', c: 'b' }],
+  ['ab', 'ba', 'refused'],
+  ['ab', 'cab', 'refused'],
+  ['ab', 'b', 'refused'],
   ['a', 'ba', 'refused'],
 ])('invocations of one src keep their outcomes from %s to %s', async (before, after, expected) => {
   const edition = (names: string): Replicated<any> => {

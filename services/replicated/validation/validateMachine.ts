@@ -15,9 +15,10 @@ import {
   isPromiseLogic,
   type TransitionDefinition,
   transitionsByEvent,
+  writtenInvokeId,
 } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
-import { childLogicsOf, isMachine } from '../packing/childLogic.js';
+import { childLogicsOf, inlinePlacesOf, isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
@@ -48,6 +49,27 @@ export function linkedMachinesOf(root: AnyStateMachine): ReadonlySet<string> {
     }
   }
   return names;
+}
+
+/** Describes the places in a machine and its children where only their order tells work apart. */
+export function unnamedSiblingsIn(root: AnyStateMachine): readonly string[] {
+  const [machines, found] = [new Set([root]), new Set<string>()];
+  for (const machine of machines) {
+    for (const logic of childLogicsOf(machine).values()) if (isMachine(logic)) machines.add(logic);
+    const places = [...inlinePlacesOf(machine).values()]
+      .filter(({ trigger, id, storedAs }) => trigger !== 'invoke' && !id && !storedAs)
+      .map(({ state, trigger }) => `spawns of inline logic in ${state} (${trigger})`);
+    const nodes: AnyStateNode[] = [machine.root];
+    for (const node of nodes) {
+      for (const child of Object.values<AnyStateNode>(node.states)) nodes.push(child);
+      for (const { src } of node.invoke.filter((_, n) => writtenInvokeId(node, n) === undefined))
+        places.push(
+          `invocations of ${isInline(src) ? 'inline logic' : (src as string)} in ${node.id}`,
+        );
+    }
+    for (const [n, place] of places.entries()) if (places.indexOf(place) < n) found.add(place);
+  }
+  return [...found];
 }
 
 /** Whether a machine uses a feature that requires version 4 of the step semantics. */

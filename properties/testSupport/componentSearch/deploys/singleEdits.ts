@@ -143,9 +143,10 @@ class Prediction {
       let dueMs = startMs + (typeof delay === 'number' ? delay : named[delay]);
       if (pendingMs && (delay === 'ofEvent' || (delay === 'computed' && !hasOldCode)))
         dueMs = pendingMs;
-      const firesAgain =
-        (knowsEntry && dueMs > nowMs) || effect === 'leaves' || effect === 'reenters';
-      if (before && !pendingMs && !firesAgain) continue;
+      if (before && !pendingMs) {
+        this.isUnfit ||= effect !== before.effect;
+        continue;
+      }
       this.isUnfit ||= Number.isNaN(dueMs);
       this.timers[timerTypeOf(to, after)] = dueMs;
     }
@@ -167,19 +168,27 @@ class Prediction {
     }
     for (const job of from.jobs.filter((it) => !it.isSpawned)) {
       this.#noteRivals(job, from.jobs, to.jobs);
-      if (this.#numberOf(job) === undefined) continue;
+      const isReplaced = this.#deploy.edit === 'replaceJob' && !counterpartOf(job, to.jobs);
+      if (this.#numberOf(job) === undefined) {
+        this.isUnfit ||= isReplaced && job.id === undefined;
+        if (isReplaced) delete this.activities['new'];
+        continue;
+      }
       if (counterpartOf(job, to.jobs)) this.activities[job.tag] = this.#numberOf(job)!;
-      else this.isUnfit ||= this.#deploy.edit === 'replaceJob';
+      else this.isUnfit ||= isReplaced;
     }
   }
 
   #noteRivals(job: JobPlan, before: readonly JobPlan[], after: readonly JobPlan[]): void {
+    const { edit } = this.#deploy;
     if (job.id !== undefined) return;
     const counts = [before, after].map(
       (jobs) => jobs.filter((it) => it.src === job.src && it.isSpawned === job.isSpawned).length,
     );
     this.mayBeAmbiguous ||=
-      (counts[0] !== counts[1] && counts[1]! > 0) || this.#deploy.edit === 'renameRegions';
+      (counts[0] !== counts[1] && counts[1]! > 0) ||
+      edit === 'renameRegions' ||
+      (edit === 'reorderJobs' && counts[0]! > 1);
   }
 }
 

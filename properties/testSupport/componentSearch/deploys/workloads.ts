@@ -1,6 +1,7 @@
 /** The workloads for the components of deploys, activities and the actors' clients. */
 import { type ComponentWorkloads } from '../componentWorkload.js';
 import { playBulkRepairs } from './bulkRepairs.js';
+import { playEditChains } from './editChains.js';
 import { playErasureRounds } from './erasureRounds.js';
 import { playPayloadChains } from './payloadChains.js';
 import { playProxyClients } from './proxyClients.js';
@@ -12,6 +13,7 @@ import { playWebRequests } from './webRequests.js';
 
 export const deployWorkloads: ComponentWorkloads = {
   bulkRepairs: playBulkRepairs,
+  editChains: playEditChains,
   erasureRounds: playErasureRounds,
   payloadChains: playPayloadChains,
   proxyClients: playProxyClients,
