@@ -190,7 +190,7 @@ export function previousReleaseOf(
   const { machine } = parseAddress(instance.address);
   const own = chartSetOf(code).charts.find(({ name }) => name === machine);
   const isActive =
-    charts.packed.active.id === chartSetOf(code).id && charts.hasActiveLayout(instance);
+    charts.hasActiveLayout(instance) && charts.packed.active.id === chartSetOf(code).id;
   if (code.version === version && (!stored || isActive || isSameChart(stored, own))) return code;
   const machines = stored === undefined ? code.machines : placeholderFor(stored);
   return { ...code, version, machines, migrate: undefined, earlier: undefined };
