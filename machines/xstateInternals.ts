@@ -268,12 +268,6 @@ export function evaluateGuard(
   return check(snapshot, { context: snapshot.context, event }, { guards: [guard] });
 }
 
-/** Evaluates any guard of the snapshot's machine. */
-export function passesGuard(guard: unknown, snapshot: AnyMachineSnapshot, event: object): boolean {
-  const all = and([guard as never]) as unknown as { check(...args: readonly object[]): boolean };
-  return all.check(snapshot, { context: snapshot.context, event }, all);
-}
-
 /** Returns the arguments of a built-in action or guard, or undefined for any other function. */
 export function builtInArguments(value: object): readonly unknown[] | undefined {
   if (!('resolve' in value || 'check' in value)) return undefined;

@@ -490,6 +490,12 @@ const interfaceMutants: readonly Mutant[] = [
     ['upgrades/adaptInstance.ts', 'this.#assertEventsHandled(change);', ''],
   ),
   mutant(
+    'fired-timer-fires-again',
+    'A deploy sets an `after` again that has fired.',
+    ['Deploys Adapt as Documented'],
+    ['upgrades/adaptInstance.ts', '!fired.includes(it)', 'true'],
+  ),
+  mutant(
     'invocation-keeps-old-id',
     'A deploy does not give an invocation its new id.',
     ['Deploys Adapt as Documented'],
@@ -559,7 +565,12 @@ const idsByScenario: Readonly<Record<string, readonly string[]>> = {
     'handover-counts-as-loss',
   ],
   chartScenario: ['observable-values-dropped', 'zero-delay-is-late'],
-  deployScenario: ['read-invents-values', 'unhandled-timer-fits', 'invocation-keeps-old-id'],
+  deployScenario: [
+    'read-invents-values',
+    'unhandled-timer-fits',
+    'fired-timer-fires-again',
+    'invocation-keeps-old-id',
+  ],
   erasureScenario: ['erasure-ends-early'],
   idScenario: ['ids-expire-early', 'ids-shortened-silently', 'former-leader-expires-ids'],
   inputScenario: ['damaged-snapshot-accepted'],

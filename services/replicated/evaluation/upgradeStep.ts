@@ -6,8 +6,8 @@ import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 
 import {
   activeStateNodes,
   doneStateEventType,
+  evaluateGuard,
   type Invocation,
-  passesGuard,
 } from '../../../machines/xstateInternals.js';
 
 /** What an upgrade leaves to do for one machine actor, once its timers and children are renamed. */
@@ -50,7 +50,7 @@ export function hasEnabledAlways(snapshot: AnyMachineSnapshot): boolean {
     let needsEvent = false;
     const event = eventlessTrigger(() => void (needsEvent = true));
     try {
-      return guard === undefined || (passesGuard(guard, snapshot, event) && !needsEvent);
+      return guard === undefined || (evaluateGuard(guard, snapshot, event) && !needsEvent);
     } catch (cause) {
       if (needsEvent) return false;
       const problem = `the guard of an \`always\` throws (${Object(cause).message})`;

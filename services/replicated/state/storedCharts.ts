@@ -40,6 +40,9 @@ export interface InlineSite extends InlinePlace {
   readonly code?: string;
 }
 
+/** What the transitions of a state for one event can do. The numbers are stored. */
+export const reach = { none: 0, stays: 1, mayMove: 2, exits: 3 } as const;
+
 /** By state and event: the reach of the transitions, and for an `after` a hash of their text. */
 export type Reactions = Readonly<
   Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>

@@ -55,6 +55,7 @@ import {
 } from '../packing/packedState.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import { type Activity, parseAddress, type Timer } from '../state/instance.js';
+import { reach } from '../state/storedCharts.js';
 import type { ComputedDraft, DraftBase } from '../stepResult.js';
 import { timerDelayMs } from '../stepResult.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
@@ -70,7 +71,7 @@ import {
   type UpgradeSemantics,
   type Work,
 } from './matchWork.js';
-import { handlesEvent, reach, reactionTo } from './reactions.js';
+import { handlesEvent, reactionTo } from './reactions.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */

@@ -8,6 +8,7 @@ import { type Invocation, isInline } from '../../../machines/xstateInternals.js'
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import type { PackedActor } from '../packing/packedState.js';
 import type { Timer } from '../state/instance.js';
+import { reach } from '../state/storedCharts.js';
 import {
   areRelated,
   isEntered,
@@ -144,14 +145,17 @@ function pairTimers(olds: readonly Delayed[], news: readonly Delayed[], states: 
   const isNear = (old: Delayed, next: Delayed): boolean => areRelated(old.node, next.node, states);
   pairBy((old, next) => stays(old, next) && old.delay === next.delay);
   pairBy((old, next) => stays(old, next) && old.delayMs === (next.delayMs ?? -1));
-  for (const [node, oldNode] of states) {
-    const [before, after] = unpaired(olds, news, pairs).map((items, side) =>
+  // The changed delays of a state keep their order: first among its reminders, then among the rest.
+  for (const reachMax of [reach.stays, reach.exits]) {
+    const restOf = (items: Delayed[], node: AnyStateNode): Delayed[] =>
       items
-        .filter((it) => it.node === (side === 0 ? oldNode : node))
-        .sort((a, b) => (a.delayMs ?? 0) - (b.delayMs ?? 0)),
-    ) as [Delayed[], Delayed[]];
-    if (before.length === after.length)
-      for (const [n, it] of after.entries()) pairs.set(it, before[n]!);
+        .filter((it) => it.node === node && it.reach <= reachMax)
+        .sort((a, b) => (a.delayMs ?? 0) - (b.delayMs ?? 0));
+    const [removed, added] = unpaired(olds, news, pairs);
+    for (const [node, oldNode] of states) {
+      const [before, after] = [restOf(removed, oldNode), restOf(added, node)];
+      if (before.length === after.length) for (const it of after) pairs.set(it, before.shift()!);
+    }
   }
   pairBy((old, next) => isNear(old, next) && old.delay === next.delay);
   for (const old of olds) {

@@ -11,12 +11,9 @@ import {
 import { contains } from '../evaluation/finishedWork.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
 import { matchesEvent } from '../state/codeIdentity.js';
-import type { Reactions } from '../state/storedCharts.js';
+import { type Reactions, reach } from '../state/storedCharts.js';
 import { hashOfConfig } from './inlineLogic.js';
 import { statesIn } from './matchStates.js';
-
-/** What the transitions of a state for one event can do. The numbers are stored. */
-export const reach = { none: 0, stays: 1, mayMove: 2, exits: 3 } as const;
 
 /** A machine from a skeleton has its stored reactions, or else the reach that is assumed. */
 export const reactionsByMachine = new WeakMap<AnyStateMachine, Reactions | number>();

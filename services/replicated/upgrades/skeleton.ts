@@ -25,11 +25,17 @@ import { childLogicsOf, isMachine } from '../packing/childLogic.js';
 import { activityKeyOf, activityKeysOf, placedKeyOf } from '../state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';
 import type { StoreCounters } from '../state/instanceStore.js';
-import type { ChartSet, ChartSkeleton, Reactions, StoredChart } from '../state/storedCharts.js';
+import {
+  type ChartSet,
+  type ChartSkeleton,
+  type Reactions,
+  reach,
+  type StoredChart,
+} from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
-import { reach, reactionsByMachine, reactionsOf } from './reactions.js';
+import { reactionsByMachine, reactionsOf } from './reactions.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
 const placeholders = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();

@@ -9,9 +9,9 @@
 import { type AnyStateMachine, assign, createMachine, initialTransition } from 'xstate';
 import { activity } from '../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../services/replicated/admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../../../services/replicated/admin/findUnfitInstances.js';
 import { replicate } from '../../../../services/replicated/replicate.js';
 import { toStored } from '../../../../services/replicated/state/commandCodec.js';
-import { findUnfitInstances } from '../../../../services/replicated/upgrades/findUnfitInstances.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import type { Dice } from '../../runs/dice.js';
 import { InstantGroup, viaJson } from './instantGroup.js';
