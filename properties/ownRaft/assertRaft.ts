@@ -1,15 +1,16 @@
 /**
  * Tests a user's own Raft, through an adapter in the shape of the MIT 6.824 labs.
  *
- * A random search runs first, because its failures are short. The scenarios of the labs follow.
- * Both check the invariants of Figure 3 after every step. The clock, the network, the faults, the
- * shrinker and the scenarios are those that test raftchart itself.
+ * A random search runs first, because its failures are short. A directed schedule for each rule of
+ * the paper follows, and then the scenarios of the labs. All check the invariants of Figure 3 after
+ * every step. The clock, the network, the faults, the shrinker and the scenarios are those that
+ * test raftchart itself.
  *
  * Parts:
  * - raftPeer.ts: what the user writes.
  * - peerNode.ts runs one server, and peerInvariants.ts checks what it shows.
  * - nodeEventLoop.ts runs a server's async code, and peerCalls.ts tracks its RPCs.
- * - peerSchedules.ts generates the cases of the search, and peerCluster.ts runs one.
+ * - directedCases.ts and peerSchedules.ts generate the search's cases, and peerCluster.ts runs one.
  * - peerLab.ts runs a scenario of `../labScenarios`.
  * - peerRecorder.ts records the replay of a failure, in which wrongStep.ts looks for the cause.
  *
@@ -30,6 +31,7 @@ import type { LawBroken } from '../search/assertLaws.js';
 import { campaign } from '../search/campaign.js';
 import { minimize, removeElements } from '../search/minimize.js';
 import { type OptionNames, suggestion, type WarningOptions, Warnings } from '../warnings.js';
+import { directedCases } from './directedCases.js';
 import { runAsynchronously, runSynchronously, type SlicedTest } from './nodeEventLoop.js';
 import { createPeerCluster, playPeers, withoutDuplicates } from './peerCluster.js';
 import { PeerLab } from './peerLab.js';
@@ -48,7 +50,7 @@ export interface RaftTestOptions extends WarningOptions {
   readonly scenarios?: readonly string[];
   /** Runs only these rounds of a scenario's loops, as a shrunk failure prints them. */
   readonly rounds?: readonly number[];
-  /** Number of random schedules (default 2,000). 0 skips the search. */
+  /** Number of random schedules (default 2,000). 0 skips the directed schedules too. */
   readonly runs?: number;
   /** Random seed (default 1). */
   readonly seed?: number;
@@ -222,7 +224,8 @@ function* search(
     const isSame = calmer.schedule.windows.length === testCase.schedule.windows.length;
     return isSame ? run : playPeers(make, lab, calmer);
   };
-  const schedules = peerSchedules(lab, measureElectionMs(make));
+  const electionMs = measureElectionMs(make);
+  const schedules = peerSchedules(lab, electionMs);
   const results = campaign<unknown>({ runs, seed, failuresMax: 1, schedules, play });
   let sometimes: RaftTestResult['sometimes'] = {};
   for (const result of results) {
@@ -237,6 +240,7 @@ function* search(
     sometimes = result.sometimes;
     if (result.runs % runsPerSlice === 0) yield;
   }
+  yield* playDirected(test, electionMs);
   for (const name of labParts.flatMap((part) => (part <= lab ? parts[part].situations : []))) {
     const effect = name.endsWith('getLog')
       ? ', so log matching and leader completeness were not checked'
@@ -244,6 +248,23 @@ function* search(
     if (!(name in sometimes)) warnings.add(`no run had ${name}${effect}`);
   }
   return sometimes;
+}
+
+function* playDirected(test: Test, electionMs: number): SlicedTest<void> {
+  const { make, lab } = test;
+  for (const { schedule, seed } of directedCases(make, lab, electionMs, test.seed)) {
+    yield;
+    const violationsOf = (candidate: Schedule) =>
+      playPeers(make, lab, { schedule: candidate, seed }).violations;
+    const [violation] = violationsOf(schedule);
+    // Fast clocks and links raise the rate of a correct Raft's messages too.
+    if (violation === undefined || ['No Message Storm', 'No Livelock'].includes(violation.law))
+      continue;
+    const smallest = minimize(schedule, (candidate) =>
+      violationsOf(candidate).find(({ law }) => law === violation.law),
+    );
+    throw failureOf(test, { schedule: smallest, seed }, violation);
+  }
 }
 
 /** Returns the times of the first election in a few runs without faults. */

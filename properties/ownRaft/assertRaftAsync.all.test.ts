@@ -46,7 +46,7 @@ it.each<[Mistake, run: number, PaperRule]>([
 
 it('the mistake appliesLate fails a scenario', async () => {
   await expect(assertRaftAsync({ make: makeWith('appliesLate'), runs: 0 })).rejects.toThrow(
-    'BasicAgree',
+    /^BasicAgree: This scenario of the labs failed/u,
   );
 });
 

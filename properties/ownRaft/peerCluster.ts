@@ -93,6 +93,7 @@ export function playPeers(
     cluster.runUntilHealed();
     // Raft promises progress only if messages are much faster than elections (§5.6).
     cluster.network.messageLatencyMs = 1;
+    cluster.network.delayScale = 1;
     const isCurrent = ({ term, lastApplied }: PeerNode): boolean =>
       lab === '2A'
         ? term === newestLeader(nodes)?.term

@@ -7,6 +7,7 @@ export const peerLaws = {
   'Log Matching': 'Two logs with an entry of the same index and term are identical up to it.',
   'Leader Completeness': 'A committed entry is in the log of every leader of a later term.',
   'State Machine Safety': 'No two servers apply different entries at the same index.',
+  'Majority Vote': 'A server leads a term only after a majority has reached that term.',
   'Majority Commit': 'An entry is applied only after a majority has stored it.',
   'Applied In Order': 'A server applies submitted commands in order, once, and without gaps.',
   'No Message Storm': 'Messages do not multiply without bound.',
@@ -99,6 +100,14 @@ export class PeerInvariants {
         `${id} leads term ${term} with ${own} at index ${index}, where ${other}`,
       );
     }
+  }
+
+  /** A voter adopts the candidate's term, so the servers in older terms have not voted. */
+  checkVotes({ id, term }: PeerView, servers: readonly { highestTerm?: number }[]): void {
+    const { length } = servers.filter(({ highestTerm = term }) => highestTerm >= term);
+    if (2 * length > servers.length) return;
+    const count = `${length} of ${servers.length} servers`;
+    this.fail('Majority Vote', id, `${id} leads term ${term}, which has reached only ${count}`);
   }
 
   /** Checks the term of an entry that `server` has just applied, which only its log shows. */

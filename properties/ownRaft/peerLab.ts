@@ -4,18 +4,17 @@ import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Heal } from '../../sim/heal.js';
 import type { NetworkFault } from '../../sim/network/activeFaults.js';
 import type { Run } from '../../sim/run.js';
-import { benign, type Deviation, type LoadItem } from '../../sim/schedule.js';
+import { benign } from '../../sim/schedule.js';
 import { type AcceptedCommand, type AppliedLog, Lab } from '../labScenarios/lab/lab.js';
 import { failureOf } from '../labScenarios/lab/labTime.js';
 import type { Scenario } from '../labScenarios/lab/scenario.js';
 import { ScenarioFailed } from '../labScenarios/lab/scenarioAssertions.js';
 import type { NodeListeners } from '../protocols/nodeCluster.js';
+import { ActionRecorder, orderingMs } from './actionRecorder.js';
 import { allServers, createPeerCluster, type PeerCluster } from './peerCluster.js';
 import type { PeerNode, Submission } from './peerNode.js';
 import type { MakePeer } from './raftPeer.js';
 
-/** The time between the recorded actions of one moment, which keeps them in order. */
-const orderingMs = 2 ** -20;
 const startTimeoutMs = 1_000;
 
 export class PeerLab extends Lab {
@@ -26,9 +25,7 @@ export class PeerLab extends Lab {
   readonly #scenario: Scenario<Lab>;
   readonly #peers: PeerCluster;
   readonly #nodes: readonly PeerNode[];
-  readonly #windows: { readonly at: number; readonly fault: Fault; endMs?: number }[] = [];
-  readonly #load: LoadItem[] = [];
-  readonly #deviations = new Map<string, Deviation>();
+  readonly #recorder: ActionRecorder;
   #lastActionMs = 0;
 
   constructor(
@@ -45,6 +42,7 @@ export class PeerLab extends Lab {
     this.#scenario = scenario;
     this.#peers = peers;
     this.#nodes = nodes;
+    this.#recorder = new ActionRecorder(peers.cluster, () => this.#actionMs());
     this.applied = {
       serversAt: (index) =>
         nodes.filter(({ lastApplied }) => invariants.commandCountAt(lastApplied) >= index).length,
@@ -65,20 +63,14 @@ export class PeerLab extends Lab {
     return cluster.run(() => {
       const failure = failureOf(() => this.#scenario.run(this), this);
       if (failure !== undefined)
-        cluster.fail(name, `The lab's test ${name} passes.`, allServers, failure);
+        cluster.fail(name, 'This scenario of the labs failed.', allServers, failure);
     });
   }
 
   /** The faults, requests and message delays so far, as a case that the shrinker can work on. */
   get recordedCase(): Case<unknown> {
-    const forMs = Math.ceil(this.nowMs) + 1;
-    const windows = this.#windows.map(({ at, fault, endMs = forMs }) => ({
-      at,
-      dur: endMs - at,
-      fault,
-    }));
-    const actions = { windows, load: this.#load, deviations: [...this.#deviations.values()] };
-    return { schedule: { ...emptySchedule(this.#scenario), forMs, ...actions }, seed: this.seed };
+    const schedule = { ...emptySchedule(this.#scenario), ...this.#recorder.actions };
+    return { schedule, seed: this.seed };
   }
 
   get sent(): Lab['sent'] {
@@ -104,11 +96,7 @@ export class PeerLab extends Lab {
 
   start(server: number, command: unknown): AcceptedCommand | undefined {
     const node = this.#nodes[server]!;
-    const at = this.#actionMs();
-    const submission = node.submit(command);
-    if (submission.isPending || submission.position !== undefined)
-      this.#load.push({ at, client: 0, server, command });
-    const position = this.#positionOf(submission);
+    const position = this.#positionOf(this.#recorder.submit(server, command));
     if (position === undefined) return undefined;
     // The scenarios count only commands, so the index leaves out no-ops.
     const appliedIndex = Math.min(node.lastApplied, position.index);
@@ -120,12 +108,7 @@ export class PeerLab extends Lab {
   }
 
   protected begin(fault: Fault): Heal {
-    const number = this.#windows.push({ at: this.#actionMs(), fault }) - 1;
-    const heal = this.#peers.cluster.faults.begin(fault);
-    return () => {
-      this.#windows[number]!.endMs = this.#actionMs();
-      heal();
-    };
+    return this.#recorder.begin(fault);
   }
 
   protected addNetworkFault(fault: NetworkFault): Heal {
@@ -135,7 +118,7 @@ export class PeerLab extends Lab {
         if (fault.touches?.(outgoing) !== true) return false;
         const { from, to, number: message, isLost, extraMs } = outgoing;
         const effect = isLost ? { drop: true as const } : { extraMs };
-        this.#deviations.set(`${from} ${to} ${message}`, { from, to, message, ...effect });
+        this.#recorder.recordDeviation({ from, to, message, ...effect });
         return true;
       },
     });

@@ -1,4 +1,5 @@
 /** One server of a user's Raft, with its persister and the service that it replicates. */
+import type { Cancel } from '../../actors/time/clock.js';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
 import type { Message } from '../../machines/messages.js';
 import type { Deed } from '../../sim/faults/trigger.js';
@@ -75,6 +76,8 @@ const stackLinesMax = 4;
 
 export class PeerNode extends SimulatedNode implements PeerView {
   term = 0;
+  /** Undefined until the server has started. */
+  highestTerm: number | undefined;
   isLeader = false;
   lastApplied = 0;
   /** The last index of the saved snapshot, or 0 if the server saves it in a form of its own. */
@@ -91,11 +94,14 @@ export class PeerNode extends SimulatedNode implements PeerView {
   #input: StepInput = { event: 'Restart' };
   #applyQueue: ApplyMessage[] = [];
   #triggers: Deed[] = [];
+  /** For each pending timer, a function that sets it again. */
+  readonly #timers = new Set<() => void>();
 
   constructor(environment: NodeEnvironment, number: number, context: PeerContext) {
     super(environment, number);
     this.#context = context;
     this.calls = new PeerCalls(environment.seed, number);
+    this.time.onRateChange = () => this.#timers.forEach((reset) => reset());
   }
 
   get state(): string {
@@ -195,8 +201,28 @@ export class PeerNode extends SimulatedNode implements PeerView {
     this.isLeader = false;
     this.#applyQueue = [];
     this.#loop.stop();
+    this.#timers.clear();
     this.calls.clear();
     for (const { calls } of this.#context.nodes()) calls.onCalleeCrash(this.id);
+  }
+
+  /** A drift also affects pending timers, so that the director can choose the next candidate. */
+  protected override stepAfter(ms: number, input: StepInput, run: () => unknown): Cancel {
+    const dueMs = this.monotonicMs() + ms;
+    const fire = (): unknown => {
+      this.#timers.delete(reset);
+      return run();
+    };
+    let cancel = super.stepAfter(ms, input, fire);
+    const reset = (): void => {
+      cancel();
+      cancel = super.stepAfter(Math.max(0, dueMs - this.monotonicMs()), input, fire);
+    };
+    this.#timers.add(reset);
+    return () => {
+      this.#timers.delete(reset);
+      cancel();
+    };
   }
 
   protected execute(run: () => unknown, input: StepInput): readonly Deed[] {
@@ -246,6 +272,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     const isElected = isLeader && !(this.isLeader && this.term === term);
     if (this.isLeader && !isLeader) this.#triggers.push('deposed');
     this.term = term;
+    this.highestTerm = Math.max(this.highestTerm ?? term, term);
     this.isLeader = isLeader;
     const applied = this.#applyQueue.splice(0);
     for (const message of applied) this.#apply(message);
@@ -256,6 +283,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     if (!isElected) return;
     this.#triggers.push('elected');
     this.#context.invariants.onElected(this);
+    this.#context.invariants.checkVotes(this, this.#context.nodes());
     if (this.#context.invariants.leaders.size > 1) this.#context.onSituation('a second election');
   }
 

@@ -20,6 +20,7 @@ export const peerFaultKinds: readonly FaultKind[] = [
   ...crashKinds,
   'impatient',
   'slowLink',
+  'drift',
 ];
 
 /** The length of a run, in election times. */
@@ -27,8 +28,13 @@ const runLength = 16;
 /** The election time that the parameters of `faultOf` suit, in ms. */
 const sketchedElectionMs = 200;
 
+/** Returns the time that the servers get to make progress after the last fault. */
+export function quietMsOf(electionMs: number): number {
+  return Math.max(10_000, Math.round(60 * electionMs));
+}
+
 export function peerSchedules(lab: LabPart, electionMs: number): fc.Arbitrary<Schedule> {
-  const quietMs = Math.max(10_000, Math.round(60 * electionMs));
+  const quietMs = quietMsOf(electionMs);
   return fc
     .oneof(
       { arbitrary: schedulesOf(3, lab, electionMs), weight: 18 },

@@ -64,6 +64,7 @@ const logChecks: readonly Check[] = [
 /** The checks whose mistakes can cause each violation. */
 const checksByLaw: Partial<Record<PeerLaw, readonly Check[]>> = {
   'Election Safety': electionChecks,
+  'Majority Vote': [earlyLeaders],
   'Log Matching': logChecks,
   'Leader Completeness': logChecks,
   'State Machine Safety': logChecks,

@@ -40,8 +40,11 @@ export interface NetworkFault {
   readonly cuts?: (from: number, to: number) => boolean;
   /** Whether the fault makes this link unreliable. Some messages may still pass. */
   readonly impairs?: (from: number, to: number) => boolean;
-  /** Returns true to hold back an arriving message. The fault calls `resume` when it heals. */
-  readonly holds?: (from: number, to: number, resume: () => void) => boolean;
+  /**
+   * Returns true to hold back an arriving message. The fault calls `resume` when it heals. A Raft
+   * message has a sequence `number` on its link.
+   */
+  readonly holds?: (from: number, to: number, resume: () => void, number?: number) => boolean;
   /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
   readonly touches?: (message: OutgoingMessage) => boolean;
   /** Applies the fault to a connection's message. Returns true if it caused a delay or a break. */
@@ -84,9 +87,9 @@ export class ActiveFaults {
   }
 
   /** Whether a fault holds back a message on this link. If so, it calls `resume` later. */
-  holds(from: number, to: number, resume: () => void): boolean {
+  holds(from: number, to: number, resume: () => void, number?: number): boolean {
     for (const { holds, mattered } of this.#faults) {
-      if (holds?.(from, to, resume) !== true) continue;
+      if (holds?.(from, to, resume, number) !== true) continue;
       mattered();
       return true;
     }

@@ -328,7 +328,7 @@ export class Network {
       return;
     }
     const { isFair } = this.#activeFaults;
-    if (!isFair && this.#activeFaults.holds(from, to, () => this.#arrive(inFlight))) return;
+    if (!isFair && this.#activeFaults.holds(from, to, () => this.#arrive(inFlight), number)) return;
     this.#deliveredCount++;
     for (const listener of onArrival) listener();
     this.onDelivery?.({ from, to, number, message, sentAt });

@@ -12,6 +12,8 @@ interface ClockFault {
 }
 
 export class LocalTime {
+  /** @internal Called when a drift has begun or ended. */
+  onRateChange: (() => void) | undefined;
   readonly #clock: VirtualClock;
   /** The speed of the local clock, in local ms per virtual ms. */
   #rate = 1;
@@ -110,6 +112,7 @@ export class LocalTime {
     this.#rateChangeVirtualMs = this.#virtualMs;
     this.#rate = 1;
     for (const { amount } of this.#drifts) this.#rate *= 1 + amount() / 100;
+    this.onRateChange?.();
   }
 
   #addJump(jump: ClockFault): () => void {

@@ -3,10 +3,12 @@
  *
  * The mistakes are those that Jon Gjengset's "Students' Guide to Raft" describes, in the order of
  * its sections. The last two are from the course's notes on lab 2C (`l-raft2.txt`, "persistence").
+ * It can also omit each rule of `omissions.ts`.
  */
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AsyncRaftHost, AsyncRaftPeer, PeerEntry } from '../../ownRaft/raftPeer.js';
+import type { Omission } from './omissions.js';
 
 export const mistakes = {
   trustsHeartbeats: 'accepts an empty AppendEntries without comparing logs',
@@ -31,7 +33,7 @@ export const mistakes = {
   savesAfterResponse: 'responds before it has persisted new entries',
 } as const;
 
-export type Mistake = keyof typeof mistakes;
+export type Mistake = keyof typeof mistakes | Omission;
 
 interface RequestVote {
   readonly type: 'RequestVote';
@@ -83,6 +85,7 @@ export class AsyncRaft implements AsyncRaftPeer {
   #commitIndex: number;
   #lastApplied: number;
   #deadlineMs = 0;
+  #voteCount = 0;
   #nextIndex: number[] = [];
   #matchIndex: number[] = [];
 
@@ -111,7 +114,7 @@ export class AsyncRaft implements AsyncRaftPeer {
     if (this.#role !== 'leader') return { isLeader: false };
     const position = { index: this.#last.index + 1, term: this.#term };
     this.#log.push({ ...position, command });
-    this.#persist();
+    if (!this.#has('leaderForgetsEntries')) this.#persist();
     if (this.#has('appliesLate')) this.#advanceCommitIndex();
     process.nextTick(() => this.#broadcast());
     return { ...position, isLeader: true };
@@ -129,14 +132,18 @@ export class AsyncRaft implements AsyncRaftPeer {
   async receive(request: Request, from: number): Promise<Response> {
     this.#observeTerm(request.term);
     const term = this.#term;
-    if (request.type === 'RequestVote') return { term, success: this.#vote(request, from) };
+    if (request.type === 'RequestVote')
+      return this.#vote(request, from)
+        ? { term: request.term, success: true }
+        : { term, success: false };
     if (request.term < term) {
       if (request.type === 'AppendEntries' && this.#has('continuesAfterRejection'))
         this.#append(request);
       return { term, success: false };
     }
     this.#role = 'follower';
-    this.#resetTimer();
+    if (this.#has('resetsVoteInSameTerm')) this.#votedFor = undefined;
+    if (!this.#has('keepsTimer')) this.#resetTimer();
     const success =
       request.type === 'AppendEntries' ? this.#append(request) : this.#install(request);
     return { term, success, ...(!success && { retryFrom: this.#commitIndex + 1 }) };
@@ -161,25 +168,28 @@ export class AsyncRaft implements AsyncRaftPeer {
   #observeTerm(term: number): void {
     if (term <= this.#term) return;
     this.#term = term;
-    this.#role = 'follower';
+    if (!this.#has('keepsRole')) this.#role = 'follower';
     if (!this.#has('keepsOldVote')) this.#votedFor = undefined;
     this.#persist();
   }
 
   async #campaign(): Promise<void> {
-    const term = ++this.#term;
+    const term = (this.#has('campaignsInSameTerm') && this.#term) || ++this.#term;
     this.#role = 'candidate';
-    this.#votedFor = this.#host.me;
-    this.#persist();
+    this.#votedFor = this.#has('recordsNoOwnVote') ? undefined : this.#host.me;
+    if (!this.#has('forgetsOwnVote')) this.#persist();
     const { index: lastLogIndex, term: lastLogTerm } = this.#last;
     const request = { type: 'RequestVote', term, lastLogIndex, lastLogTerm } as const;
     const timeout = once(AbortSignal.timeout(voteTimeoutMs), 'abort').then(() => undefined);
-    let votes = 1;
+    if (!this.#has('keepsOldVotes')) this.#voteCount = 0;
     const requestVote = async (peer: number) => {
       const response = await Promise.race([this.#call(peer, request), timeout]);
-      if (!response?.success || this.#role !== 'candidate') return;
+      if (response === undefined || this.#role !== 'candidate') return;
+      if (!response.success && !this.#has('countsRefusals')) return;
       if (this.#term !== term && !this.#has('countsOldVote')) return;
-      if (2 * ++votes > this.#host.peers.length) await this.#lead();
+      const votes = 1 + ++this.#voteCount;
+      if (2 * votes > this.#host.peers.length - Number(this.#has('electedByHalf')))
+        await this.#lead();
     };
     await Promise.all(this.#others.map(requestVote));
   }
@@ -187,8 +197,11 @@ export class AsyncRaft implements AsyncRaftPeer {
   #vote({ term, lastLogIndex, lastLogTerm }: RequestVote, from: number): boolean {
     if (this.#has('resetsTimerOnAnyRequest')) this.#resetTimer();
     const byLength = lastLogTerm === this.#last.term || this.#has('comparesLengths');
-    const isUpToDate = byLength ? lastLogIndex >= this.#last.index : lastLogTerm > this.#last.term;
-    if (term < this.#term || (this.#votedFor ?? from) !== from || !isUpToDate) return false;
+    const isLongEnough = lastLogIndex >= this.#last.index || this.#has('comparesTermsOnly');
+    const isUpToDate = byLength ? isLongEnough : lastLogTerm > this.#last.term;
+    if (term < this.#term && !this.#has('grantsOldRequest')) return false;
+    if ((this.#votedFor ?? from) !== from && !this.#has('votesTwice')) return false;
+    if (!isUpToDate && !(this.#log.length === 1 && this.#has('votesWithoutSnapshot'))) return false;
     this.#votedFor = from;
     this.#persist();
     this.#resetTimer();
@@ -200,10 +213,13 @@ export class AsyncRaft implements AsyncRaftPeer {
   async #lead(): Promise<void> {
     const term = this.#term;
     this.#role = 'leader';
-    this.#nextIndex = this.#host.peers.map(() => this.#last.index + 1);
-    this.#matchIndex = this.#host.peers.map(() => -1);
+    const isFirst = this.#nextIndex.length === 0;
+    if (isFirst || !this.#has('keepsNextIndex'))
+      this.#nextIndex = this.#host.peers.map(() => this.#last.index + 1);
+    if (isFirst || !this.#has('keepsMatchIndex')) this.#matchIndex = this.#host.peers.map(() => -1);
     while (this.#term === term) {
       this.#broadcast();
+      if (this.#has('sendsNoHeartbeats')) return;
       await sleep(heartbeatMs);
     }
   }
@@ -232,7 +248,7 @@ export class AsyncRaft implements AsyncRaftPeer {
       this.#nextIndex[peer] = this.#matchIndex[peer] + 1;
       if (!this.#has('appliesLate')) this.#advanceCommitIndex();
       if (wasProbe && match < this.#last.index) await this.#replicate(peer);
-    } else if (response.retryFrom! < this.#nextIndex[peer]!) {
+    } else if (response.retryFrom! < this.#nextIndex[peer]! && !this.#has('neverRetries')) {
       this.#nextIndex[peer] = response.retryFrom!;
       await this.#replicate(peer);
     }
@@ -266,7 +282,7 @@ export class AsyncRaft implements AsyncRaftPeer {
       ? this.#nextIndex.map((next) => next - 1)
       : this.#matchIndex;
     const index = matches.with(this.#host.me, this.#last.index).sort((a, b) => b - a)[
-      matches.length >> 1
+      (matches.length - Number(this.#has('commitsOnHalf'))) >> 1
     ]!;
     if (this.#entryAt(index)?.term === this.#term || this.#has('commitsOldTerm'))
       this.#commit(index);
@@ -279,19 +295,24 @@ export class AsyncRaft implements AsyncRaftPeer {
     const isUnchecked =
       prevLogIndex < baseIndex ||
       (entries.length === 0 && this.#has('trustsHeartbeats')) ||
-      (prevLogIndex > this.#last.index && this.#has('acceptsGap'));
+      this.#has(prevLogIndex > this.#last.index ? 'acceptsGap' : 'skipsTermCheck');
     if (!isUnchecked && this.#entryAt(prevLogIndex)?.term !== prevLogTerm) return false;
     if (this.#has('alwaysTruncates')) this.#log.length = Math.max(1, prevLogIndex + 1 - baseIndex);
+    const keptIndex = this.#has('keepsConflicts') ? this.#last.index : baseIndex;
     const fresh = entries.findIndex(
-      ({ index, term }) => index > baseIndex && this.#entryAt(index)?.term !== term,
+      ({ index, term }) => index > keptIndex && this.#entryAt(index)?.term !== term,
     );
+    if (fresh < 0 && this.#has('appendsDuplicates')) this.#log.push(...entries);
     if (fresh >= 0) {
       this.#log = [
         ...this.#log.slice(0, entries[fresh]!.index - baseIndex),
         ...entries.slice(fresh),
+        ...(this.#has('keepsEntriesAfterConflict')
+          ? this.#log.slice(entries.at(-1)!.index + 1 - baseIndex)
+          : []),
       ];
       if (this.#has('savesAfterResponse')) void sleep(writeMs).then(() => this.#persist());
-      else this.#persist();
+      else if (!this.#has('forgetsEntries')) this.#persist();
     }
     const confirmed = this.#has('commitsWholeLog') ? leaderCommit : prevLogIndex + entries.length;
     this.#commit(Math.min(leaderCommit, confirmed, this.#last.index));
@@ -299,7 +320,9 @@ export class AsyncRaft implements AsyncRaftPeer {
   }
 
   #install({ base, data }: InstallSnapshot): true {
-    if (base.index > this.#commitIndex) this.#compact(base, data);
+    if (base.index <= this.#commitIndex && !this.#has('installsOldSnapshot')) return true;
+    if (this.#has('dropsSuffix')) this.#log.length = 1;
+    this.#compact(base, data);
     this.#commit(base.index);
     return true;
   }
@@ -327,7 +350,7 @@ export class AsyncRaft implements AsyncRaftPeer {
         this.#lastApplied < index
           ? { index, snapshot: this.#snapshot }
           : this.#entryAt(this.#lastApplied + 1)!;
-      this.#host.apply(message);
+      if (!('snapshot' in message && this.#has('ignoresSnapshotState'))) this.#host.apply(message);
       // Like a send on the labs' channel, this lets other tasks run.
       await sleep(1);
       this.#lastApplied = message.index;
@@ -347,7 +370,8 @@ export class AsyncRaft implements AsyncRaftPeer {
   }
 
   #compact({ index, term }: PeerEntry, data: string): void {
-    const kept = this.#entryAt(index)?.term === term ? this.#log : [];
+    const kept =
+      this.#entryAt(index)?.term === term || this.#has('keepsWrongSuffix') ? this.#log : [];
     this.#log = [{ index, term }, ...kept.filter((entry) => entry.index > index)];
     this.#snapshot = data;
     this.#persist();
@@ -355,7 +379,9 @@ export class AsyncRaft implements AsyncRaftPeer {
 
   #persist(): void {
     const votedFor = this.#has('forgetsVote') ? undefined : this.#votedFor;
-    this.#host.persister.save({ term: this.#term, votedFor, log: this.#log }, this.#snapshot);
+    const term = this.#has('forgetsTerm') ? 0 : this.#term;
+    const snapshot = this.#has('forgetsSnapshot') ? undefined : this.#snapshot;
+    this.#host.persister.save({ term, votedFor, log: this.#log }, snapshot);
   }
 
   async #call(peer: number, request: Request): Promise<Response | undefined> {

@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
+import { AsyncRaft } from '../testSupport/ownRaft/asyncRaft.js';
+import { exampleRaft, type Omission, omissions } from '../testSupport/ownRaft/omissions.js';
+import { tickRaft } from '../testSupport/ownRaft/tickRaft.js';
+import { assertRaftAsync } from './assertRaft.js';
+import { directedCases } from './directedCases.js';
+import { runAsynchronously } from './nodeEventLoop.js';
+import { paperRules } from './paperRules.js';
+import { playPeers } from './peerCluster.js';
+import type { MakePeer } from './raftPeer.js';
+
+function* firstViolatedLaw(make: MakePeer) {
+  for (const testCase of directedCases(make, '2D', 400, 1)) {
+    const [violation] = playPeers(make, '2D', testCase).violations;
+    if (violation !== undefined) return violation.law;
+    yield;
+  }
+  return 'none';
+}
+
+/** These omissions cause needless elections, which the scenarios detect without any fault. */
+const unstable: Omission[] = ['keepsTimer', 'sendsNoHeartbeats'];
+
+describe.each<[string, (omitted?: Omission) => MakePeer, harmless: Omission[]]>([
+  // A nextIndex beyond the log sends the snapshot, and each request reaches the end of the log.
+  ['the example', exampleRaft, ['keepsNextIndex', 'commitsWholeLog']],
+  // The same holds for nextIndex, and a call has only one response.
+  [
+    'a Raft with calls',
+    (omitted) => (host) => new AsyncRaft(host, omitted),
+    ['keepsNextIndex', 'countsVoteTwice'],
+  ],
+  ['a Raft with ticks', (omitted) => (host) => tickRaft(host, omitted), []],
+])('%s', (_, without, harmless) => {
+  it('passes with all rules', async () => {
+    expect(await runAsynchronously(firstViolatedLaw(without()))).toBe('none');
+    await assertRaftAsync({ make: without(), runs: 20, scenarios: ['InitialElection'] });
+  });
+
+  it.each(omissions.filter((rule) => ![...harmless, ...unstable].includes(rule)))(
+    'fails a directed schedule if it %s',
+    async (rule) => {
+      const law = await runAsynchronously(firstViolatedLaw(without(rule)));
+      expect(law).not.toMatch(/none|Storm|Livelock/u);
+    },
+  );
+
+  it.each(unstable)('fails a scenario if it %s', async (rule) => {
+    await expect(assertRaftAsync({ make: without(rule), runs: 0, lab: '2B' })).rejects.toThrow(
+      'This scenario of the labs failed',
+    );
+  });
+});
+
+it.each([
+  ['countsOldAppend', paperRules.commitMajority],
+  ['forgetsOwnVote', paperRules.persistence],
+] as const)(
+  'the failure of %s names its rule, and replays from its text',
+  async (omitted, rule) => {
+    const make = exampleRaft(omitted);
+    const { found, message } = await assertRaftAsync({ make, runs: 1 }).catch((error) => error);
+    expect(message).toContain(rule);
+    const replay = parseSchedule(scheduleText(found.case), 'schedule');
+    await expect(assertRaftAsync({ make, replay })).rejects.toMatchObject({ message });
+    await assertRaftAsync({ make: exampleRaft(), replay });
+  },
+);
