@@ -14,8 +14,8 @@
  * - peerLab.ts runs a scenario of `../labScenarios`.
  * - peerRecorder.ts records the replay of a failure, in which wrongStep.ts looks for the cause.
  *
- * Limits: a step and its promise jobs are atomic, so a server that sends a message before it saves,
- * within one step, is not caught. Membership changes and reads are not tested.
+ * Limits: a crash falls between two steps, or directly after a step's last message.
+ * Membership changes and reads are not tested.
  */
 import { bootstrapMs } from '../../sim/faults/faultScheduler.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';

@@ -3,12 +3,13 @@ import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js'
 import { AsyncRaft } from '../testSupport/ownRaft/asyncRaft.js';
 import { exampleRaft, type Omission, omissions } from '../testSupport/ownRaft/omissions.js';
 import { tickRaft } from '../testSupport/ownRaft/tickRaft.js';
-import { assertRaftAsync } from './assertRaft.js';
+import { assertRaft, assertRaftAsync } from './assertRaft.js';
 import { directedCases } from './directedCases.js';
+import { Raft } from './exampleRaft.fixture.js';
 import { runAsynchronously } from './nodeEventLoop.js';
 import { paperRules } from './paperRules.js';
 import { playPeers } from './peerCluster.js';
-import type { MakePeer } from './raftPeer.js';
+import type { MakePeer, RaftHost, RaftPeer } from './raftPeer.js';
 
 function* firstViolatedLaw(make: MakePeer) {
   for (const testCase of directedCases(make, '2D', 400, 1)) {
@@ -35,7 +36,7 @@ describe.each<[string, (omitted?: Omission) => MakePeer, harmless: Omission[]]>(
 ])('%s', (_, without, harmless) => {
   it('passes with all rules', async () => {
     expect(await runAsynchronously(firstViolatedLaw(without()))).toBe('none');
-    await assertRaftAsync({ make: without(), runs: 20, scenarios: ['InitialElection'] });
+    await assertRaftAsync({ make: without(), runs: 20, lab: '2B' });
   });
 
   it.each(omissions.filter((rule) => ![...harmless, ...unstable].includes(rule)))(
@@ -67,3 +68,17 @@ it.each([
     await assertRaftAsync({ make: exampleRaft(), replay });
   },
 );
+
+it.each(['RequestVote', 'AppendEntries'])('a save after the response to %s is too late', (type) => {
+  const make = (host: RaftHost): RaftPeer => {
+    const raft: any = new Raft(host);
+    const [handle, { persist }] = [raft[`on${type}`].bind(raft), raft];
+    raft[`on${type}`] = (message: object, from: number) => {
+      raft.persist = () => {};
+      handle(message, from);
+      Object.assign(raft, { persist }).persist();
+    };
+    return raft;
+  };
+  expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.persistence);
+});

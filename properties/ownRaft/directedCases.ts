@@ -295,6 +295,7 @@ const returningLeader = ({ areResponsesLate = false } = {}): Script => ({
     director.replicate(c, [a, d, e]);
     director.catchUp(c, [a, d, e]);
     director.elect(a, [d, e]);
+    director.wait();
     director.replicate(a, [], 4);
     deliverResponses();
     director.replicate(a, [d]);

@@ -91,6 +91,8 @@ export class PeerNode extends SimulatedNode implements PeerView {
   #peer: AsyncRaftPeer | undefined;
   #raftState: Stored;
   #snapshot: Stored;
+  /** What was saved when the latest step sent its last message, unless it applied more later. */
+  #savedAtSend: [raftState: Stored, snapshot: Stored, snapshotIndex: number] | undefined;
   #input: StepInput = { event: 'Restart' };
   #applyQueue: ApplyMessage[] = [];
   #triggers: Deed[] = [];
@@ -196,6 +198,9 @@ export class PeerNode extends SimulatedNode implements PeerView {
   }
 
   protected halt(): void {
+    // No other server can tell that the process has lived beyond that message.
+    if (this.#savedAtSend)
+      [this.#raftState, this.#snapshot, this.snapshotIndex] = this.#savedAtSend;
     this.#host = undefined;
     this.#peer = undefined;
     this.isLeader = false;
@@ -227,6 +232,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
 
   protected execute(run: () => unknown, input: StepInput): readonly Deed[] {
     this.#input = input;
+    this.#savedAtSend = undefined;
     this.#triggers = [];
     try {
       this.#loop.step([() => this.#await("a timer's callback", run()), () => this.#observe()]);
@@ -322,6 +328,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     const { index, command, snapshot } = Object(message);
     if (!Number.isInteger(index))
       throw this.#loop.refuse('apply takes { index, command } or { index, snapshot }');
+    this.#savedAtSend = undefined;
     const isEntry = (snapshot ?? undefined) === undefined;
     this.#applyQueue.push(isEntry ? { index, command: command ?? undefined } : { index, snapshot });
   }
@@ -385,6 +392,7 @@ export class PeerNode extends SimulatedNode implements PeerView {
     if (!isRequestByType.has(type))
       isRequestByType.set(type, isRequest ?? this.#isRequest(type, to));
     this.outbox.push({ to, message });
+    this.#savedAtSend = [this.#raftState, this.#snapshot, this.snapshotIndex];
   }
 
   /** A response has such a name, or returns to the sender of the request that is being handled. */

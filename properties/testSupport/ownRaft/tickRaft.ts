@@ -7,9 +7,9 @@ import type { PeerEntry, RaftHost, RaftPeer } from '../../ownRaft/raftPeer.js';
 import type { Omission } from './omissions.js';
 
 const tickMs = 20;
-const heartbeatTicks = 5;
+const heartbeatTicks = 7;
 const electionTicks = 20;
-const batchSize = 4;
+const batchSizeMin = 4;
 
 export function tickRaft(host: RaftHost, omitted?: Omission): RaftPeer {
   const { me, peers, persister } = host;
@@ -81,7 +81,7 @@ export function tickRaft(host: RaftHost, omitted?: Omission): RaftPeer {
   function append(command?: unknown): PeerEntry {
     log = [...log, { index: last().index + 1, term: epoch, command }];
     isLogDirty ||= !omits('leaderForgetsEntries');
-    others.forEach(replicate);
+    others.filter((peer) => next[peer] === last().index).forEach(replicate);
     flush();
     return last();
   }
@@ -89,6 +89,7 @@ export function tickRaft(host: RaftHost, omitted?: Omission): RaftPeer {
   function replicate(peer: number): void {
     if (next[peer]! <= base.index) return send(peer, 'image', { base, image });
     const { index, term } = at(next[peer]! - 1)!;
+    const batchSize = Math.max(batchSizeMin, (last().index - index) >> 1);
     const batch = log.slice(index - base.index, index - base.index + batchSize);
     send(peer, 'batch', { after: { index, term }, batch, committed });
   }
