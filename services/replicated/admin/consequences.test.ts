@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { InstantGroup } from '../../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { activity } from '../activities/activity.js';
+import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
 import { actorAdmin } from './createActorAdmin.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
@@ -52,6 +53,15 @@ it('the timers that it says fire at once do so in the deploy', async () => {
   group.restart(machines);
   await group.clock.pass(1_000);
   expect(['d', 'e'].map((key) => group.stateOf(key).value)).toEqual(['late', 'open']);
+});
+
+it('includes the transitions that adapting takes', async () => {
+  const always = { target: 'late', actions: sendToInstance('m', 'a', { type: 'note' }) };
+  expect((await plan(chart({ invoke }), chart({ always }))).lines).toEqual([
+    '5 move from open to late',
+    '5 cancel the actor bill',
+    '5 send note to m',
+  ]);
 });
 
 const priced = chart({}, { context: { price: { net: 1 }, note: undefined } });

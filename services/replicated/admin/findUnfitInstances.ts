@@ -16,7 +16,7 @@ import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
 import { activityKeysOf } from '../state/codeIdentity.js';
 import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
 import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
-import { type PackedCharts, StoredCharts } from '../state/storedCharts.js';
+import { type PackedCharts, recordedAt, StoredCharts } from '../state/storedCharts.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { conversionsOf, type ParkedEvent, parkedEventsOf } from '../upgrades/droppedConversions.js';
 import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from '../upgrades/fitCheck.js';
@@ -85,7 +85,7 @@ export async function findUnfitInstances(
       lastNumber,
       finalKeptMs,
     };
-    const set = chartSetOf(release);
+    const set = recordedAt(page.rules, chartSetOf(release));
     const charts = page.charts?.packed.active.id === set.id ? page.charts : page.charts?.with(set);
     for (const instance of page.instances) {
       // An instance in a moving shard can be in two groups, and must fit in both.
