@@ -239,7 +239,8 @@ export class ActorSystem implements SystemHost {
     for (const { number, stranded } of upgrades) {
       const [state, subject] = stranded.find(([{ id }]) => this.#hasStayedIn(number, id)) ?? [];
       if (state === undefined) continue;
-      throw new Error(`${state.id} would wait for ${subject}, which is past; ${moveRemedy}`);
+      const remedy = `${moveRemedy}, or with an \`always\``;
+      throw new Error(`${state.id} would wait for ${subject}, which is past; ${remedy}`);
     }
     return result;
   }

@@ -104,10 +104,10 @@ export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
 /** Returns the charts as a group records them under this version of the semantics. */
 export function recordedAt(rules: number, set: ChartSet): ChartSet {
   if (supports(rules, 'reactions')) return set;
-  const charts = set.charts.map(({ reactions: _, ...it }) => ({
-    ...it,
-    layout: baseLayoutOf(it.layout),
-  }));
+  const charts = set.charts.map((chart) => {
+    const { reactions: _, ...rest } = chart;
+    return { ...rest, layout: baseLayoutOf(chart.layout) };
+  });
   return { ...set, charts };
 }
 

@@ -151,7 +151,6 @@ class InstanceUpgrade {
   readonly #change: ReleaseChange;
   readonly #base: DraftBase;
   readonly #options: DraftOptions;
-  readonly #machineName: string;
   readonly #key: string;
   readonly #oldState: PackedState;
   #root: PackedState;
@@ -172,11 +171,10 @@ class InstanceUpgrade {
 
   constructor(change: ReleaseChange, base: DraftBase, options: DraftOptions) {
     const { address, release: from, timers } = base;
-    const { machine, key } = parseAddress(address);
+    const { key } = parseAddress(address);
     this.#change = change;
     this.#base = base;
     this.#options = options;
-    this.#machineName = machine;
     this.#key = key;
     this.#timers = timers;
     const { matcher }: UpgradeSemantics = options.semantics;
@@ -203,9 +201,9 @@ class InstanceUpgrade {
 
   draft(): ComputedDraft {
     const { previous, release } = this.#change;
-    const hosted = release.machines.get(this.#machineName)!;
-    const oldChart = previous.machines.get(this.#machineName)?.chart;
-    this.#root = this.#withHistory(this.#root, oldChart, hosted.chart);
+    const hosted = hostedMachineOf(release, this.#base.address);
+    const oldChart = previous.machines.get(hosted.name)?.chart;
+    if (this.#isLogged) this.#root = adaptHistory(this.#root, oldChart, hosted.chart);
     if (!hosted.hasState(this.#root)) throw new MissingState();
     const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
     if (isFinal || this.#root.status !== 'active') return this.#finalDraft(hosted.chart);
@@ -236,14 +234,6 @@ class InstanceUpgrade {
         encodeMessage(base.address, sent, release);
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
-  }
-
-  #withHistory<S extends PackedMachineState>(
-    state: S,
-    old: HostedChart | undefined,
-    next: HostedChart,
-  ) {
-    return this.#isLogged ? adaptHistory(state, old?.machine.root, next.machine.root) : state;
   }
 
   #finalDraft({ machine }: HostedChart): ComputedDraft {
@@ -352,7 +342,8 @@ class InstanceUpgrade {
   #adaptMachine(number: number): void {
     const [oldChart, chart] = this.#logics.get(number) as [HostedChart | undefined, HostedChart];
     const actor = this.#actors.get(number);
-    const state = actor?.state ? this.#withHistory(actor.state, oldChart, chart) : this.#root;
+    let state = actor?.state ?? this.#root;
+    if (actor !== undefined && this.#isLogged) state = adaptHistory(state, oldChart, chart);
     const oldState =
       this.#oldState.actors?.find((candidate) => candidate.number === number)?.state ??
       this.#oldState;
@@ -402,7 +393,7 @@ class InstanceUpgrade {
   /** Finds the complete states whose `onDone` the actor has not been offered. */
   #findCompleted(change: ActorChange): void {
     const { number, before, after, matches } = change;
-    for (const node of after.nodes.filter((it) => isComplete(it, after.nodes)).reverse()) {
+    for (const node of after.nodes.filter((it) => isComplete(it, after.nodes)).toReversed()) {
       const [old, type] = [matches.get(node), doneStateEventType(node.id)];
       const oldType = old && isComplete(old, before.nodes) && doneStateEventType(old.id);
       // An earlier deploy may have left the event to a timer.
@@ -560,8 +551,11 @@ class InstanceUpgrade {
     const olds = invocationsIn(before, true)
       // Skip the children that `migrate` has removed.
       .filter(({ definition: { id } }) => children.has(id) || !oldChildIds.has(id))
-      .map((old): Invoked => {
+      .map((old, _, all): Invoked => {
         const child = this.#actors.get(children.get(old.definition.id) ?? 0);
+        // Of several invocations with one id, XState lists only the child of the latest.
+        const owner = all.find((it) => it.id === child?.id && it.src === child?.src);
+        if (this.#isLogged && owner && owner.src !== old.src) return old;
         return { ...old, child, src: child?.src ?? old.src };
       });
     const news = invocationsIn(after, false);
@@ -610,24 +604,14 @@ function invocationsIn({ chart, nodes }: ActorVersion, isOld: boolean): Invoked[
       const src = definition.src as string;
       const ownId = definition.id === defaultInvokeId(node.id, n) ? undefined : definition.id;
       const hasUse = !isOld || twinsIn(node, src).includes(definition);
-      const code = isInline(src)
-        ? inlineSitesOf(chart.original).get(src)?.code
-        : hasUse
-          ? hashOfUse(definition)
-          : undefined;
+      const { code } =
+        inlineSitesOf(chart.original).get(src) ?? (hasUse ? { code: hashOfUse(definition) } : {});
       const label = ownId ? `id ${ownId}` : isInline(src) ? 'inline' : `src ${src}`;
       counts.set(label, (counts.get(label) ?? 0) + 1);
       const id = isOld ? ownId : writtenInvokeId(node, n);
       const reaction = reactionTo(chart, node, `xstate.done.actor.${definition.id}`);
-      return {
-        ...reaction,
-        node,
-        definition,
-        src,
-        id,
-        code,
-        name: `${label} ${counts.get(label)}`,
-      };
+      const name = `${label} ${counts.get(label)}`;
+      return { ...reaction, node, definition, src, id, code, name };
     });
   });
 }

@@ -81,6 +81,13 @@ describe('names identify work', () => {
     expect(await deploy(twins('ba', 'b', '0.m.open'))).toBe('open');
   });
 
+  it('invocations that share an id outlive an edit elsewhere', async () => {
+    const invoke = ['hang', hang].map((src) => ({ src, id: 'job' }));
+    const { group, deploy } = await start({ invoke });
+    expect(await deploy({ invoke, after: { 9000: 'over' } })).toBe('open');
+    expect(group.store.get('m/k')!.activities.map(({ number }) => number)).toEqual([1, 2]);
+  });
+
   it('spawns can be reordered after a deploy that gives them ids', async () => {
     const spawns = (inputs: string[], hasIds: boolean) => ({
       entry: inputs.map((input) =>
@@ -221,6 +228,13 @@ describe('adapting is a step', () => {
     const { deploy } = await start(old);
     expect(await deploy(next)).toContain(reason);
     expect(await deploy(next, moveOn)).toBe('over');
+  });
+
+  it('in which an `always` can make up for a transition that comes too late', async () => {
+    const { deploy, log } = await start({ after: { 10: fee } });
+    const always = { target: 'over', guard: ({ context }: any) => context.log === 'fee' };
+    const after = { 10: { ...fee, target: 'over' } };
+    expect([await deploy({ after, always }), log()]).toEqual(['over', 'fee']);
   });
 
   it('that runs actions and raised events, but no wildcard and no passing invocation', async () => {

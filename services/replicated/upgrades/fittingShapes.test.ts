@@ -40,6 +40,7 @@ it.each([
   ['another delay', 3, { open: { ...open, after: { 6: 'paid' } } }],
   ['a new invocation', 52, { paid: { invoke: { src: 'job' } } }],
   ['a new computed delay', 52, { paid: { after: { due: 'open' } } }],
+  ['a new `always`', 52, { paid: { always: 'open' } }],
   ['a new substate', 52, { paid: { initial: 'a', states: { a: {} } } }],
   ['a removed state of a child', 100, { child: { a: {} } }],
   ['a removed state that a history may name', 100, { ...history, empty: undefined }],
@@ -49,6 +50,12 @@ it.each([
   expect(instances.filter(oncePerShape({ charts }, chartsOf(edit), () => true))).toHaveLength(
     expected,
   );
+});
+
+it('an edit of transitions needs no check of an instance without timers', () => {
+  const charts = StoredCharts.first(chartsOf({}), true);
+  const check = oncePerShape({ charts }, chartsOf({ open: { after: open.after } }), () => true);
+  expect(check({ ...instances[0]!, timers: [] })).toBe(false);
 });
 
 it('tries each instance of a shape that does not fit', () => {

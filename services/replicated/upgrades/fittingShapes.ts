@@ -24,8 +24,7 @@ export function oncePerShape<T>(
   /** For each shape that has been tried and fits, the result if it holds for all its instances. */
   const shapesByChart = new Map<StoredChart, Map<string, { result: T } | false> | 'all'>();
   return (instance) => {
-    const isPlain = instance.release === target.version && instance.failure === undefined;
-    const old = isPlain ? store.charts?.chartOf(instance) : undefined;
+    const old = instance.release === target.version ? store.charts?.chartOf(instance) : undefined;
     const next = target.charts.find(({ name }) => name === old?.name);
     if (old === undefined || next === undefined) return tryInstance(instance);
     if (!shapesByChart.has(old)) {
@@ -34,6 +33,9 @@ export function oncePerShape<T>(
     }
     const shapes = shapesByChart.get(old)!;
     if (shapes === 'all') return false;
+    if (instance.failure !== undefined) return tryInstance(instance);
+    // Only a pending event can depend on the transitions for events.
+    if (old.layout === next.layout && instance.timers.length === 0) return false;
     const shape = shapeOf(instance);
     const known = shapes.get(shape);
     if (known) onSkipped?.(known.result);
@@ -72,12 +74,8 @@ function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instanc
   const [a, b] = [old.skeleton, next.skeleton];
   const value = statusAndValueOf(instance).value as StateValue;
   const [before, after] = [statesIn(a.config as never, value), statesIn(b.config as never, value)];
-  const outlineOf = ({ id, type, invoke, states = {} }: StateConfig) => [
-    id,
-    type,
-    invoke,
-    type === 'parallel' && Object.keys(states),
-  ];
+  const outlineOf = ({ id, type, invoke, states = {} }: StateConfig): string =>
+    JSON.stringify([id, type, invoke, type === 'parallel' && Object.keys(states)]);
   const isNumber = (delay: string, { delays = {} }: ChartSkeleton): boolean =>
     Number.isFinite(Number(delay)) || Object.hasOwn(delays, delay);
   const computedOf = (states: StateConfig[], chart: ChartSkeleton): string[][] =>
@@ -94,11 +92,9 @@ function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instanc
     (typeof it !== 'number' &&
       isSame(it, other) &&
       Object.values(Object(it).actors ?? {}).every((child) => isKept(child, child)));
+  const hasHistory = statesIn(a.config as never).some(({ type }) => type === 'history');
   return (
-    !(
-      statesIn(a.config as never).some(({ type }) => type === 'history') &&
-      !keepsStates(a.config as never, b.config as never)
-    ) &&
+    (!hasHistory || keepsStates(a.config as never, b.config as never)) &&
     isSame([a.inline, a.links, before.map(outlineOf)], [b.inline, b.links, after.map(outlineOf)]) &&
     isSame(computedOf(before, a), computedOf(after, b)) &&
     Object.entries(a.actors).every(([src, it]) => isKept(it, b.actors[src])) &&

@@ -1,6 +1,7 @@
 /** Decides which state of a new chart continues which state of the old one. */
 import type { AnyStateNode } from 'xstate';
 import { contains } from '../evaluation/finishedWork.js';
+import type { HostedChart } from '../evaluation/hostedLogic.js';
 import type { PackedMachineState } from '../packing/packedState.js';
 
 /** Maps the active states of the new chart to those of the old chart. */
@@ -91,11 +92,11 @@ export function statesIn(node: AnyStateNode): AnyStateNode[] {
 /** Gives the values of history states their ids in the new chart. Throws if one would be lost. */
 export function adaptHistory<S extends PackedMachineState>(
   state: S,
-  oldRoot: AnyStateNode | undefined,
-  root: AnyStateNode,
+  oldChart: HostedChart | undefined,
+  { machine: { root } }: HostedChart,
 ): S {
   if (state.history === undefined) return state;
-  const [olds, nodes] = [statesIn(oldRoot ?? root), statesIn(root)];
+  const [olds, nodes] = [statesIn(oldChart?.machine.root ?? root), statesIn(root)];
   const find = (id: string): AnyStateNode | undefined =>
     nodes.find((it) => it.id === id) ??
     stateAt(root, olds.find((it) => it.id === id)?.path ?? ['']) ??

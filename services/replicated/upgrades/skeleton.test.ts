@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { definitionOf, replicate } from '../replicate.js';
 import { StoredCharts } from '../state/storedCharts.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
-import { chartSetOf, isSameChart, previousReleaseOf } from './skeleton.js';
+import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
 function releasesWith({ open = {}, driving = {}, waitMs = 500 } = {}) {
   const parcel = createMachine({ initial: 'driving', states: { driving } });
@@ -74,7 +74,6 @@ it('a stored chart tells which events have other transitions', () => {
   ];
   expect(edited.handlers).toEqual({ stay: old.handlers!['stay'], send: expect.any(String) });
   expect(edited.handlers).not.toEqual(old.handlers);
-  expect([edited, chartWith({})].map((other) => isSameChart(old, other))).toEqual([true, false]);
 });
 
 it('a server that has the code of a stored chart uses that code', () => {

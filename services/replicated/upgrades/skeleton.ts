@@ -23,7 +23,7 @@ import { type MachineRelease, publicNameOf, type Releases } from '../machineVers
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { childLogicsOf, isMachine } from '../packing/childLogic.js';
 import { activityKeyOf, activityKeysOf, placedKeyOf } from '../state/codeIdentity.js';
-import { digestOf, formatDigest, type Instance, parseAddress } from '../state/instance.js';
+import { digestOf, formatDigest, type Instance } from '../state/instance.js';
 import type { StoreCounters } from '../state/instanceStore.js';
 import {
   type ChartSet,
@@ -193,25 +193,11 @@ export function previousReleaseOf(
   if (charts === undefined) return releases.get(version);
   const code = releases.has(version) ? releases.get(version) : releases.newest;
   const stored = charts.chartOf(instance);
-  const { machine } = parseAddress(instance.address);
-  const own = chartSetOf(code).charts.find(({ name }) => name === machine);
   const isActive =
     charts.hasActiveLayout(instance) && charts.packed.active.id === chartSetOf(code).id;
-  if (code.version === version && (!stored || isActive || isSameChart(stored, own))) return code;
+  if (code.version === version && (!stored || isActive)) return code;
   const machines = stored === undefined ? code.machines : placeholderFor(stored);
   return { ...code, version, machines, migrate: undefined, earlier: undefined };
-}
-
-/** Whether two charts have the same layout, and handle the same events. */
-export function isSameChart(chart: StoredChart, other: StoredChart | undefined): boolean {
-  return chart.layout === other?.layout && textOf(chart) === textOf(other);
-}
-
-const texts = new WeakMap<StoredChart, string>();
-
-function textOf(chart: StoredChart): string {
-  if (!texts.has(chart)) texts.set(chart, hashOf(chart.skeleton));
-  return texts.get(chart)!;
 }
 
 function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {

@@ -401,12 +401,6 @@ describe('in a table with one instance on each page', () => {
     expect(host.fail.mock.calls).toMatchObject([[{ release: 1 }, { reason: 'unfit' }]]);
   });
 
-  it('an edit of transitions needs no check of an instance without timers', () => {
-    const charts = StoredCharts.first(chartSetOf(first), true);
-    const { upgrader, all } = startUpgrader(1, { charts });
-    expect(upgrader.checkInstance(all[0], releaseOf(chart({ on: { more: {} } })))).toBe(false);
-  });
-
   it('the second check is full for the first 1,000 instances that have changed since', () => {
     const unfit = releaseOf(chart({ invoke: { src: 'work', input: () => JSON.parse('{') } }), 2);
     const { upgrader, host } = startUpgrader(1_002, { release: 1 }, [unfit, first]);

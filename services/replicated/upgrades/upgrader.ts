@@ -31,7 +31,7 @@ import { assertKeepsConversions, type ParkedEvent, parkedEventsOf } from './drop
 import { FitCheck, reasonOf, type StoredInstance } from './fitCheck.js';
 import { growthOf } from './migrationGrowth.js';
 import type { UpgradeCheckResult, UpgradeQuery } from './requestUpgrade.js';
-import { chartSetOf, isSameChart, previousReleaseOf } from './skeleton.js';
+import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
 /** How many instances one log entry upgrades. Rounded up to whole pages. */
 const instancesPerBatch = 256;
@@ -105,13 +105,6 @@ export class Upgrader {
 
   /** Throws if an instance does not fit `target`. Returns its growth, or false if not tried. */
   checkInstance(instance: Instance, target: MachineRelease): MemorySize | false {
-    const stored = this.host.getStore().charts!.chartOf(instance);
-    const own = chartSetOf(target).charts.find(({ name }) => name === stored?.name);
-    if (instance.release === target.version && own !== undefined && own.layout === stored!.layout) {
-      // Only a pending event can depend on the transitions. A failure holds such events too.
-      const mayAwaitEvents = instance.timers.length > 0 || instance.failure !== undefined;
-      if (!mayAwaitEvents || isSameChart(own, stored)) return false;
-    }
     // An instance that the active charts could not adapt either is no reason to keep those.
     if (instance.failure?.refusedBy !== undefined) return false;
     return this.tryInstance(instance, target);
