@@ -35,8 +35,9 @@ export function inertScope(
   machine: AnyStateMachine,
   input: unknown,
   perform: (action: ExecutedAction) => void,
+  inspect?: (event: InspectionEvent) => void,
 ): AnyActorScope {
-  const self = createActor(machine, { input });
+  const self = createActor(machine, { input, inspect });
   const scope: Partial<AnyActorScope> = {
     self,
     id: '',

@@ -20,6 +20,7 @@ import {
   type TestPath,
   type TestPathResult,
 } from 'xstate/graph';
+import { withoutLoops } from '../machines/loopDetector.js';
 import { namesText, type WarningOptions, Warnings } from '../properties/warnings.js';
 import {
   type GraphOptions,
@@ -122,13 +123,17 @@ export function createTestModel<M extends AnyStateMachine>(
     for (const event of listed) audit.onListed(event);
     return listed;
   };
-  const model = createGraphModel(machine, { ...options, events }) as TestModel<any, any, unknown>;
+  const model = createGraphModel(withoutLoops(machine), { ...options, events }) as TestModel<
+    any,
+    any,
+    unknown
+  >;
   const platform = new ModelPlatform();
   const resolve = (own?: GraphOptions) =>
     graphOptionsOf(model.defaultTraversalOptions, model.options, own);
   // XState's getters call each other, so they run on a model whose methods are unchanged.
   const generatorWith = (traversal: GraphOptions): typeof model =>
-    Object.assign(createGraphModel(machine) as typeof model, { options: traversal });
+    Object.assign(createGraphModel(withoutLoops(machine)) as typeof model, { options: traversal });
   const testOf = (own?: Partial<typeof model.options>) => ({
     traversal: resolve(own),
     matches: (own?.stateMatcher ?? options.stateMatcher) as StateMatcher | undefined,

@@ -229,6 +229,80 @@ describe('the result of a cancelled actor', () => {
   });
 });
 
+describe.each([
+  ['loading', request, false],
+  ['loading', request, true],
+  ['loading', 'unimplemented', false],
+  ['waiting', request, false],
+])('a stale result, if typing leads to %s (%#)', (target, src, children) => {
+  const search = createMachine({
+    initial: 'idle',
+    on: { type: `.${target}` },
+    states: {
+      idle: {},
+      waiting: { on: target === 'waiting' ? { submit: 'loading' } : {} },
+      loading: { invoke: { id: 'load', src, onDone: 'shown', onError: 'idle' } },
+      shown: {},
+    },
+  });
+  const options = { children, strict: true, pairStepsMax: 0 };
+  /** A search box that wrongly shows an old response in the state `careless`. */
+  const box = (careless?: string) => () => {
+    let state = 'idle';
+    const requests: { isOpen: boolean }[] = [];
+    return {
+      send({ type, isStale }: any) {
+        if (type.startsWith('xstate.')) {
+          const settled = requests.at(isStale ? -2 : -1)!;
+          expect(settled.isOpen).toBe(true);
+          settled.isOpen = false;
+          if (state === (isStale ? careless : 'loading'))
+            state = type.includes('done') ? 'shown' : 'idle';
+        } else if (type === 'type' || state === 'waiting') {
+          state = type === 'type' ? target : 'loading';
+          if (state === 'loading') requests.push({ isOpen: true });
+        }
+      },
+      check: checking(() => state),
+    };
+  };
+
+  it.each(['loading', 'idle'])('is found in %s, and replays', async (careless) => {
+    const sut = box(careless);
+    const failure = await testPaths(search, { ...options, sut }).catch((error) => error);
+    expect(failure.message).toContain('load {"isStale":true}: it is shown');
+    const replay = { children, events: failure.replay };
+    await expect(testEvents(search, { ...replay, sut })).rejects.toThrow('it is shown');
+    await testEvents(search, { ...replay, sut: box() });
+    await testPaths(search, { ...options, sut: box(), lateResults: true });
+  });
+
+  it('does not fail a test that settles only the latest request', async () => {
+    const errors: unknown[] = [];
+    const sut = () => {
+      const system = box()();
+      // A result without an open request would make a test of a page wait forever.
+      const send = (event: object) => {
+        try {
+          system.send({ ...event });
+        } catch (error) {
+          errors.push(error);
+        }
+      };
+      return { ...system, send };
+    };
+    await testPaths(search, { ...options, sut });
+    const { warnings } = await testPaths(search, {
+      children,
+      sut,
+      lateResults: true,
+      onWarning() {},
+    });
+    expect(warnings?.join().includes('`event.isStale`')).toBe(target === 'loading');
+    expect(errors).toEqual([]);
+  });
+});
+
 describe('generated paths', () => {
   it.each([false, true])(
     'deliver the result of a spawned actor once (children: %s)',

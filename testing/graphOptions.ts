@@ -1,8 +1,10 @@
 /** The options of `xstate/graph` and `@xstate/test` 1.0, and what their paths leave out. */
+
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 // An older XState lacks some names, and their import would fail before its version is checked.
 import * as xstate from 'xstate';
 import type { StatePath, TestModelOptions } from 'xstate/graph';
+import { withoutLoops } from '../machines/loopDetector.js';
 import { activeStateNodes } from '../machines/xstateInternals.js';
 import { statesIn } from './model/model.js';
 
@@ -52,7 +54,7 @@ export function graphOptionsOf(...layers: readonly (GraphOptions | undefined)[])
     ...merged,
     filterEvents: (state: AnyMachineSnapshot, event: EventObject) =>
       (merged.filterEvents === undefined || merged.filterEvents(state, event)) &&
-      filter(xstate.transition(state.machine, state, event)[0], event),
+      filter(xstate.transition(withoutLoops(state.machine), state, event)[0], event),
   };
 }
 

@@ -1,6 +1,8 @@
 /** Replays a path of `xstate/graph` on handlers for states and events, and shrinks its failure. */
+
 import { type AnyMachineSnapshot, type EventObject, transition } from 'xstate';
 import type { TestModelOptions } from 'xstate/graph';
+import { withoutLoops } from '../machines/loopDetector.js';
 import type { Warnings } from '../properties/warnings.js';
 import { runChecks } from './adaptSystem.js';
 import { keyText, messageOf } from './formatState.js';
@@ -132,7 +134,7 @@ function retake(
     try {
       if (isOffered(before) && !isOffered(state)) continue;
       if (state.can(event) || (!before.can(event) && state.matches(before.value)))
-        steps.push({ event, state: transition(state.machine, state, event)[0] });
+        steps.push({ event, state: transition(withoutLoops(state.machine), state, event)[0] });
     } catch {
       // A guard or an action relies on a removed step, so the event cannot happen here.
     }

@@ -16,6 +16,7 @@ import { keyText } from './formatState.js';
 import { actorEndedBy } from './model/childActors.js';
 import type { ModelState } from './model/model.js';
 import { type LateResultOptions, lateStep } from './replay.js';
+import { startsActor, untilRestart } from './staleResults.js';
 
 const stateBefore = ({ initial, steps }: ModelPath): ModelState => steps.at(-2) ?? initial;
 
@@ -85,14 +86,16 @@ function bisect(
 
 /**
  * For each step that cancels an actor, sends the actor's listed results afterwards: at once, and
- * after each transition that can follow.
+ * after each transition that can follow. They are also sent as stale results, before and after
+ * the result of the next actor with that id.
  */
 export function lateResultPaths(
-  { model, events }: ExploreModelOptions,
+  search: ExploreModelOptions,
   edges: readonly Edge[],
   { lateResults }: LateResultOptions,
 ): readonly ModelPath[] {
   if (lateResults === false) return [];
+  const { model, events } = search;
   const isRunning = (state: ModelState, result: EventObject) =>
     state.snapshot.status === 'active' && model.canReceive(state, result);
   // A test may pass its events to an XState actor. That actor fails on an error event that it does
@@ -106,17 +109,49 @@ export function lateResultPaths(
     const cancelled = events(before.snapshot).filter((result) => {
       const id = actorEndedBy(result);
       if (id === undefined || id === actorEndedBy(last.event)) return false;
-      return isRunning(before, result) && !isRunning(last, result);
+      return (
+        isRunning(before, result) && (!isRunning(last, result) || startsActor(before, last, id))
+      );
     });
     if (cancelled.length === 0) return [];
     const following = possibleMoves(model, last, events)
       .flatMap((move) => tryMove(last, move) ?? [])
       .filter(({ lines }) => lines.length > 0);
-    return [path.steps, ...following.map((step) => [...path.steps, step])].flatMap((steps) => {
-      const state = steps.at(-1)!;
-      return cancelled
-        .filter((result) => !isRunning(state, result) && isSafe(state, result))
-        .map((result) => ({ initial: path.initial, steps: [...steps, lateStep(state, result)] }));
-    });
+    const late = [path.steps, ...following.map((step) => [...path.steps, step])].flatMap(
+      (steps) => {
+        const state = steps.at(-1)!;
+        return cancelled
+          .filter(
+            (result) =>
+              !isRunning(last, result) && !isRunning(state, result) && isSafe(state, result),
+          )
+          .map((result) => ({ initial: path.initial, steps: [...steps, lateStep(state, result)] }));
+      },
+    );
+    const stale = cancelled
+      .filter((result) => lateResults === true || parseBuiltInEvent(result.type)?.kind === 'done')
+      .flatMap((result) => stalePaths(search, path, result));
+    return [...late, ...stale];
   });
+}
+
+function stalePaths(
+  search: ExploreModelOptions,
+  path: ModelPath,
+  result: EventObject,
+): ModelPath[] {
+  const id = actorEndedBy(result)!;
+  const restarted = untilRestart(search, path, id);
+  if (restarted === undefined) return [];
+  const state = restarted.at(-1)!;
+  const overtaken = possibleMoves(search.model, state, search.events)
+    .filter((move) => actorEndedBy(move.eventAt(state)) === id)
+    .flatMap((move) => tryMove(state, move) ?? [])
+    .filter((step) => !startsActor(state, step, id))
+    .map((step) => [...restarted, step]);
+  const event = { ...result, isStale: true };
+  return [restarted, ...overtaken].map((steps) => ({
+    initial: path.initial,
+    steps: [...steps, lateStep(steps.at(-1)!, event)],
+  }));
 }

@@ -10,6 +10,7 @@ import { type ChildrenOptions, createModel } from './model/createModel.js';
 import type { Model, ModelState } from './model/model.js';
 import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
+import { isStale, previousActor, watchMark } from './staleResults.js';
 import {
   type AnySut,
   type RunOptions,
@@ -18,13 +19,15 @@ import {
   waitEvent,
   waitOf,
   withoutStoppedWarning,
+  withWarnings,
 } from './systemUnderTest.js';
 
 export interface LateResultOptions {
   /**
    * Whether the results of cancelled actors are sent, which must change nothing. By default only
    * done events are sent, and a `send` that throws on one causes a warning. With `true`, error
-   * events are sent too, and a `send` that throws fails the test.
+   * events are sent too, and a `send` that throws fails the test. If a newer actor with the same
+   * id has started, the event has `isStale: true`, and `send` must settle the previous request.
    */
   readonly lateResults?: boolean;
 }
@@ -39,6 +42,7 @@ export function replayPath(
     const sentEvents: EventObject[] = [];
     const entries: EventObject[] = [];
     let expected = path.initial.snapshot;
+    const stale = path.steps.find(({ event, isLate }) => isLate === true && isStale(event))?.event;
     try {
       await sut.check(expected);
       let { nowMs } = path.initial.clock;
@@ -49,19 +53,24 @@ export function replayPath(
         sentEvents.push(isWait ? { type: `wait ${afterMs} ms` } : event);
         if (afterMs > 0 && isTimer !== true) entries.push(waitOf(afterMs));
         if (!isWait) entries.push(event);
-        const send = () => sut.send(event, { afterMs }, snapshot);
+        // An earlier result of the actor already shows whether the system can take a stale one.
+        let isUnderstood = stale === undefined || actorEndedBy(event) !== actorEndedBy(stale);
+        const sent = isUnderstood ? event : watchMark(event, () => (isUnderstood = true));
+        const send = () => sut.send(sent, { afterMs }, snapshot);
         try {
           await (isWait || isLate === true ? withoutStoppedWarning(event, send) : send());
         } catch (error) {
           options.signal?.throwIfAborted();
           // A system that refuses waits gets their time with the next event.
           if (isWait) continue;
+          if (!isUnderstood) return warnOfUnreadMark(path, stale!, options);
           if (isLate !== true || options.lateResults === true) throw error;
           options.onWarning?.(
             `a late ${event.type} was not tested, because \`send\` threw: ${messageOf(error)}`,
           );
           return;
         }
+        if (!isUnderstood) return warnOfUnreadMark(path, stale!, options);
         nowMs = clock.nowMs;
         await sut.check(snapshot);
       }
@@ -69,6 +78,19 @@ export function replayPath(
       throw new PathFailed(sentEvents, cause, expected, entries);
     }
   });
+}
+
+/** Warns only if the test asks for all late results, and the chart replaces a running actor. */
+function warnOfUnreadMark(
+  path: ModelPath,
+  event: EventObject,
+  { lateResults, onWarning }: RunOptions & LateResultOptions,
+): void {
+  if (lateResults === true && previousActor(path, actorEndedBy(event)!) === 'replaced')
+    onWarning?.(
+      `a stale ${event.type} was not tested; ` +
+        'if `event.isStale` is true, settle the request before the latest',
+    );
 }
 
 export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOptions, RunOptions {
@@ -120,7 +142,10 @@ export async function testEvents<M extends AnyStateMachine>(
   const steps: PathStep[] = [];
   for (const event of options.events) steps.push(stepOf(model, steps.at(-1) ?? initial, event));
   const sut = adaptSystem(machine, await options.sut(), warnings);
-  await replayPath({ initial, steps }, sut, { ...options, lateResults: true });
+  await replayPath({ initial, steps }, sut, {
+    ...withWarnings(options, warnings),
+    lateResults: true,
+  });
   warnings.assertNone();
 }
 
@@ -135,6 +160,7 @@ export function stepOf(model: Model, state: ModelState, event: EventObject): Pat
     const clock = { ...state.clock, nowMs };
     return { ...state, clock, lines: [], event: waitEvent, isTimer: false, isLate: false };
   }
+  if (isStale(event)) return lateStep(state, event);
   if (timer?.event.type === event.type)
     return { ...model.fireNextTimer(state), event, isTimer: true };
   if (isActive && model.canReceive(state, event)) return { ...model.step(state, event), event };

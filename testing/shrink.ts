@@ -15,6 +15,7 @@ import { actorEndedBy } from './model/childActors.js';
 import { clockBeforeNextTimer, type ModelState } from './model/model.js';
 import { PathFailed } from './pathFailedError.js';
 import { lateStep } from './replay.js';
+import { isStale, previousActor } from './staleResults.js';
 import { waitEvent } from './systemUnderTest.js';
 import { hasTimers } from './timedPaths.js';
 
@@ -161,8 +162,10 @@ function retake(
     const state = steps.at(-1) ?? initial;
     if (original.isLate === true) {
       const isAsSafe = state.snapshot.can(event) === original.snapshot.can(event);
-      if (isAsSafe && isCancelled(search, { initial, steps }, event))
-        steps.push(lateStep(state, event));
+      const canArrive = isStale(event)
+        ? previousActor({ initial, steps }, actorEndedBy(event)!) !== undefined
+        : isAsSafe && isCancelled(search, { initial, steps }, event);
+      if (canArrive) steps.push(lateStep(state, event));
       continue;
     }
     const moves = possibleMoves(model, state, events);

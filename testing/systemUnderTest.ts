@@ -17,8 +17,16 @@ import { messageOf } from './formatState.js';
 export type TestEvent<M extends AnyStateMachine> =
   | EventFromLogic<M>
   | { readonly type: AfterEventType; readonly ms?: number }
-  | { readonly type: `xstate.done.actor.${string}`; readonly output?: unknown }
-  | { readonly type: `xstate.error.actor.${string}`; readonly error?: unknown }
+  | {
+      readonly type: `xstate.done.actor.${string}`;
+      readonly output?: unknown;
+      readonly isStale?: boolean;
+    }
+  | {
+      readonly type: `xstate.error.actor.${string}`;
+      readonly error?: unknown;
+      readonly isStale?: boolean;
+    }
   | { readonly type: `xstate.snapshot.${string}`; readonly snapshot?: unknown }
   | { readonly type: 'raftchart.toChild'; readonly child: string; readonly event: EventObject };
 

@@ -34,6 +34,16 @@ const files = {
       onExit: 'b', // raftchart-ignore xstate4-leftover, unknown-key
     });</script>`,
   'page.html': "<script>createMachine({ initial: 'a', states: { a: {} } })</script>",
+  'logs.mjs': `import { createActor, createMachine } from 'xstate';
+    const { value } = createActor(createMachine({})).start().getSnapshot();
+    console.log('known');
+    console.log('shown ' + value);
+    console.error('shown', { value });
+    process.stdout.write(JSON.stringify({ shown: value }));`,
+  'loop.mjs': `import { createMachine, initialTransition } from 'xstate';
+    const states = { a: { always: 'b' }, b: { always: 'a' } };
+    const machine = createMachine({ initial: 'a', states });
+    initialTransition(machine);`,
   'unknown.js': 'createMachine({ states: window.states });',
 };
 for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
@@ -54,6 +64,16 @@ describe('raftchart lint', () => {
       '',
     ]);
     expect([status, stderr]).toEqual([1, expect.stringContaining('findings: 4, accepted: 2')]);
+  });
+
+  it('passes on what a file prints, except for placeholders', () => {
+    const { stdout, stderr } = lint('logs.mjs');
+    expect(stderr).toContain('known');
+    expect(stdout + stderr).not.toContain('shown');
+  });
+
+  it('reports a loop that the file runs while it loads', () => {
+    expect(lint('loop.mjs').stdout).toContain('a → b → a never ends');
   });
 
   it('prints JSON, and exits with 0 if --ignore accepts every finding', () => {

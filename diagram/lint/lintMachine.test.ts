@@ -5,6 +5,7 @@ import {
   fromCallback,
   fromPromise,
   initialTransition,
+  raise,
   transition,
 } from 'xstate';
 import { activeStateNodes, historyStateIds } from '../../machines/xstateInternals.js';
@@ -22,8 +23,17 @@ const pair = (x: object = {}, y: object = {}) => ({ initial: 'x', states: { x, y
 const both = (l: object, r: object) => ({ type: 'parallel', states: { l, r } });
 const above = (n: number) => ({ guard: (args: { context: number }) => args.context > n });
 const ifOk = (target: string, actions?: string) => ({ always: { guard: 'ok', target, actions } });
+const raising = (always: object) => ({ a: { entry: raise({ type: 'go' }), always }, b: {} });
+const isGo = ({ event }: any) => event.type === 'go';
+const isFull = ({ context }: any) => context.isFull;
 
 const cases: Partial<Record<LintRule, readonly Case[]>> = {
+  'no-receiver': [
+    ['an always guard on the event', raising({ guard: isGo, target: 'b' }), ''],
+    ['an always guard that is provided later', raising({ guard: 'ok', target: 'b' }), ''],
+    ['an always action', raising({ actions: 'forward' }), ''],
+    ['an always guard on the context', raising({ guard: isFull, target: 'b' }), 'a'],
+  ],
   'unreachable-state': [
     ['an island', { a: {}, b: to('c'), c: { ...pair(), ...to('b') } }, 'b c'],
     ['a bypassed initial state', { a: to('b.y'), b: pair() }, 'b.x'],

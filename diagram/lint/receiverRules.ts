@@ -7,7 +7,7 @@ import {
   isPromiseLogic,
 } from '../../machines/xstateInternals.js';
 import { type ChartState, chartOf, statesOf } from '../chart.js';
-import { returnedEventType } from '../functionSource.js';
+import { returnedEventType, sourceOf } from '../functionSource.js';
 import { matchesEvent } from './chartGraph.js';
 import {
   fieldsOf,
@@ -21,6 +21,7 @@ import {
 /** Matches the start of a call that spawns an actor, up to any of its options. */
 const spawnCall = String.raw`\bspawn(?:Child)?\s*[(<][^]{0,600}?`;
 const spawnWithComputedId = new RegExp(String.raw`${spawnCall}\bid\s*(?:[,}]|:\s*[^\s'"])`, 'u');
+const takesOnlyContext = /^[\w\s]*\(\s*\{\s*context\s*\}\s*\)/u;
 
 export function checkReceivers(context: LintContext): void {
   for (const use of context.graph.states.flatMap((state) => context.actionsOf(state))) {
@@ -51,14 +52,27 @@ function checkRaise(context: LintContext, use: Use, action: BuiltInFunction): vo
     (context.written.version !== 5 && /\bautoForward\b/u.test(context.written.source))
   )
     return;
+  const listeners = action.delay === undefined ? statesAfter(context, use) : states;
+  if (listeners.some((state) => seesEveryEvent(context, state))) return;
   if (!handles(states, type))
     context.report(
       'no-receiver',
       use,
       `no state handles the raised event ${type}${suggestion(type, descriptorsOf(states))}`,
     );
-  else if (action.delay === undefined && !handles(statesAfter(context, use), type))
+  else if (!handles(listeners, type))
     context.report('no-receiver', use, `${type} is raised when no state that handles it is active`);
+}
+
+/** Whether an `always` transition of a state may react to an event that has no transition. */
+function seesEveryEvent(context: LintContext, state: ChartState): boolean {
+  return (context.nodeOf(state).always ?? []).some(({ guard, target }) => {
+    if (target === undefined) return true;
+    if (guard === undefined) return false;
+    const code = context.resolve('guards', guard);
+    const hasParams = fieldsOf(guard)['params'] !== undefined;
+    return typeof code !== 'function' || hasParams || !takesOnlyContext.test(sourceOf(code));
+  });
 }
 
 /** Returns the states that may be active when an event that an action has raised is processed. */

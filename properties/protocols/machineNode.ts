@@ -1,6 +1,8 @@
 /** One node of a protocol: an XState actor with saved state. */
+
 import { type AnyActor, type AnyMachineSnapshot, createActor, type InspectionEvent } from 'xstate';
 import type { Cancel } from '../../actors/time/clock.js';
+import { LoopDetector } from '../../machines/loopDetector.js';
 import type { Message } from '../../machines/messages.js';
 import { activeStateNodes, isPromiseLogic } from '../../machines/xstateInternals.js';
 import type { Deed } from '../../sim/faults/trigger.js';
@@ -16,6 +18,7 @@ export class MachineNode extends SimulatedNode implements NodeView {
   readonly #inspect: Inspector | undefined;
   /** The running actor, or the one that waits for the first start. */
   #actor: AnyActor | undefined;
+  readonly #loops = new LoopDetector();
   #emitted: SendEvent[] = [];
   #savedJson: string | undefined;
 
@@ -28,7 +31,7 @@ export class MachineNode extends SimulatedNode implements NodeView {
     super(environment, number);
     this.#definition = definition;
     this.#inspect = inspect;
-    this.#actor = withVirtualGlobals(this, () => this.#createActor());
+    this.#actor = withVirtualGlobals(this, () => this.#loops.run(() => this.#createActor()));
     this.snapshot = this.#actor.getSnapshot();
   }
 
@@ -60,7 +63,7 @@ export class MachineNode extends SimulatedNode implements NodeView {
 
   protected execute(run: () => unknown, { event }: StepInput): readonly Deed[] {
     this.#emitted = [];
-    run();
+    this.#loops.run(run);
     this.snapshot = this.#actor!.getSnapshot();
     if (this.snapshot.status === 'error') return [];
     this.#assertSynchronous(this.snapshot);
@@ -76,7 +79,10 @@ export class MachineNode extends SimulatedNode implements NodeView {
     const input: NodeInput = { id: this.id, nodes: this.environment.ids, saved };
     const actor: AnyActor = createActor(this.#definition.machine, {
       input,
-      inspect: this.#inspect,
+      inspect: (event) => {
+        this.#loops.inspect(event);
+        this.#inspect?.(event);
+      },
       clock: {
         setTimeout: (run: () => void, ms: number) => this.setTimer(ms, run),
         clearTimeout: (cancel: Cancel) => cancel(),

@@ -14,6 +14,7 @@ import {
   type EventObject,
   fromTransition,
 } from 'xstate';
+import { LoopDetector } from '../../machines/loopDetector.js';
 import {
   type BoundAction,
   builtInActionTypes,
@@ -34,6 +35,7 @@ import {
   isMachine,
   type PendingChild,
   runningChildren,
+  startedBy,
 } from './childActors.js';
 import {
   clockAtNextTimer,
@@ -135,9 +137,19 @@ export class ActorTreeModel implements Model {
     });
     const [snapshot, ...children] = tree.runningMachines().map((actor) => actor.getSnapshot());
     throwIfFailed(snapshot, lastEvent, this.#hooks);
-    const { lines, actors } = tree;
+    const { lines, started, actors } = tree;
     const pending = snapshot.status === 'active' ? tree.pendingChildren() : [];
-    return { snapshot, children, lines, actors, pending, clock: tree.clock, deliveries, tree };
+    return {
+      snapshot,
+      children,
+      lines,
+      started,
+      actors,
+      pending,
+      clock: tree.clock,
+      deliveries,
+      tree,
+    };
   }
 }
 
@@ -190,6 +202,7 @@ function allowMissingChildren(actor: AnyActorRef): void {
 /** A live tree of XState actors. It records the transitions and timers of its latest step. */
 class ActorTree implements SystemHost {
   lines: string[] = [];
+  started: string[] = [];
   clock = initialClock;
   /** The finished children of each machine. */
   readonly #finished = new Map<AnyActorRef, readonly Child[]>();
@@ -199,16 +212,19 @@ class ActorTree implements SystemHost {
   /** The parent of the root, which is outside the model. */
   #parent: AnyActorRef | undefined;
   readonly #names: TransitionNames;
+  readonly #loops = new LoopDetector();
   readonly #system = new HostedSystem(this);
   readonly #actors: AnyActorRef[] = [];
 
   constructor(machine: AnyStateMachine, input: unknown, names: TransitionNames, hooks: ModelHooks) {
     this.#hooks = hooks;
     this.#names = names;
-    const root = this.#system.createRoot(machine, machine.id, input);
-    // Ignore errors here and read them from the snapshot. XState throws unobserved ones globally.
-    root.subscribe({ error: () => {} });
-    root.start();
+    this.#loops.run(() => {
+      const root = this.#system.createRoot(machine, machine.id, input);
+      // Ignore errors here and read them from the snapshot. XState throws unobserved ones globally.
+      root.subscribe({ error: () => {} });
+      root.start();
+    });
     this.#reportStubs();
   }
 
@@ -224,6 +240,7 @@ class ActorTree implements SystemHost {
 
   deliver({ target, event }: Delivery, clock: ModelClock): void {
     this.lines = [];
+    this.started = [];
     this.clock = clock;
     const receiver = this.#actors[target]!;
     const endedId = actorEndedBy(event);
@@ -232,7 +249,7 @@ class ActorTree implements SystemHost {
       this.#finished.set(receiver, finishedAfterEvent(this.#finishedOf(receiver), event, snapshot));
       this.#stubs.delete(snapshot.children[endedId]);
     }
-    this.relay(receiver, event);
+    this.#loops.run(() => this.relay(receiver, event));
     this.#reportStubs();
   }
 
@@ -307,6 +324,7 @@ class ActorTree implements SystemHost {
     }
     const withoutEffects = (action: BoundAction): BoundAction => {
       this.#hooks.onAction?.(action);
+      this.started.push(...startedBy(action));
       this.#finished.set(actor, finishedAfterAction(this.#finishedOf(actor), action));
       return actionsToRun.has(action.type) ? action : { ...action, exec: undefined };
     };
@@ -314,6 +332,7 @@ class ActorTree implements SystemHost {
   }
 
   onMicrostep(_: AnyActorRef, __: EventObject, taken: readonly AnyTransitionDefinition[]): void {
+    this.#loops.onMicrostep(taken);
     for (const transition of taken) {
       const name = this.#names.nameOf(transition);
       if (name !== undefined) this.lines.push(name);

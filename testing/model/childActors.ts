@@ -73,6 +73,11 @@ export function finishedAfterAction(
   return finished;
 }
 
+/** Returns the id of the child that an action starts, if any. */
+export function startedBy({ type, params }: ExecutedAction): string[] {
+  return type === builtInActionTypes.spawnChild ? [String((params as BuiltInActionParams).id)] : [];
+}
+
 /** Whether an id is one that XState gives a spawned actor. It differs from run to run. */
 export function isGeneratedId(id: string): boolean {
   return /^(?:x:\d+|undefined)$/u.test(id);

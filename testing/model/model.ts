@@ -12,6 +12,7 @@ import type {
   AnyTransitionDefinition,
   EventObject,
 } from 'xstate';
+import { LoopDetector } from '../../machines/loopDetector.js';
 import {
   activeNodes,
   allowRepeatedSystemIds,
@@ -34,6 +35,7 @@ import {
   finishedAfterEvent,
   type PendingChild,
   runningChildren,
+  startedBy,
 } from './childActors.js';
 import { ModelPlatform } from './modelPlatform.js';
 
@@ -130,6 +132,8 @@ export interface ModelState {
   /** All actors by their number, if the model runs child machines. */
   readonly actors?: readonly AnyActorRef[];
   readonly pending: readonly PendingChild[];
+  /** The ids of the children that the transitions in `lines` have invoked. */
+  readonly started?: readonly string[];
   /** The children that have delivered their result or were stopped. */
   readonly finished?: readonly Child[];
 }
@@ -193,6 +197,7 @@ export class MachineModel implements Model {
   readonly #hooks: ModelHooks;
   /** The actors that the current macrostep has found by their system ids. */
   readonly #lookups = new Map<string, AnyActorRef>();
+  readonly #loops = new LoopDetector();
   #mailbox: EventObject[] = [];
   #takenTransitions: string[] = [];
   #executedActions: ExecutedAction[] = [];
@@ -203,7 +208,14 @@ export class MachineModel implements Model {
     this.#machine = machine;
     this.#start = start;
     this.#transitionNames = transitionNames(machine);
-    this.#scope = inertScope(machine, start.input, (action) => this.#executedActions.push(action));
+    this.#scope = this.#loops.run(() =>
+      inertScope(
+        machine,
+        start.input,
+        (action) => this.#executedActions.push(action),
+        this.#loops.inspect,
+      ),
+    );
     giveIdleParent(this.#scope.self);
     this.#scope.self.send = (event) => void this.#mailbox.push(event);
     allowRepeatedSystemIds(this.#scope, (id, actor) => this.#lookups.set(id, actor));
@@ -280,7 +292,7 @@ export class MachineModel implements Model {
     const { self } = this.#scope;
     this.#executedActions = [];
     this.#lookups.clear();
-    const snapshot = run() as AnyMachineSnapshot;
+    const snapshot = this.#loops.run(run) as AnyMachineSnapshot;
     throwIfFailed(snapshot, cause, this.#hooks);
     const actions = this.#executedActions;
     for (const action of actions) {
@@ -317,6 +329,7 @@ export class MachineModel implements Model {
         logic: actor && hostedActor.logicOf(actor),
         isNested: false,
       })),
+      started: actions.flatMap(startedBy),
       lines: [...this.#takenTransitions],
       clock: clockAfter(before.clock, actions, self),
     };

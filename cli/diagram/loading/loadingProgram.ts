@@ -1,4 +1,5 @@
 /** The process in which an application's modules run. `chartLoader.ts` starts and ends it. */
+
 import { spawnSync } from 'node:child_process';
 import { Socket } from 'node:net';
 import path from 'node:path';
@@ -7,6 +8,7 @@ import { setImmediate as nextTick } from 'node:timers/promises';
 import { messageOf } from '../../../services/loading/charts/nodeModuleRunner.js';
 import { restrictProcess } from '../../../services/loading/charts/nodeRestriction.js';
 import { decodeSource, readSource } from '../../../services/loading/charts/nodeSourceFiles.js';
+import { unknownIn } from '../../../services/loading/charts/placeholder.js';
 import { loadFile } from './loadFile.js';
 import {
   channelFd,
@@ -53,7 +55,15 @@ function finish(reply: LoadReply): void {
   send(channel.ref(), reply);
 }
 
+/** Drops output that shows a placeholder, because the application would print something else. */
+function hidePlaceholders(stream: NodeJS.WriteStream): void {
+  const write = stream.write.bind(stream);
+  stream.write = (chunk: string | Uint8Array, ...rest: any[]) =>
+    write(unknownIn(String(chunk)) === undefined ? chunk : '', ...rest);
+}
+
 function main(): void {
+  for (const stream of [process.stdout, process.stderr]) hidePlaceholders(stream);
   const allowsSideEffects = process.argv.splice(2).includes(sideEffectsFlag);
   // A module's own start-up may fail long after its machines exist.
   process.on('uncaughtException', () => {}).on('unhandledRejection', () => {});

@@ -10,11 +10,12 @@ globalThis.IS_REACT_ACT_ENVIRONMENT = true;
 async function sut() {
   const container = document.body.appendChild(document.createElement('div'));
   const root = createRoot(container);
-  let request;
-  const load = () => new Promise((resolve, reject) => (request = { resolve, reject }));
+  const requests = [];
+  const load = () => new Promise((resolve, reject) => requests.push({ resolve, reject }));
   await act(async () => root.render(<SearchBox load={load} />));
   return {
-    async send({ type }) {
+    async send({ type, isStale }) {
+      const request = requests.at(isStale ? -2 : -1);
       await act(async () => {
         if (type === loaded) request.resolve();
         else if (type === loadFailed) request.reject(new Error('offline'));

@@ -42,14 +42,16 @@ after(async () => {
 async function openSearch() {
   const status = page.getByRole('status');
   let onRequest;
-  let request;
+  const requests = [];
   await page.route('**/results', (route) => onRequest(route));
   await page.goto(url);
   return {
-    async send({ type }) {
+    async send({ type, isStale }) {
       if (type === loaded || type === loadFailed) {
         const response = page.waitForResponse('**/results');
-        await (await request).fulfill({ status: type === loaded ? 200 : 500 });
+        await (await requests.at(isStale ? -2 : -1)).fulfill({
+          status: type === loaded ? 200 : 500,
+        });
         await response;
         // A late result changes nothing that a test could wait for, so let the page render.
         await page.evaluate(
@@ -58,9 +60,9 @@ async function openSearch() {
         return;
       }
       const startsRequest = type === 'search' && (await status.textContent()) !== 'loading';
-      if (startsRequest) request = new Promise((resolve) => (onRequest = resolve));
+      if (startsRequest) requests.push(new Promise((resolve) => (onRequest = resolve)));
       await page.getByRole('button', { name: type }).dispatchEvent('click');
-      await request;
+      await requests.at(-1);
     },
     check: ({ value }) => status.filter({ hasText: value }).waitFor(),
     stop: () => page.unrouteAll(),

@@ -2,9 +2,11 @@
  * What an application's module gets when it imports `xstate`: this package's XState 5, with the
  * names of XState 4 added. It checks each configuration for placeholders.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as xstate from 'xstate';
+import { stepsWithoutLoops } from '../../../machines/loopDetector.js';
 import {
   implementationsOf,
   majorVersionOf,
@@ -64,7 +66,8 @@ export function machineOf(
     };
     Object.defineProperty(machine, name, { value });
   }
-  return machine;
+  // The module may take steps while it loads.
+  return Object.assign(machine, stepsWithoutLoops(machine));
 }
 
 /** Returns a machine that the facade did not create, translated if it was written for XState 4. */

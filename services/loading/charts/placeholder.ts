@@ -21,6 +21,7 @@ const reasons: string[] = [];
 const markPattern = /\ufdd0(\d+)\ufdd1([^\ufdd2]*)\ufdd2/gu;
 /** Iterating a placeholder yields enough items for the usual destructuring of an array. */
 const itemCount = 3;
+const inspectKey = Symbol.for('nodejs.util.inspect.custom');
 
 export function placeholder(name: string, reason: string): unknown {
   const mark = () => {
@@ -30,9 +31,12 @@ export function placeholder(name: string, reason: string): unknown {
   const item = () => placeholder(name, reason);
   // A bound function can be called and constructed, and has no property that a proxy must keep.
   // oxlint-disable-next-line no-extra-bind
-  const proxy: object = new Proxy(function () {}.bind(undefined), {
+  const target = function () {}.bind(undefined);
+  // Node's console bypasses a proxy, and prints its target.
+  Reflect.set(target, inspectKey, mark);
+  const proxy: object = new Proxy(target, {
     get(_, key) {
-      if (key === Symbol.toPrimitive || key === 'toJSON') return mark;
+      if (key === Symbol.toPrimitive || key === inspectKey || key === 'toJSON') return mark;
       if (key === Symbol.iterator) return () => Array.from({ length: itemCount }, item).values();
       if (typeof key === 'symbol' || key === 'then') return undefined;
       if (key === 'name') return mark();

@@ -1,0 +1,89 @@
+/**
+ * Stale results: an actor is cancelled, another starts with its id, and then the first one ends.
+ *
+ * The event's type could mean either actor, so it has `isStale: true`, which means the one before
+ * the latest. A system that does not read that field settles the wrong one, and is not checked.
+ */
+import type { EventObject } from 'xstate';
+import {
+  type ExploreModelOptions,
+  type ModelPath,
+  type PathStep,
+  possibleMoves,
+  searchKey,
+  tryMove,
+} from './explore.js';
+import { actorEndedBy } from './model/childActors.js';
+import type { ModelState } from './model/model.js';
+
+/** The most states that are searched for the next start of a cancelled actor. */
+const restartStatesMax = 50;
+
+export function isStale(event: EventObject): boolean {
+  return actorEndedBy(event) !== undefined && Reflect.get(event, 'isStale') === true;
+}
+
+/** Returns a copy of a result that reports a read of `isStale`. Copying it is no read. */
+export function watchMark(event: EventObject, onRead: () => void): EventObject {
+  const get = (): boolean => {
+    onRead();
+    return isStale(event);
+  };
+  return Object.defineProperty({ ...event }, 'isStale', { get, enumerable: false });
+}
+
+/** Identifies the running child `id`. With `children`, only the numbers of the actors stay. */
+function runningAs({ pending, actors }: ModelState, id: string): unknown {
+  const child = pending.find((item) => item.id === id);
+  return child && (actors?.indexOf(child.actor!) ?? child.actor ?? id);
+}
+
+export function startsActor(before: ModelState, step: PathStep, id: string): boolean {
+  const actor = runningAs(step, id);
+  if (actor === undefined || step.lines.length === 0) return false;
+  // An actor without an implementation has no identity.
+  return actor !== runningAs(before, id) || step.started?.includes(id) === true;
+}
+
+/**
+ * Returns what became of the actor `id` before the latest one, if it has given no result: one step
+ * `replaced` it, or it was `cancelled` earlier.
+ */
+export function previousActor(
+  { initial, steps }: ModelPath,
+  id: string,
+): 'replaced' | 'cancelled' | undefined {
+  let fate: ReturnType<typeof previousActor>;
+  let owesResult = runningAs(initial, id) !== undefined;
+  for (const [index, step] of steps.entries()) {
+    const before = steps[index - 1] ?? initial;
+    if (actorEndedBy(step.event) === id && !isStale(step.event)) owesResult = false;
+    if (!startsActor(before, step, id)) continue;
+    fate = runningAs(before, id) === undefined ? 'cancelled' : 'replaced';
+    if (!owesResult) fate = undefined;
+    owesResult = true;
+  }
+  return fate;
+}
+
+/** Returns the steps of a path, extended by the fewest that start the cancelled actor `id`. */
+export function untilRestart(
+  search: ExploreModelOptions,
+  { steps }: ModelPath,
+  id: string,
+): readonly PathStep[] | undefined {
+  const queue = new Map([['', steps]]);
+  for (const path of queue.values()) {
+    const state = path.at(-1)!;
+    if (runningAs(state, id) !== undefined) return path;
+    for (const move of queue.size < restartStatesMax
+      ? possibleMoves(search.model, state, search.events)
+      : []) {
+      const step = tryMove(state, move);
+      if (step === undefined) continue;
+      const key = searchKey(step, search);
+      if (!queue.has(key)) queue.set(key, [...path, step]);
+    }
+  }
+  return undefined;
+}
