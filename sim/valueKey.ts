@@ -16,9 +16,9 @@ export interface ValueKey {
 export function valueKey(root: unknown, replace?: (value: object) => unknown): ValueKey {
   const references: unknown[] = [];
   const opaque: string[] = [];
-  /** The position of each enclosing object. After a cycle, it keeps every object. */
-  const positions = new Map<object, number>();
-  let hasCycle = false;
+  const enclosing: object[] = [];
+  /** After a cycle, the position of each object that enclosed it or comes later. */
+  let positions: Map<object, number> | undefined;
   const textOf = (value: unknown): string => {
     if (typeof value === 'string') return JSON.stringify(value);
     if (typeof value === 'bigint') return `${value}n`;
@@ -29,14 +29,14 @@ export function valueKey(root: unknown, replace?: (value: object) => unknown): V
     if (typeof value !== 'object' || value === null)
       return Object.is(value, -0) ? '-0' : String(value);
     references.push(value);
-    if (positions.has(value)) {
-      hasCycle = true;
-      return `@${positions.get(value)}`;
-    }
-    positions.set(value, positions.size);
+    if (positions === undefined && enclosing.includes(value))
+      positions = new Map(enclosing.map((item, index) => [item, index]));
+    if (positions?.has(value) === true) return `@${positions.get(value)}`;
+    positions?.set(value, positions.size);
+    enclosing.push(value);
     const replacement = replace?.(value);
     const text = replacement === undefined ? objectText(value) : `<${textOf(replacement)}>`;
-    if (!hasCycle) positions.delete(value);
+    enclosing.pop();
     return text;
   };
   const objectText = (value: object): string => {
@@ -44,7 +44,8 @@ export function valueKey(root: unknown, replace?: (value: object) => unknown): V
     if (hidesState) opaque.push(name);
     if (name === 'Array' && Array.isArray(value) && Object.keys(value).length === value.length)
       return `[${value.map(textOf).join()}]`;
-    let text = `${name}(${contentsByClass.get(base)?.(value).map(textOf).join() ?? ''}){`;
+    const contents = base === 'Object' ? '' : contentsByClass.get(base)!(value).map(textOf).join();
+    let text = `${name}(${contents}){`;
     for (const key of hidesState ? Object.keys(value) : Reflect.ownKeys(value))
       if (key !== 'stack' || base !== 'Error')
         text += `${textOf(key)}:${textOf(Reflect.get(value, key))},`;

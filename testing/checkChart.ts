@@ -191,7 +191,7 @@ function verdictOf(
   const conditions = [invariants, canReach].flatMap(Object.values);
   if (
     sources.size > 0 &&
-    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions))
+    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, sources))
   )
     for (const source of sources) addChanceGap(source);
   else
@@ -224,12 +224,17 @@ function verdictOf(
     isTimer !== true && assumptions.internalTypes.has(event.type);
   const sentFromOutside =
     failure?.path.steps.filter(isInternal) ??
-    goals.flatMap(({ keys }) => neededSteps(graph, [...keys, ...open], isInternal));
+    goals.flatMap(({ keys }) =>
+      assumptions.internalTypes.size === 0
+        ? []
+        : neededSteps(graph, [...keys, ...open], isInternal),
+    );
   for (const { event } of sentFromOutside)
     assumptions.messages.add(
       `${event.type} has an outside sender, besides the chart or its children`,
     );
-  const taken = new Set(arrivals.flatMap(({ path }) => path.state.lines));
+  const taken = new Set<string>();
+  for (const { path } of arrivals) for (const name of path.state.lines) taken.add(name);
   const untaken = search.model.lines.filter(
     (name) => !taken.has(name) && !Object.hasOwn(unreachable, name),
   );
@@ -327,7 +332,7 @@ function statesThatMiss(
   const sources = new Map<string, string[]>();
   for (const [key, edges] of graph) {
     for (const { target, path } of edges) {
-      if (isExcluded?.(path.last!) === true) continue;
+      if (target === key || isExcluded?.(path.last!) === true) continue;
       if (!sources.has(target)) sources.set(target, []);
       sources.get(target)!.push(key);
     }

@@ -250,7 +250,7 @@ describe('a complete search', () => {
       [
         'the hidden state of the objects in the context stays the same',
         acting([]),
-        { counter: new Counter() },
+        () => ({ counter: new Counter(), format: () => '' }),
       ],
     ])('passes, and says that %s (%#)', (assumption, open, context) => {
       const machine = chart(open, context).provide({ actions: { save: effect } });

@@ -101,7 +101,7 @@ export interface ExploreModelOptions {
 
 /** Returns the key that identifies a state in the search. */
 export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): string {
-  return [keyOf(state), ...state.clock.timers.map(({ event }) => event.type)].join(' ');
+  return state.clock.timers.reduce((key, { event }) => `${key} ${event.type}`, keyOf(state));
 }
 
 /** The most variants that a search explores for each state of its limit. */
@@ -229,5 +229,9 @@ export function eventMove(model: Model, event: EventObject): Move {
 }
 
 function takeMove(before: ModelState, move: Move): PathStep {
-  return { ...move.step(before), event: move.eventAt(before), isTimer: move.isTimer === true };
+  // In V8, a spread that adds fields is several times slower.
+  return Object.assign({}, move.step(before), {
+    event: move.eventAt(before),
+    isTimer: move.isTimer === true,
+  });
 }

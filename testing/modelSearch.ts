@@ -105,8 +105,10 @@ export function searchModel(
   ];
   const events = (snapshot: AnyMachineSnapshot) => {
     const listed = listedIn(snapshot);
+    const unlisted = [...inferred.events];
+    if (unlisted.length === 0) return listed;
     const decided = decidedIn(snapshot, listed);
-    return [...listed, ...[...inferred.events].filter(({ type }) => !decided.includes(type))];
+    return [...listed, ...unlisted.filter(({ type }) => !decided.includes(type))];
   };
   const keys =
     audited === undefined
@@ -222,6 +224,6 @@ function exactKeys(
   if (options.abstract !== undefined) return { keyOf: stateKeyFunction(options, warnings) };
   return {
     keyOf: (state) => (state as AuditedState).text,
-    variantOf: (state) => ` ${(state as AuditedState).identities}`,
+    variantOf: (state) => (state as AuditedState).identities,
   };
 }

@@ -119,12 +119,12 @@ describe('on random charts', () => {
 
 it('reports chance, and does not throw, if a replay with `children` crashes earlier', () => {
   let count = 0;
-  const onError = { guard: () => ++count % 5 !== 0, target: 'b' };
+  const onError = { guard: () => ++count % 4 !== 0, target: 'b' };
   const a = { invoke: { id: 'job', src: fromPromise(async () => {}), onError } };
   const states = { a, b: { on: { next: 'c' } }, c: { on: { next: 'd' } }, d: {} };
   const options = { children: true, invariants: { Any: () => true }, onWarning() {} };
   expect(checkChart(createMachine({ initial: 'a', states }), options).isComplete).toBe(false);
-  expect(count).toBeGreaterThan(5);
+  expect(count).toBeGreaterThan(4);
 });
 
 it('reports chance, and does not throw, if a replay with `children` lacks a child', () => {

@@ -35,8 +35,12 @@ export interface AuditedState extends ModelState {
   readonly identities: string;
 }
 
-/** This many steps of a transition are repeated if they store an object, to find the constants. */
-const repeatsPerTransition = 50;
+/** The result of a step, with its key if that was needed. */
+interface Probe {
+  readonly before: ModelState;
+  readonly state: ModelState;
+  readonly key: ValueKey | undefined;
+}
 
 export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
@@ -46,7 +50,7 @@ export class AuditedModel implements Model {
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
   /** The same model, without the comparison of repeated steps. */
-  readonly inner: Model;
+  readonly #inner: Model;
   /** Whether a step may have read a wrong value, so that no path is a counterexample. */
   isUntrusted = false;
   /** Whether a step was no pure function of its state. */
@@ -56,12 +60,15 @@ export class AuditedModel implements Model {
   readonly #references = new Map<unknown, number>();
   readonly #stubs = new WeakSet<AnyActorRef>();
   readonly #countsByTransitions = new Map<string, number>();
+  /** The opaque values of the first initial context. */
+  #originals: readonly unknown[] | undefined;
+  readonly #probes = new Map<EventObject, Probe>();
   #initial: AuditedState | undefined;
 
   constructor(machine: AnyStateMachine, options: AuditOptions) {
     this.#options = options;
     this.assumptions = new Assumptions(machine);
-    this.inner = createModel(machine, options, {
+    this.#inner = createModel(machine, options, {
       platform: new ModelPlatform({ onRead: (source) => this.sources.add(source) }),
       allowsCrash: true,
       onGap: (message) => this.#distrust(message),
@@ -69,16 +76,19 @@ export class AuditedModel implements Model {
         this.assumptions.messages.add(`${childName({ id })} sends nothing once it is replaced`),
       onAction: (action) => this.assumptions.onAction(action),
       sendOutside() {},
+      onRebuilt: (snapshot) => this.#adoptCopies(snapshot),
       onStub: (actor) => this.#watchSnapshot(actor),
     });
   }
 
   get lines(): readonly string[] {
-    return this.inner.lines;
+    return this.#inner.lines;
   }
 
   initialState(): ModelState {
-    return (this.#initial ??= this.#audit('the start', undefined, () => this.inner.initialState()));
+    return (this.#initial ??= this.#audit('the start', undefined, () =>
+      this.#inner.initialState(),
+    ));
   }
 
   canReceive(state: ModelState, event: EventObject): boolean {
@@ -87,32 +97,40 @@ export class AuditedModel implements Model {
       ({ id, logic }) => event.type === `xstate.done.actor.${id}` && isCallbackLogic(logic),
     );
     if (endsCallback && !this.listedTypes.has(event.type)) return false;
-    return this.inner.canReceive(state, event);
+    return this.#inner.canReceive(state, event);
   }
 
   step(state: ModelState, event: EventObject): ModelState {
     // A function may create its payloads anew for each state, so they are no constants.
     if (typeof this.#options.events === 'function')
-      for (const item of valueKey(event, (part) => (isActor(part) ? 0 : undefined)).references)
+      for (const item of valueKey(event, withoutActors).references)
         if (typeof item === 'object' && !this.#references.has(item)) this.#references.set(item, 0);
-    return this.#audit(event.type, state as AuditedState, () => this.inner.step(state, event));
+    const probe = this.#probes.get(event);
+    const step = (): ModelState => this.#inner.step(state, event);
+    return this.#audit(
+      event.type,
+      state as AuditedState,
+      step,
+      probe?.before === state ? probe : undefined,
+    );
+  }
+
+  /** Takes a step with a proxy of `event`. If the search then takes that step, it is reused. */
+  probe(before: ModelState, event: EventObject, proxy: EventObject): Probe {
+    const state = this.#inner.step(before, proxy);
+    // The key reads an event that the state has stored.
+    const probe = { before, state, key: state.lines.length > 0 ? this.keyOf(state) : undefined };
+    this.#probes.set(event, probe);
+    return probe;
   }
 
   fireNextTimer(state: ModelState): ModelState {
     const { type } = state.clock.timers[0]!.event;
-    return this.#audit(type, state as AuditedState, () => this.inner.fireNextTimer(state));
+    return this.#audit(type, state as AuditedState, () => this.#inner.fireNextTimer(state));
   }
 
   /** Returns the key of a whole state: its machines, its timers and its pending children. */
   keyOf({ snapshot, children = [], clock, pending, actors = [] }: ModelState): ValueKey {
-    const partsOf = (machine: AnyMachineSnapshot): unknown[] => [
-      `${machine.status} ${JSON.stringify(machine.value)} ${historyText(machine)}`,
-      machine.context,
-      machine.output,
-      ...Object.keys(machine.children)
-        .sort()
-        .map((id) => machine.children[id]),
-    ];
     const timers = clock.timers.flatMap((timer) => [
       timer.event,
       clock.uncancellable?.includes(timer) === true ? undefined : timer.id,
@@ -120,7 +138,13 @@ export class AuditedModel implements Model {
       actors[timer.target ?? 0],
     ]);
     const ids = pending.map(({ id }) => (isGeneratedId(id) ? '' : id)).sort();
-    const parts = partsOf(snapshot).concat(children.flatMap(partsOf), ids.join(), timers);
+    const [header, ...values] = partsOf(snapshot);
+    const hasOnlyContext =
+      values.length + children.length + ids.length + timers.length === 2 &&
+      snapshot.output === undefined;
+    const parts = hasOnlyContext
+      ? snapshot.context
+      : values.concat(children.flatMap(partsOf), ids.join(), timers);
     const key = valueKey(parts, (value) => {
       if (isMachine(value)) return value.id;
       if (!isActor(value)) return undefined;
@@ -131,7 +155,7 @@ export class AuditedModel implements Model {
       return [id, logic, hostedActor.isRunning(value) ? children.indexOf(own) : partsOf(own)];
     });
     const references = key.references.filter((item) => item !== parts && item !== snapshot.context);
-    return { ...key, references };
+    return { text: `${header as string} ${key.text}`, opaque: key.opaque, references };
   }
 
   /** Records a gap if a later step has changed `state`. */
@@ -140,17 +164,22 @@ export class AuditedModel implements Model {
       this.#distrust('the chart changes its context in place; return new values from `assign`');
   }
 
-  #audit(cause: string, before: AuditedState | undefined, step: () => ModelState): AuditedState {
-    const state = step();
-    const key = this.keyOf(state);
+  #audit(
+    cause: string,
+    before: AuditedState | undefined,
+    step: () => ModelState,
+    probe?: Probe,
+  ): AuditedState {
+    const state = probe?.state ?? step();
     const name = state.lines.join() || cause;
     const count = (this.#countsByTransitions.get(name) ?? 0) + 1;
     this.#countsByTransitions.set(name, count);
+    const isSampled = Number.isInteger(Math.log2(count) / 2);
+    if (!isSampled && before !== undefined && isSameState(before, state))
+      return Object.assign(state, { text: before.text, identities: before.identities });
+    const key = probe?.key ?? this.keyOf(state);
     const isRepeated =
-      Number.isInteger(Math.log2(count)) ||
-      key.references.some(
-        (item) => !this.#references.has(item) && (count <= repeatsPerTransition || isOpaque(item)),
-      );
+      isSampled || key.references.some((item) => !this.#references.has(item) && isOpaque(item));
     const again = isRepeated && !this.#isImpure ? step() : undefined;
     const repeated = again && this.keyOf(again);
     if (again !== undefined && repeated!.text !== key.text && !this.#areMerged(state, again)) {
@@ -159,18 +188,28 @@ export class AuditedModel implements Model {
         this.gaps.add(`${cause} gives different results, so it depends on more than the state`);
       this.#isImpure = true;
     }
-    // Without `children`, the context is created once, so what it holds is constant.
-    const isOnlyStart = before === undefined && this.#options.children !== true;
     for (const [index, item] of key.references.entries()) {
       if (this.#references.has(item)) continue;
-      const isConstant = repeated?.references[index] === item || (isOnlyStart && isOpaque(item));
+      const isConstant =
+        repeated?.references[index] === item || (before === undefined && isOpaque(item));
       this.#references.set(item, isConstant ? this.#references.size + 1 : 0);
+      // A transition that stores one constant may store others, so its next step is repeated too.
+      if (isConstant) this.#countsByTransitions.delete(name);
     }
-    return {
-      ...state,
-      text: key.text,
-      identities: this.#options.abstract === undefined ? this.#identitiesOf(key) : '',
-    };
+    const identities = this.#options.abstract === undefined ? this.#identitiesOf(key) : '';
+    return Object.assign(state, { text: key.text, identities });
+  }
+
+  /** With `children`, each step creates the initial context anew. Its copies count as the same. */
+  #adoptCopies({ context }: AnyMachineSnapshot): void {
+    if (this.#originals?.length === 0) return;
+    const copies = valueKey(context, withoutActors).references.filter(isOpaque);
+    this.#originals ??= copies;
+    for (const [index, item] of copies.entries())
+      this.#references.set(
+        item,
+        this.#references.get(this.#originals[index]) ?? this.#references.size + 1,
+      );
   }
 
   /** Whether two results of a step differ only in what `abstract` leaves out. */
@@ -180,6 +219,7 @@ export class AuditedModel implements Model {
   }
 
   #identitiesOf({ references, opaque }: ValueKey): string {
+    if (references.length === 0) return '';
     const cannotCompare = (what: string): unknown =>
       this.gaps.add(`a step creates ${what}, which cannot be compared; use \`abstract\``);
     if (opaque.length > 0)
@@ -196,7 +236,7 @@ export class AuditedModel implements Model {
       if (!numbers.has(item)) numbers.set(item, -numbers.size);
       return numbers.get(item)!;
     };
-    return this.#isImpure ? '' : references.map(numberOf).join();
+    return this.#isImpure ? '' : ` ${references.map(numberOf).join()}`;
   }
 
   #distrust(message: string): void {
@@ -218,6 +258,26 @@ export class AuditedModel implements Model {
     });
     actor.getSnapshot = () => snapshot;
   }
+}
+
+function withoutActors(part: object): 0 | undefined {
+  return isActor(part) || isMachine(part) ? 0 : undefined;
+}
+
+function partsOf(machine: AnyMachineSnapshot): unknown[] {
+  const { status, value, context, output, children } = machine;
+  const parts = [`${status} ${JSON.stringify(value)} ${historyText(machine)}`, context, output];
+  for (const id of Object.keys(children).sort()) parts.push(children[id]);
+  return parts;
+}
+
+/** Whether a step has left everything in place, as for an ignored event. */
+function isSameState(before: ModelState, { snapshot, clock, pending }: ModelState): boolean {
+  return (
+    snapshot === before.snapshot &&
+    clock === before.clock &&
+    pending.length === before.pending.length
+  );
 }
 
 /** Whether a child ends like a promise. One without an implementation is taken to. */

@@ -56,6 +56,7 @@ export function agreesAtExtremes(
   subject: Subject,
   { graph, shortestPaths, search }: ModelSearch,
   conditions: readonly Condition[],
+  sources: ReadonlySet<string>,
 ): boolean {
   const agrees = (model: Model): boolean => {
     const [start] = shortestPaths.values();
@@ -73,7 +74,9 @@ export function agreesAtExtremes(
         conditions.every((condition) => condition(state.snapshot) === condition(twin.snapshot)),
     );
   };
-  return holdsOn(subject, [{ extreme: 'low' }, { extreme: 'high' }], agrees);
+  // The clock of the search, which stands still, is the low extreme.
+  const low = sources.has('a random number') ? [{ extreme: 'low' } as const] : [];
+  return holdsOn(subject, [{ extreme: 'high' }, ...low], agrees);
 }
 
 /** Whether a failure also happens with other random numbers, and with a clock that advances. */

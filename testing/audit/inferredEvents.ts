@@ -21,7 +21,7 @@ export class InferredEvents {
 
   /** With `audited`, the events also include those that a system under test would not expect. */
   constructor(model: Model, audited: AuditedModel | undefined) {
-    this.#model = audited?.inner ?? model;
+    this.#model = model;
     this.#audited = audited;
   }
 
@@ -77,7 +77,7 @@ export class InferredEvents {
     for (const event of this.events)
       if (
         !decided.includes(event.type) &&
-        (this.#audited ?? this.#model).canReceive(state, event) &&
+        this.#model.canReceive(state, event) &&
         this.#readsPayload(state, event)
       )
         this.#dropForPayload(event.type);
@@ -119,12 +119,12 @@ export class InferredEvents {
       }),
     }) as EventObject;
     try {
-      const next = this.#model.step(state, spy);
+      const probe = this.#audited?.probe(state, event, spy);
+      const next = probe?.state ?? this.#model.step(state, spy);
       // XState reads the error that ends a machine.
       if (next.snapshot.status === 'error' && !mayGuardChildError(state)) readCount--;
-      // The key reads an event that the state has stored.
-      const text = next.lines.length > 0 ? this.#audited?.keyOf(next).text : undefined;
-      if (event.type.endsWith(unnamedType) && text?.includes(unnamedType) === true) return true;
+      if (event.type.endsWith(unnamedType) && probe?.key?.text.includes(unnamedType) === true)
+        return true;
     } catch {
       // If the missing payload is not the cause, the search takes this step and reports the error.
     }

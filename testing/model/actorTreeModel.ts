@@ -35,7 +35,7 @@ import {
   isMachine,
   type PendingChild,
   runningChildren,
-  startedBy,
+  startedAfterAction,
 } from './childActors.js';
 import {
   clockAtNextTimer,
@@ -126,6 +126,7 @@ export class ActorTreeModel implements Model {
     const tree = this.#platform.runStep(0, () => {
       this.#platform.nowMs = 0;
       const rebuilt = new ActorTree(this.#machine, this.#input, this.#names, this.#hooks);
+      this.#hooks.onRebuilt?.(rebuilt.actors[0]!.getSnapshot());
       for (const delivery of deliveries) {
         // A chart that depends on chance may leave the path of the previous replay.
         if (!rebuilt.canDeliver(delivery)) break;
@@ -202,7 +203,7 @@ function allowMissingChildren(actor: AnyActorRef): void {
 /** A live tree of XState actors. It records the transitions and timers of its latest step. */
 class ActorTree implements SystemHost {
   lines: string[] = [];
-  started: string[] = [];
+  started: readonly string[] = [];
   clock = initialClock;
   /** The finished children of each machine. */
   readonly #finished = new Map<AnyActorRef, readonly Child[]>();
@@ -324,7 +325,7 @@ class ActorTree implements SystemHost {
     }
     const withoutEffects = (action: BoundAction): BoundAction => {
       this.#hooks.onAction?.(action);
-      this.started.push(...startedBy(action));
+      this.started = startedAfterAction(this.started, action);
       this.#finished.set(actor, finishedAfterAction(this.#finishedOf(actor), action));
       return actionsToRun.has(action.type) ? action : { ...action, exec: undefined };
     };

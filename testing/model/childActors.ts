@@ -27,7 +27,7 @@ export function runningChildren(snapshot: AnyMachineSnapshot, finished: readonly
   const ids = new Set(Object.keys(children).filter((id) => children[id] !== undefined));
   for (const { invoke } of activeNodes(snapshot)) for (const { id } of invoke) ids.add(id);
   for (const { id, actor } of finished) if (children[id] === actor) ids.delete(id);
-  return Array.from(ids, (id) => ({ id, actor: children[id] }));
+  return [...ids].map((id) => ({ id, actor: children[id] }));
 }
 
 /**
@@ -73,9 +73,14 @@ export function finishedAfterAction(
   return finished;
 }
 
-/** Returns the id of the child that an action starts, if any. */
-export function startedBy({ type, params }: ExecutedAction): string[] {
-  return type === builtInActionTypes.spawnChild ? [String((params as BuiltInActionParams).id)] : [];
+/** Returns the ids of the children that have started, including one that `action` starts. */
+export function startedAfterAction(
+  started: readonly string[],
+  { type, params }: ExecutedAction,
+): readonly string[] {
+  return type === builtInActionTypes.spawnChild
+    ? [...started, String((params as BuiltInActionParams).id)]
+    : started;
 }
 
 /** Whether an id is one that XState gives a spawned actor. It differs from run to run. */

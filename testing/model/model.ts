@@ -35,7 +35,7 @@ import {
   finishedAfterEvent,
   type PendingChild,
   runningChildren,
-  startedBy,
+  startedAfterAction,
 } from './childActors.js';
 import { ModelPlatform } from './modelPlatform.js';
 
@@ -147,6 +147,8 @@ export interface ModelHooks {
   onGap?(message: string): void;
   /** Called when a child takes the id of one that still runs. */
   onReplaced?(id: string): void;
+  /** Called with the initial state whenever a tree of actors is created for a step. */
+  onRebuilt?(snapshot: AnyMachineSnapshot): void;
   onAction?(action: BoundAction): void;
   /** Called, perhaps repeatedly, for each child that does not run. */
   onStub?(actor: AnyActorRef): void;
@@ -270,7 +272,7 @@ export class MachineModel implements Model {
         }
         state = this.#receive(state, event);
       }
-      return { ...state, stepCount };
+      return Object.assign(state, { stepCount });
     });
   }
 
@@ -291,7 +293,7 @@ export class MachineModel implements Model {
   ): ModelState {
     const { self } = this.#scope;
     this.#executedActions = [];
-    this.#lookups.clear();
+    if (this.#lookups.size > 0) this.#lookups.clear();
     const snapshot = this.#loops.run(run) as AnyMachineSnapshot;
     throwIfFailed(snapshot, cause, this.#hooks);
     const actions = this.#executedActions;
@@ -329,7 +331,7 @@ export class MachineModel implements Model {
         logic: actor && hostedActor.logicOf(actor),
         isNested: false,
       })),
-      started: actions.flatMap(startedBy),
+      started: actions.reduce(startedAfterAction, []),
       lines: [...this.#takenTransitions],
       clock: clockAfter(before.clock, actions, self),
     };

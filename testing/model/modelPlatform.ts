@@ -8,7 +8,7 @@ import { draw, purposes } from '../../sim/random.js';
 export interface PlatformOptions {
   /** Selects other random numbers, and makes the clocks follow the model's time. */
   readonly seed?: number;
-  /** Selects the lowest or highest random numbers, and clocks that show 0 or leap ahead. */
+  /** Selects the lowest or highest random numbers. With `high`, the clocks leap at each read. */
   readonly extreme?: 'low' | 'high';
   /** Called when a step reads the clock or a random number. */
   readonly onRead?: (source: string) => void;
@@ -35,8 +35,8 @@ export class ModelPlatform {
     const { seed, extreme, onRead } = this.#options;
     let [drawCount, readCount] = [0, 0];
     const timeFrom = (startMs: number): number => {
-      if (extreme === undefined) return startMs + (seed === undefined ? 0 : this.nowMs);
-      return extreme === 'low' ? 0 : startMs + leapMs * (stepCount + ++readCount / 128);
+      if (extreme !== 'high') return startMs + (seed === undefined ? 0 : this.nowMs);
+      return startMs + leapMs * (stepCount + ++readCount / 128);
     };
     const platform = {
       wallMs: () => timeFrom(this.startMs),
