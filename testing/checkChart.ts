@@ -194,7 +194,7 @@ function verdictOf(
     (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, sources))
   )
     for (const source of sources) addChanceGap(source);
-  else
+  else if (model.gaps.size === 0)
     for (const source of sources)
       assumptions.messages.add(`no guard or condition depends on ${source}`);
   for (const gap of model.gaps) warnings.add(gap);

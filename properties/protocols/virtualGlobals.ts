@@ -113,6 +113,10 @@ const observer =
 const isNative = (holder: object, name: string): boolean =>
   String(Reflect.get(holder, name)).includes('[native code]');
 
+/** Node and browsers inherit the methods of a web API. In Bun, some are native and its own. */
+const isMocked = (holder: object, name: string): boolean =>
+  Object.hasOwn(holder, name) && !isNative(holder, name);
+
 const timerSetter =
   (kind: 'timeout' | 'interval' | 'immediate' | 'microtask') =>
   (real: AnyFunction): AnyFunction =>
@@ -182,7 +186,7 @@ function install(): () => void {
   for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'])
     replace(globalThis, name, timerClearer);
   const { performance = {}, crypto = {} } = globalThis as { performance?: object; crypto?: object };
-  const hasFakeClock = !isNative(Date, 'now') || Object.hasOwn(performance, 'now');
+  const hasFakeClock = !isNative(Date, 'now') || isMocked(performance, 'now');
   replace(
     performance,
     'now',
@@ -197,7 +201,7 @@ function install(): () => void {
   replace(
     crypto,
     'randomUUID',
-    reader('a random number', Object.hasOwn(crypto, 'randomUUID'), randomUuid),
+    reader('a random number', isMocked(crypto, 'randomUUID'), randomUuid),
   );
   replace(crypto, 'getRandomValues', observer('a random number'));
   const host = Reflect.get(globalThis, 'process') as { hrtime?: object } | undefined;

@@ -58,8 +58,8 @@ function finish(reply: LoadReply): void {
 /** Drops output that shows a placeholder, because the application would print something else. */
 function hidePlaceholders(stream: NodeJS.WriteStream): void {
   const write = stream.write.bind(stream);
-  stream.write = (chunk: string | Uint8Array, ...rest: any[]) =>
-    write(unknownIn(String(chunk)) === undefined ? chunk : '', ...rest);
+  stream.write = (chunk: string | Uint8Array, encoding?: any, callback?: any) =>
+    write(unknownIn(String(chunk)) === undefined ? chunk : '', encoding, callback);
 }
 
 function main(): void {
