@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, raise } from 'xstate';
 import { assertProtocol } from '../properties/protocols/assertProtocol.js';

@@ -84,10 +84,10 @@ export function replayPath(
 function warnOfUnreadMark(
   path: ModelPath,
   event: EventObject,
-  { lateResults, onWarning }: RunOptions & LateResultOptions,
+  options: RunOptions & LateResultOptions,
 ): void {
-  if (lateResults === true && previousActor(path, actorEndedBy(event)!) === 'replaced')
-    onWarning?.(
+  if (options.lateResults === true && previousActor(path, actorEndedBy(event)!) === 'replaced')
+    options.onWarning?.(
       `a stale ${event.type} was not tested; ` +
         'if `event.isStale` is true, settle the request before the latest',
     );
