@@ -13,9 +13,12 @@ import { transitionsTakenIn } from './xstateInternals.js';
 /** The most microsteps in one step, unless the machine sets a higher `options.maxIterations`. */
 const microstepsMax = 10_000;
 
+/** The transitions of each microstep that took any. */
+export type Microsteps = (readonly AnyTransitionDefinition[])[];
+
 export class LoopDetector {
-  /** The transitions of each microstep. Undefined between steps. */
-  #taken: (readonly AnyTransitionDefinition[])[] | undefined;
+  /** Undefined between steps. */
+  #taken: Microsteps | undefined;
   #error: Error | undefined;
 
   /** Runs a step. Throws if it loops, even if XState has caught that error. */
@@ -26,6 +29,9 @@ export class LoopDetector {
       const result = step();
       this.#throwIfLooping();
       return result;
+    } catch (error) {
+      nameLoop(error, this.#taken);
+      throw error;
     } finally {
       this.#taken = this.#error = undefined;
     }
@@ -39,8 +45,7 @@ export class LoopDetector {
     if (count <= microstepsMax) return;
     const own = transitions[0]!.source.machine.config.options?.maxIterations ?? 0;
     if (count <= own && Number.isFinite(own)) return;
-    // The first half may still lead into the loop.
-    this.#error ??= new Error(loopText(this.#taken.slice(count >> 1).flat()));
+    this.#error ??= new Error(loopText(this.#taken));
     this.#throwIfLooping();
   }
 
@@ -49,8 +54,16 @@ export class LoopDetector {
   }
 }
 
+/** Adds the states of the loop to the error of XState's own limit, `options.maxIterations`. */
+export function nameLoop(error: unknown, microsteps: Microsteps): void {
+  if (error instanceof Error && error.message.startsWith('Infinite loop') && microsteps.length > 0)
+    error.message = error.message.replace(/\. This usually.*/u, () => `; ${loopText(microsteps)}`);
+}
+
 /** Names the sources of the transitions in their order, from the one that the chart lists first. */
-function loopText(transitions: readonly AnyTransitionDefinition[]): string {
+function loopText(microsteps: Microsteps): string {
+  // The first half may still lead into the loop.
+  const transitions = microsteps.slice(microsteps.length >> 1).flat();
   const states = [...new Set(transitions.map(({ source }) => source))];
   const first = states.indexOf(states.reduce((a, b) => (b.order < a.order ? b : a)));
   const cycle = [...states.slice(first), ...states.slice(0, first + 1)];

@@ -1,7 +1,10 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, raise } from 'xstate';
+import { createCluster } from '../actors/cluster.js';
 import { assertProtocol } from '../properties/protocols/assertProtocol.js';
+import { replicate } from '../services/replicated/replicate.js';
+import { patient } from '../services/replicated/server/testSupport/localServer.fixture.js';
 import { checkChart } from './checkChart.js';
 import { createTestModel } from './createTestModel.js';
 import { propertyTest } from './propertyTest.js';
@@ -37,6 +40,15 @@ describe.each(['low', 'off'])('a loop of a machine that starts in %s', (initial)
     ['a filter', (machine) => createTestModel(machine, { filter: () => true }).getSimplePaths()],
   ])('is named by %s', async (_, run) => {
     await expect(async () => run(looping(initial))).rejects.toThrow(message);
+  });
+
+  it('is named by a replicated actor', async () => {
+    await expect(async () => {
+      const machines = replicate({ tank: looping(initial) });
+      const cluster = await createCluster({ servers: 1, stateMachine: machines });
+      onTestFinished(() => cluster.stop());
+      await machines.actor(cluster, 'tank', 'a').execute({ type: 'start' }, patient);
+    }).rejects.toThrow(message);
   });
 
   const timed = looping(initial, { after: { 10: 'low' } });

@@ -10,7 +10,7 @@
 import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
 import { pack } from '../packing/pack.js';
 import { type PackedState, resolveSnapshot } from '../packing/packedState.js';
-import { enterSandbox } from '../sandbox/sandbox.js';
+import { enterSandbox, withLoopStates } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
 import type { Delivery, StepBase, StepResult } from '../stepResult.js';
 import { ActorSystem, type SystemOptions } from './actorSystem.js';
@@ -46,6 +46,8 @@ export class HostedMachine {
     const leave = enterSandbox(context, salt, undefined, `${this.name}/${key}`);
     try {
       return this.createSystem(key).begin(input === undefined ? this.inputFor(key) : input.value);
+    } catch (error) {
+      throw withLoopStates(error);
     } finally {
       leave();
     }
@@ -67,6 +69,8 @@ export class HostedMachine {
     const leave = enterSandbox(context, `${this.name}/${base.key}`);
     try {
       return this.createSystem(base.key).deliver(base, delivery);
+    } catch (error) {
+      throw withLoopStates(error);
     } finally {
       leave();
     }

@@ -8,6 +8,7 @@
  *
  * The sandbox is no security boundary. The time limit is in `nodeInterrupter.ts`.
  */
+import { nameLoop } from '../../../machines/loopDetector.js';
 import { watchPromisesOf } from './nodeStepPromises.js';
 import { type Patch, patchesFor, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';
@@ -38,7 +39,7 @@ export function enterSandbox(
   const { at, seed, runsOnce, isSimulated } = context;
   const isRandom = runsOnce === true && isSimulated !== true;
   const bits = isRandom ? undefined : new SeededBits({ at, seed, salt });
-  running.step = { context, name, bits, drawCount: 0 };
+  running.step = { context, name, bits, drawCount: 0, microsteps: [] };
   if (!isRandom) undoLog.apply(seededRandomPatches);
   undoLog.apply(patches);
   watchPromisesOf(running.step);
@@ -54,9 +55,18 @@ export function inSandbox<T>(
   const leave = enter(context, name);
   try {
     return step();
+  } catch (error) {
+    throw withLoopStates(error);
   } finally {
     leave();
   }
+}
+
+/** Returns the running step's error. If that reports an endless loop, it also names the states. */
+export function withLoopStates(error: unknown): unknown {
+  // A step that other servers repeat must give the same error in every release.
+  if (running.step?.context.runsOnce === true) nameLoop(error, running.step.microsteps);
+  return error;
 }
 
 /** Applies further patches until the running step ends. */

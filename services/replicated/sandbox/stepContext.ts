@@ -3,6 +3,7 @@
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
+import type { Microsteps } from '../../../machines/loopDetector.js';
 import type { SeededBits } from './seededBits.js';
 
 /** The time and the random seed that a replicated machine sees while it processes one event. */
@@ -33,6 +34,7 @@ export interface RunningStep {
   readonly bits: SeededBits | undefined;
   /** How often the step has called `random`. */
   drawCount: number;
+  readonly microsteps: Microsteps;
 }
 
 /** Only `sandbox.ts` changes it. */
@@ -61,6 +63,7 @@ export function random(): number {
 }
 
 export function reportTransitions(transitions: readonly unknown[]): void {
+  if (transitions.length > 0) running.step?.microsteps.push(transitions as Microsteps[number]);
   running.step?.context.onTransitions?.(transitions);
 }
 
