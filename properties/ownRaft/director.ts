@@ -8,6 +8,7 @@
  * The result is an ordinary schedule, which the search plays and shrinks. A move that does not
  * reach its goal times out, and the script continues. So a script cannot fail a correct Raft.
  */
+import { maxOf } from '../../machines/arrays.js';
 import { bootstrapMs } from '../../sim/faults/faultScheduler.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Heal } from '../../sim/heal.js';
@@ -94,7 +95,7 @@ export class Director {
   /** Returns when `candidate`, or else a voter, leads a new term, before its requests arrive. */
   elect(candidate: number, voters: readonly number[]): void {
     const side = [candidate, ...voters].map((server) => this.#nodes[server]!);
-    const lastTerm = Math.max(...side.map(({ term }) => term));
+    const lastTerm = maxOf(side.map(({ term }) => term));
     this.#activate(candidate, voters);
     this.#runElection(() => side.some(({ isLeader, term }) => isLeader && term > lastTerm));
   }
@@ -119,8 +120,8 @@ export class Director {
   }
 
   /**
-   * Holds back the messages from `senders` to `receivers` during a move, or else until each link has
-   * carried one. Returns a function that connects these servers and delivers them.
+   * Holds back the messages from `senders` to `receivers` during a move, or else until each link
+   * has carried one. Returns a function that connects these servers and delivers them.
    */
   hold(senders: readonly number[], receivers: readonly number[], move?: () => void): () => void {
     const { activeFaults, clock, network } = this.#cluster;
