@@ -1,6 +1,7 @@
 /**
  * A deploy that reorders, inserts and moves running logic. There is one machine for each way in
- * which the manual lets logic be told apart, and one for each edit that it calls ambiguous.
+ * which siblings can differ, and one for each other edit that the manual calls ambiguous. Siblings
+ * without ids must be refused exactly if their order or number changes.
  *
  * A job's function, input and `onDone` each know the job's name, so a wrong match mixes two names.
  */
@@ -99,9 +100,10 @@ export function refactoringScenario(dice: Dice): ClientScenario {
   const layouts = new Map<string, Layout>();
   for (const style of styles) {
     const mayMove = style.start !== 'spawn' || style.mark === 'id';
-    const jobs = dice.oneIn(2)
+    const edited = dice.oneIn(2)
       ? dice.subset(3, 3, ['a', 'b', 'c'])
       : dice.subset(4, 4, ['a', 'b', 'c', 'd']);
+    const jobs: readonly Job[] = style.mark !== 'id' && dice.oneIn(2) ? ['a', 'b', 'c'] : edited;
     const place = mayMove ? dice.pick(places) : 'working';
     layouts.set(`${style.start}-${style.mark}`, { ...style, jobs, place });
   }
@@ -138,6 +140,9 @@ export function refactoringScenario(dice: Dice): ClientScenario {
     await Promise.all([...ambiguous, ...layouts.keys()].map((name) => logicOf(name).start()));
     for (const name of layouts.keys())
       await until(world, async () => (await logOf(name)).length > 0, 'the first job ends');
+    for (const [name, { mark, jobs }] of layouts)
+      if (mark !== 'id' && jobs.join('') !== 'abc') ambiguous.push(name);
+    ambiguous.sort();
     const { unfit } = await findUnfitInstances(second, admin);
     checkEqual('the unfit instances', unfit.map(({ key }) => key).join(), ambiguous.join());
     await Promise.all(ambiguous.map((name) => logicOf(name).forget()));
@@ -145,6 +150,7 @@ export function refactoringScenario(dice: Dice): ClientScenario {
     await restart(world, ['s1']);
     await until(world, async () => (await admin.deploy!()).isComplete, 'the deploy is complete');
     for (const [name, { start, jobs }] of layouts) {
+      if (ambiguous.includes(name)) continue;
       const isIdle = async () =>
         (await admin.describe({ machine: name, key: name }))!.activities.length === 0;
       await until(world, isIdle, `the jobs of ${name} end`);

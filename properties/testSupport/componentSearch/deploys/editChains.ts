@@ -191,15 +191,19 @@ function run(dice: Dice, group: InstantGroup, chart: Chart, held: Map<string, Po
 export async function playEditChains(dice: Dice): Promise<void> {
   const regions = { p: drawRegion(dice), q: drawRegion(dice) };
   let chart: Chart = { id: 'c', regions, onDone: drawEffect(dice), history: { key: 'past' } };
+  // Instances rest in a state whose work does not move them on.
+  if (dice.oneIn(2))
+    for (const step of regions.p) Object.assign(step, { job: 'stays', after: 'stays' });
   let previous = chart;
   const machinesOf = (it: Chart) =>
     replicate({ m: machineOf(it) }, it.regions['q'] ? {} : { version: 2, migrate: withoutRegion });
   const [group, held] = [new InstantGroup(machinesOf(chart)), new Map<string, Positions>()];
   for (let round = 0; round < 4; round++) {
     if (round === 0 || dice.oneIn(2)) run(dice, group, chart, held);
-    const edit = dice.oneIn(4) ? 'rollback' : dice.pick(Object.keys(edits));
+    const edit = previous !== chart && dice.oneIn(2) ? 'rollback' : dice.pick(Object.keys(edits));
     const next = viaJson(edit === 'rollback' ? previous : chart);
-    edits[edit]?.(dice, dice.pick(Object.values(next.regions).flat()), next);
+    for (const step of dice.subset(2, 2, Object.values(next.regions).flat()))
+      edits[edit]?.(dice, step, next);
     // A server does not notice an edit of guards alone.
     const structureOf = (it: Chart): string => JSON.stringify(it).replaceAll('IfOdd', '');
     if (structureOf(next) === structureOf(chart)) continue;
