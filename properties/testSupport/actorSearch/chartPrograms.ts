@@ -116,9 +116,9 @@ class PlainTwin {
   }
 }
 
-/** Gives the states in JSON data the names that begin with `prefix`. */
+/** Gives the first states in JSON data the names that begin with `prefix`. */
 function renamed<T>(data: T, prefix: string): T {
-  return data && JSON.parse(JSON.stringify(data).replaceAll(/\b[st](?=\d\b)/gu, prefix));
+  return data && JSON.parse(JSON.stringify(data).replaceAll(/\b[st](?=0\b)/gu, prefix));
 }
 
 function migrate(old: any, prefix: string): any {

@@ -157,7 +157,10 @@ export interface World {
 /** Every transition needs fuel, so that no chart loops forever. */
 const fuelByLevel = [16, 6, 4];
 
-/** Builds the machine of `family[level]`. Its states are named with `prefix` and a number. */
+/**
+ * Builds the machine of `family[level]`. Siblings are named `s0`, `s1` and so on.
+ * `prefix` renames only the first, because several renamed regions are ambiguous.
+ */
 export function buildMachine(
   family: readonly Region[],
   world: World,
@@ -194,14 +197,14 @@ class ChartBuilder {
   }
 
   region({ isParallel, hasFinal, history, states }: Region, path: string): object {
-    const names = states.map((_, index) => `${this.#prefix}${index}`);
+    const names = states.map((_, index) => `${index === 0 ? this.#prefix : 's'}${index}`);
     const extras: Record<string, object> = {};
     if (hasFinal && !isParallel) extras['end'] = { type: 'final' };
     const histories = names.filter((_, index) => states[index]!.inner?.history !== undefined);
     const siblings = [...names, ...Object.keys(extras), ...histories.map((name) => `${name}.h`)];
     if (history !== undefined && path !== '') extras['h'] = { type: 'history', history };
     const built = states.map((state, index) => {
-      const own = state.inner === undefined ? [] : [0, 1].map((n) => `.${this.#prefix}${n}`);
+      const own = state.inner === undefined ? [] : [`.${this.#prefix}0`, '.s1'];
       return [names[index], this.#state(state, isParallel ? own : siblings, `${path}${index}`)];
     });
     const shape = isParallel ? { type: 'parallel' } : { initial: names[0] };

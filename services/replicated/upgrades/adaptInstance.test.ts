@@ -330,7 +330,8 @@ describe('over random pairs of charts', () => {
         if (instance === undefined) return;
         const before = instance.stored;
         const next = mutate(family, donor, edits.values());
-        const rename = (value: unknown) => JSON.parse(JSON.stringify(value).replaceAll('"s', '"t'));
+        const rename = (value: unknown) =>
+          JSON.parse(JSON.stringify(value).replaceAll('"s0', '"t0'));
         const migrate = (old: any): any => ({
           ...old,
           ...(old.value && { value: rename(old.value), history: undefined }),

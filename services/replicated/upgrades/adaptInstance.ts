@@ -61,7 +61,7 @@ import { timerDelayMs } from '../stepResult.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
-import { adaptHistory, type StateMatches, unpaired } from './matchStates.js';
+import { adaptHistory, areRelated, type StateMatches, unpaired } from './matchStates.js';
 import {
   childRemedy,
   type Delayed,
@@ -407,6 +407,9 @@ class InstanceUpgrade {
       if (was === reach.stays) finishedIn(change, node)!.set('onDone', was);
       const isNew = reactionTo(after.chart, node, type).reach > Math.min(was, reach.mayMove);
       if (!isNew || !after.nodes.some((it) => transitionsByEvent(it).has(type))) continue;
+      const gone = old ? [] : unpaired(before.nodes, [], matches)[0];
+      if (gone.some((it) => isComplete(it, before.nodes) && areRelated(it, node, matches)))
+        throw new Error(`the \`onDone\` of ${node.id} may have run; rename one state per deploy`);
       if (was === reach.stays) change.stranded.push([node, type]);
       else change.completed.push(node);
     }

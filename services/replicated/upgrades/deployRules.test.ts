@@ -186,6 +186,19 @@ describe('finished work', () => {
     ).toEqual(expected);
   });
 
+  it('includes the `onDone` of regions, which must be renamed one at a time', async () => {
+    const region = { initial: 'ok', states: { ok: final }, onDone: fee };
+    const edition = (b: string, a = 'a') => ({
+      type: 'parallel',
+      states: { [a]: region, [b]: region },
+    });
+    const migrate = (old: any) => ({ ...old, value: 'open' });
+    const { deploy, log } = await start(edition('b'));
+    expect(await deploy(edition('y', 'x'), migrate)).toContain('rename one state per deploy');
+    expect(await deploy(edition('y'), migrate)).toEqual({ open: { a: 'ok', y: 'ok' } });
+    expect(log()).toBe('feefee');
+  });
+
   it('a history value whose state is gone needs `migrate`', async () => {
     const edition = (name: string) => ({
       initial: 'last',
