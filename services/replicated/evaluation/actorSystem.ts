@@ -227,14 +227,26 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  /** Starts the children that an upgrade has added, and takes the transitions that it enables. */
-  upgrade(base: StepBase, upgrades: readonly ActorUpgrade[], time: TransitionTime): StepResult {
+  /**
+   * Starts the children that an upgrade has added, and takes the transitions that it enables.
+   * `deferred` is what to do instead, if those transitions must wait.
+   */
+  upgrade(
+    base: StepBase,
+    upgrades: readonly ActorUpgrade[],
+    time: TransitionTime,
+  ): { result: StepResult; deferred: ActorUpgrade[] } {
     const restored = this.#restore(base);
     this.#taken = [];
-    const children = upgrades.flatMap((it) => this.#createInvoked(it));
+    const children = upgrades.map((it) => this.#createInvoked(it));
     if (time !== 'never') for (const it of upgrades) this.#settle(it, time);
     // As in XState, the children of a state that is left at once never start.
-    for (const child of children) if (!hostedActor.isStopped(child)) child.start();
+    const deferred = upgrades.map((it, n) => ({
+      ...it,
+      invocations: it.invocations.filter((_, k) => !hostedActor.isStopped(children[n]![k]!)),
+      stranded: [],
+    }));
+    for (const child of children.flat()) if (!hostedActor.isStopped(child)) child.start();
     const result = this.#finish(restored, true);
     for (const { number, stranded } of upgrades) {
       const [state, subject] = stranded.find(([{ id }]) => this.#hasStayedIn(number, id)) ?? [];
@@ -242,7 +254,7 @@ export class ActorSystem implements SystemHost {
       const remedy = `${moveRemedy}, or with an \`always\``;
       throw new Error(`${state.id} would wait for ${subject}, which is past; ${remedy}`);
     }
-    return result;
+    return { result, deferred };
   }
 
   #createInvoked({ number, invocations }: ActorUpgrade): AnyActorRef[] {

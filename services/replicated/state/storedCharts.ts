@@ -43,7 +43,10 @@ export interface InlineSite extends InlinePlace {
 /** What the transitions of a state for one event can do. The numbers are stored. */
 export const reach = { none: 0, stays: 1, mayMove: 2, exits: 3 } as const;
 
-/** By state and event: the reach of the transitions, and for an `after` a hash of their text. */
+/**
+ * By state and event: the reach of the transitions, and for an `after` a hash of their text. The
+ * keys `logic ID` and `use ID` hold only the hashes of an invocation that has siblings.
+ */
 export type Reactions = Readonly<
   Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>
 >;

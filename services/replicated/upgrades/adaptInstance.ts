@@ -36,6 +36,7 @@ import {
   compute,
   doneEventOf,
   isComplete,
+  type TransitionTime,
   unavailableEvent,
 } from '../evaluation/upgradeStep.js';
 import { noActor } from '../failure.js';
@@ -224,14 +225,18 @@ class InstanceUpgrade {
     const options = { ...this.#options, lastNumber: this.#lastNumber };
     const base = { ...this.#base, timers, activities };
     const stepBase = { key: this.#key, state, timers, activities };
-    const time = this.#isLogged ? ((base.failure ?? base.pause) ? 'later' : 'now') : 'never';
-    const invoke = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);
     const salt = `${hosted.name}/invoke ${this.#key}`;
-    const result = inSandbox(options.stepContext, salt, invoke, options.semantics.enterSandbox);
+    const step = (time: TransitionTime, changes: readonly ActorUpgrade[] = this.#changes) => {
+      const run = () => hosted.createSystem(this.#key).upgrade(stepBase, changes, time);
+      return inSandbox(options.stepContext, salt, run, options.semantics.enterSandbox);
+    };
+    let { result, deferred } = step(this.#isLogged ? 'now' : 'never');
     // The check of a deploy stores no draft, so it must meet an invalid message here.
     if (this.#isLogged)
       for (const sent of result.emitted.filter(isMessageEvent))
         encodeMessage(base.address, sent, release);
+    // A paused or failed instance has only tried the step, so that the same rules hold for it.
+    if (this.#isLogged && (base.failure ?? base.pause)) ({ result } = step('later', deferred));
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
   }
@@ -614,7 +619,10 @@ function invocationsIn({ chart, nodes }: ActorVersion, isOld: boolean): Invoked[
       const id = isOld ? ownId : writtenInvokeId(node, n);
       const reaction = reactionTo(chart, node, `xstate.done.actor.${definition.id}`);
       const name = `${label} ${counts.get(label)}`;
-      return { ...reaction, node, definition, src, id, code, name };
+      const [logic, use] = ['logic', 'use'].map(
+        (part) => reactionTo(chart, node, `${part} ${definition.id}`).code,
+      );
+      return { ...reaction, logic, use, node, definition, src, id, code, name };
     });
   });
 }

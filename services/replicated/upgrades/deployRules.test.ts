@@ -75,6 +75,31 @@ describe('names identify work', () => {
     },
   );
 
+  it('a rollback undoes the remedy for a new order', async () => {
+    const { group, deploy } = await start(twins('ab'));
+    await deploy(twins('ba', '1.m.open', '0.m.open'));
+    expect(await deploy(twins('ab'))).toBe('open');
+    expect(group.store.get('m/k')!.activities[0]).toMatchObject({ input: 'a', id: '0.m.open' });
+  });
+
+  it('siblings cannot lose their ids and change their order at once', async () => {
+    const { deploy } = await start(twins('ba', 'b', 'a'));
+    expect(await deploy(twins('ab'))).toContain('ambiguous');
+    expect(await deploy(twins('ba'))).toBe('open');
+  });
+
+  it('the inputs show a new order if a minifier has changed all functions', async () => {
+    const built = (inputs: string, names: string) => ({
+      invoke: inputs.split('').map((input, n) => {
+        const work = Object.assign(() => new Promise(() => {}), { toString: () => names[n] });
+        return { input, src: activity(work) };
+      }),
+    });
+    const { deploy } = await start(built('ab', 'pq'));
+    expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
+    expect(await deploy(built('ab', 'rs'))).toBe('open');
+  });
+
   it('a written id must not equal the generated one of a sibling', async () => {
     const { deploy } = await start(twins('a'));
     expect(await deploy(twins('ba', '', '0.m.open'))).toContain('give each its own `id`');
@@ -282,6 +307,18 @@ describe('adapting is a step', () => {
     const { group, deploy } = await start({});
     await deploy(final);
     expect(group.stateOf('k')).toMatchObject({ status: 'done', output: 'out' });
+  });
+
+  it('that is checked for a paused instance as for any other', async () => {
+    const { group, admin, deploy, wait } = await start({ invoke: { src: 'bill' } });
+    await wait(admin.pause(order));
+    const actions = assign(({ event }: any) => ({ log: event.amount + 1 }));
+    expect(await deploy({ always: { target: 'over', actions } })).toContain('event.amount');
+    const invoke = [{ src: 'bill', onDone: 'over' }, { src: 'hang' }];
+    expect(await deploy({ invoke, always: 'over' })).toBe('open');
+    expect(group.store.get('m/k')!.activities).toEqual([]);
+    await wait(admin.resume(order));
+    expect(group.stateOf('k').value).toBe('over');
   });
 
   it.each(['always', 'onDone'])('whose %s waits for the end of a pause', async (kind) => {

@@ -84,7 +84,7 @@ function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instanc
     Object.entries(next.reactions![key]![id] ?? {}).some(([type, [reach]]) => {
       const { kind, isOfActor } = parseBuiltInEvent(type) ?? {};
       const isEdited = reach !== old.reactions?.[key]?.[id]?.[type]?.[0];
-      return kind === 'after' ? isEdited && key !== '' : isEdited || !isOfActor;
+      return kind === 'after' ? isEdited && key !== '' : isEdited || (reach > 0 && !isOfActor);
     });
   // The shape names the activities, but no other children. A number stands for an enclosing chart.
   const isKept = (it: unknown, other: unknown): boolean =>

@@ -23,6 +23,9 @@ interface Sibling {
   readonly id?: string | undefined;
   /** A hash of its text, if that is known. */
   readonly code?: string | undefined;
+  /** Hashes of its logic alone, and of its input and transitions. A minifier may spare either. */
+  readonly logic?: string | undefined;
+  readonly use?: string | undefined;
 }
 
 /** An `after` or an `invoke` of an active state. Only old work has a timer or a child. */
@@ -78,10 +81,12 @@ export function inPlaceOf<T extends Sibling>(old: T, olds: readonly T[], news: r
   const next = after[before.indexOf(old)];
   if (before.length !== after.length || (old.id && (next!.id ?? old.id) !== old.id))
     return undefined;
-  const hasMoved = ({ code }: T, place: number): boolean =>
-    code !== undefined &&
-    code !== after[place]!.code &&
-    news.some((it) => it.code === code && before[after.indexOf(it)]?.code !== code);
+  const hasMoved = (sibling: T, place: number): boolean =>
+    (['code', 'logic', 'use'] as const).some((part) => {
+      const hasText = (it?: T): boolean => it?.[part] === sibling[part];
+      const hasGained = (it: T): boolean => hasText(it) && !hasText(before[after.indexOf(it)]);
+      return sibling[part] !== undefined && !hasText(after[place]) && news.some(hasGained);
+    });
   return before.some(hasMoved) ? undefined : next;
 }
 
@@ -92,8 +97,10 @@ function pairInvocations(olds: readonly Invoked[], news: readonly Invoked[], sta
     pairUnique(olds, candidates, rule, pairs);
   const isAlike = (a: Invoked, b: Invoked): boolean => labelOf(a.src) === labelOf(b.src);
   const isRunning = ({ child }: Invoked): boolean => child !== undefined && !child.hasEnded;
+  // A generated id counts if either chart has it written out, so that a rollback pairs alike.
   const hasId = (old: Invoked, next: Invoked): boolean =>
-    old.definition.id === next.id && (isAlike(old, next) || !isRunning(old));
+    (old.definition.id === next.id || old.id === next.definition.id) &&
+    (isAlike(old, next) || !isRunning(old));
   pairBy((old, next) => hasId(old, next) && states.get(next.node) === old.node);
   pairBy(hasId);
   pairBy((old, next) => old.src !== old.definition.src && old.src === next.src);

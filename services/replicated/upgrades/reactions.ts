@@ -12,7 +12,7 @@ import { contains } from '../evaluation/finishedWork.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
 import { matchesEvent } from '../state/codeIdentity.js';
 import { type Reactions, reach } from '../state/storedCharts.js';
-import { hashOfConfig } from './inlineLogic.js';
+import { hashOfConfig, hashOfUse, inlineSitesOf } from './inlineLogic.js';
 import { statesIn } from './matchStates.js';
 
 /** A machine from a skeleton has its stored reactions, or else the reach that is assumed. */
@@ -27,6 +27,13 @@ export function reactionsOf(machine: AnyStateMachine): Reactions {
       const { delay } = list[0] ?? {};
       const text = delay === undefined ? [] : [hashOfConfig(Object(node.config.after)[delay])];
       if (parseBuiltInEvent(type)) byType[type] = [reachOf(node, type, list), ...(text as [])];
+    }
+    for (const it of node.invoke.length > 1 ? node.invoke : []) {
+      byType[`logic ${it.id}`] = [
+        reach.none,
+        inlineSitesOf(machine).get(it.src as string)?.code ?? '',
+      ];
+      byType[`use ${it.id}`] = [reach.none, hashOfUse(it)];
     }
     const targets = node.always?.map(({ target }) => target?.map(({ id }) => id));
     if (targets) byType[`always ${JSON.stringify(targets)}`] = [reach.mayMove];

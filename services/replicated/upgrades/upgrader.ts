@@ -297,5 +297,6 @@ export function adaptCopy(
   if (isLeftBehind(instance, release)) return undefined;
   assertKeepsConversions(instance, group.charts, release, parked);
   const previous = previousReleaseOf(instance, group, releases);
-  return upgradeDraft({ previous, release }, instance, options);
+  // The copy also takes the transitions that would wait for the end of a pause.
+  return upgradeDraft({ previous, release }, { ...instance, pause: undefined }, options);
 }
