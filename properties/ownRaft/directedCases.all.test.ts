@@ -39,6 +39,29 @@ describe.each<[string, (omitted?: Omission) => MakePeer, harmless: Omission[]]>(
     await assertRaftAsync({ make: without(), runs: 20, lab: '2B' });
   });
 
+  it('receives the same messages in a replay as under the director', async () => {
+    const received: string[] = [];
+    const create = without();
+    const make: MakePeer = async (host) => {
+      const peer = await create(host);
+      const receive = peer.receive.bind(peer);
+      peer.receive = (message, from) => {
+        received.push(JSON.stringify([performance.now(), host.me, message]));
+        return receive(message, from);
+      };
+      return peer;
+    };
+    function* compare() {
+      for (const testCase of directedCases(make, '2D', 400, 1)) {
+        const directed = received.splice(0);
+        playPeers(make, '2D', testCase);
+        expect(received.splice(0).slice(0, directed.length)).toEqual(directed);
+        yield;
+      }
+    }
+    await runAsynchronously(compare());
+  });
+
   it.each(omissions.filter((rule) => ![...harmless, ...unstable].includes(rule)))(
     'fails a directed schedule if it %s',
     async (rule) => {
@@ -81,4 +104,17 @@ it.each(['RequestVote', 'AppendEntries'])('a save after the response to %s is to
     return raft;
   };
   expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.persistence);
+});
+
+it('a snapshot must be newer than the applied state, and not only than the own snapshot', () => {
+  const make = (host: RaftHost): RaftPeer => {
+    const raft: any = new Raft(host);
+    const install = raft.onInstallSnapshot.bind(raft);
+    raft.onInstallSnapshot = (message: any, from: number) => {
+      raft.bug = message.base.index > raft.log[0].index && 'installsOldSnapshot';
+      install(message, from);
+    };
+    return raft;
+  };
+  expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.snapshot);
 });

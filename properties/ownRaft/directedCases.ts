@@ -9,8 +9,13 @@ import type { LabPart, MakePeer } from './raftPeer.js';
 
 const [a, b, c, d, e] = [0, 1, 2, 3, 4];
 
-/** A slower acting server suits implementations whose handlers wait for timers. */
-const speeds = [16, 4];
+const timings = [
+  { speed: 16, timeouts: 1 },
+  // For a leader that sends its next request only after a response or a timeout.
+  { speed: 64, timeouts: 4 },
+  // For followers whose handlers wait for timers.
+  { speed: 4, timeouts: 1 },
+];
 
 /** More than one request holds, if an implementation has small batches. */
 const manyEntries = 20;
@@ -23,9 +28,9 @@ export function* directedCases(
   seed: number,
 ): Generator<Case<unknown>> {
   const scripts = Object.entries(scriptsByLab).flatMap(([part, list]) => (part <= lab ? list : []));
-  for (const speed of speeds)
+  for (const timing of timings)
     for (const script of scripts) {
-      const found = direct(make, script, { electionMs, speed }, seed++);
+      const found = direct(make, script, { electionMs, ...timing }, seed++);
       yield { ...found, schedule: { ...found.schedule, quietMs: quietMsOf(electionMs) } };
     }
 }
@@ -90,12 +95,11 @@ const restartedVoters = (rivalCampaigns: 'first' | 'last'): Script => ({
 const splitVote: Script = {
   servers: 2,
   run(director) {
-    director.campaign(a, [b]);
-    director.hold([a], [b]);
     // With pre-votes, b's first attempt only tells it the term.
-    for (let attempt = 0; attempt < 2; attempt++) {
-      director.campaign(b, [a]);
-      director.hold([b], [a]);
+    for (const candidate of [a, b, b]) {
+      director.campaign(candidate, [candidate === a ? b : a]);
+      director.connect(a);
+      director.wait();
     }
   },
 };
@@ -202,7 +206,10 @@ const conflictAfterRequest: Script = {
   servers: 3,
   run(director) {
     establish(director, a, [b, c]);
-    director.hold([b], [a], () => director.replicate(a, [b], manyEntries));
+    director.replicate(a, [b, c], 7 * manyEntries);
+    director.wait();
+    director.replicate(a, [], manyEntries);
+    director.hold([b], [a], () => director.catchUp(a, [b]));
     director.replicate(a, []);
     director.elect(b, [c]);
     director.replicate(b, [c]);
@@ -212,12 +219,14 @@ const conflictAfterRequest: Script = {
   },
 };
 
-/** State: a saves an entry that replaces one of its own, although its log grows no longer. */
+/** State: a restarts with uncommitted entries, and must then save the one that replaces them. */
 const replacedEntry: Script = {
   servers: 3,
   run(director) {
     establish(director, a, [b, c]);
     director.replicate(a, [], 2);
+    director.wait();
+    director.restart(a);
     director.elect(b, [c]);
     director.replicate(b, [a]);
     director.restart(a);
@@ -239,6 +248,18 @@ const repeatedRequests: Script = {
     director.catchUp(a, [b]);
     director.replicate(a, [b]);
     deliverRequests();
+    director.elect(b, [c]);
+  },
+};
+
+/** AppendEntries, rule 3: an old heartbeat reaches b just after its entry has been committed. */
+const lateHeartbeat: Script = {
+  servers: 3,
+  run(director) {
+    establish(director, a, [b, c]);
+    const deliverHeartbeat = director.hold([a], [b]);
+    director.replicate(a, [b]);
+    deliverHeartbeat();
     director.elect(b, [c]);
   },
 };
@@ -288,8 +309,9 @@ const returningLeader = ({ areResponsesLate = false } = {}): Script => ({
   servers: 5,
   run(director) {
     establish(director, a, [b, c, d, e]);
+    director.replicate(a, [], 5);
     const deliverResponses = director.hold(areResponsesLate ? [b] : [], [a], () =>
-      director.replicate(a, [b], 5),
+      director.catchUp(a, [b]),
     );
     director.elect(c, [d, e]);
     director.replicate(c, [a, d, e]);
@@ -325,6 +347,21 @@ const snapshotOfPrefix: Script = {
   },
 };
 
+/** InstallSnapshot: a snapshot is newer than b's own, but older than what b has applied. */
+const lateSnapshot: Script = {
+  servers: 3,
+  snapshotWaits: [2, 8, 0],
+  run(director) {
+    establish(director, a, [b, c]);
+    director.hold([b], [a], () => {
+      for (let round = 0; round < 4; round++) {
+        director.replicate(a, [b, c]);
+        director.wait();
+      }
+    });
+  },
+};
+
 const scriptsByLab: Readonly<Record<LabPart, readonly Script[]>> = {
   '2A': [rivalCandidates(1), rivalCandidates(2), tooFewVotes, lateVotes, lateCandidate, splitVote],
   '2B': [
@@ -336,6 +373,7 @@ const scriptsByLab: Readonly<Record<LabPart, readonly Script[]>> = {
     divergentFollower(8, c),
     conflictAfterRequest,
     repeatedRequests,
+    lateHeartbeat,
     tooFewCopies,
     lateResponse,
     entryOfEarlierTerm(1),
@@ -357,5 +395,6 @@ const scriptsByLab: Readonly<Record<LabPart, readonly Script[]>> = {
     divergentFollower(8, b, { restarts: true }),
     repeatedRequests,
     snapshotOfPrefix,
+    lateSnapshot,
   ].map((script) => ({ ...script, hasSnapshots: true })),
 };

@@ -23,6 +23,8 @@ export interface Script {
   readonly servers: number;
   /** The service takes a snapshot after each command. */
   readonly hasSnapshots?: boolean;
+  /** By server, how long such a snapshot takes, in calls of `wait`. */
+  readonly snapshotWaits?: readonly number[];
   run(director: Director): void;
 }
 
@@ -31,6 +33,8 @@ export interface Timing {
   readonly electionMs: number;
   /** The rate of the acting server's clock. */
   readonly speed: number;
+  /** The longest wait for the acting server, in its own election timeouts. */
+  readonly timeouts: number;
 }
 
 /** Runs a script, and returns its actions as a case. */
@@ -45,13 +49,18 @@ export function direct(
     // A round trip is faster than a save that waits for a timer. A power of two keeps times exact.
     delayScale: 2 ** -5,
     ...(script.hasSnapshots && { settings: { snapshotAfterEntries: 1 } }),
+    ...(script.snapshotWaits && {
+      slowDisksMs: script.snapshotWaits.map((count) =>
+        Math.ceil(count * timing.timeouts * timing.electionMs),
+      ),
+    }),
   };
   const { cluster } = createPeerCluster(make, { schedule, seed });
   const director = new Director(cluster, timing);
   cluster.run(() => {
     cluster.runUntil(bootstrapMs);
     script.run(director);
-    director.wait();
+    director.finish();
   });
   return { schedule: { ...schedule, ...director.recorder.actions }, seed };
 }
@@ -63,6 +72,8 @@ export class Director {
   readonly #timing: Timing;
   #acting: { readonly server: number; readonly heal: Heal } | undefined;
   #partition: { readonly key: string; readonly heal: Heal | undefined } | undefined;
+  /** For each call of `hold`, the functions that deliver its remaining messages. */
+  readonly #held: (() => void)[][] = [];
   #lastCommand = 100;
 
   constructor(cluster: NodeCluster<PeerNode>, timing: Timing) {
@@ -127,6 +138,7 @@ export class Director {
     const { activeFaults, clock, network } = this.#cluster;
     const links = new Set<string>();
     const deliveries: (() => void)[] = [];
+    this.#held.push(deliveries);
     const stopHolding = activeFaults.add({
       mattered() {},
       holds: (from, to, resume, message) => {
@@ -134,7 +146,6 @@ export class Director {
           return false;
         const arrivalMs = clock.nowMs;
         links.add(`${from} ${to}`);
-        this.recorder.recordDeviation({ from, to, message, drop: true });
         deliveries.push(() => {
           const extraMs = (this.#nextMoment() - arrivalMs) / network.delayScale;
           this.recorder.recordDeviation({ from, to, message, extraMs });
@@ -148,7 +159,7 @@ export class Director {
     stopHolding();
     return () => {
       this.connect(...senders, ...receivers);
-      for (const deliver of deliveries) deliver();
+      for (const deliver of deliveries.splice(0)) deliver();
     };
   }
 
@@ -170,8 +181,15 @@ export class Director {
     this.#cluster.runUntil(this.#cluster.clock.nowMs + this.#waitMs, isDone);
   }
 
+  /** Releases the held messages at last. As losses, they would fail calls sooner in a replay. */
+  finish(): void {
+    this.wait();
+    for (const deliver of this.#held.flat()) deliver();
+  }
+
   get #waitMs(): number {
-    return Math.ceil(this.#timing.electionMs / this.#timing.speed);
+    const { electionMs, speed, timeouts } = this.#timing;
+    return Math.ceil((timeouts * electionMs) / speed);
   }
 
   /** Voters may ignore a candidate until their own timeouts have passed (thesis §4.2.3). */

@@ -21,19 +21,20 @@ export interface PeerCluster {
   readonly isRequestByType: ReadonlyMap<string, boolean>;
 }
 
-/** The schedule's setting `snapshotAfterEntries` says how often the service takes snapshots. */
+/** The service takes a snapshot after `snapshotAfterEntries`, and needs `slowDisksMs` for it. */
 export function createPeerCluster(
   make: MakePeer,
   testCase: Case<unknown>,
   listeners: NodeListeners<PeerNode> = {},
 ): PeerCluster {
-  const { servers, settings } = testCase.schedule;
+  const { servers, settings, slowDisksMs = [] } = testCase.schedule;
   const context = {
     make,
     invariants: new PeerInvariants((law, server, detail) =>
       cluster.fail(law, peerLaws[law], server, detail),
     ),
     snapshotEvery: settings?.snapshotAfterEntries,
+    snapshotDelaysMs: slowDisksMs,
     isRequestByType: new Map<string, boolean>(),
     nodes: () => cluster.nodes,
     onSituation: (name: string) => void (cluster.sometimes[name] = 1),

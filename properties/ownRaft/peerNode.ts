@@ -58,6 +58,8 @@ export interface PeerContext {
   readonly invariants: PeerInvariants;
   /** The service takes a snapshot when the number of its next command is a multiple of this. */
   readonly snapshotEvery: number | undefined;
+  /** By server, how long a snapshot takes. The service abandons it if it gets a later one. */
+  readonly snapshotDelaysMs: readonly number[];
   /** For each type of message that was sent, whether it is a request. */
   readonly isRequestByType: Map<string, boolean>;
   nodes(): readonly PeerNode[];
@@ -94,6 +96,8 @@ export class PeerNode extends SimulatedNode implements PeerView {
   /** What was saved when the latest step sent its last message, unless it applied more later. */
   #savedAtSend: [raftState: Stored, snapshot: Stored, snapshotIndex: number] | undefined;
   #input: StepInput = { event: 'Restart' };
+  /** The index of the latest snapshot that the service has applied. */
+  #installedIndex = 0;
   #applyQueue: ApplyMessage[] = [];
   #triggers: Deed[] = [];
   /** For each pending timer, a function that sets it again. */
@@ -338,15 +342,26 @@ export class PeerNode extends SimulatedNode implements PeerView {
     const { index } = message;
     invariants.onApplied(this, message);
     this.lastApplied = index;
-    if ('snapshot' in message) return this.#context.onSituation('an applied snapshot');
+    if ('snapshot' in message) {
+      this.#installedIndex = index;
+      return this.#context.onSituation('an applied snapshot');
+    }
     if (this.isLeader) this.#triggers.push('committer');
     if (message.command === undefined) return;
     this.#context.onSituation('an applied command');
     if (snapshotEvery !== undefined && (invariants.commandCountAt(index) + 1) % snapshotEvery === 0)
-      this.stepSoon({ event: `snapshot(${index})` }, () => {
-        invariants.onSnapshotTaken(entryAt(this, index));
-        this.#await('snapshot', this.#invoke('snapshot', index, snapshotAt(index)));
-      });
+      this.#takeSnapshot(index);
+  }
+
+  #takeSnapshot(index: number): void {
+    const input = { event: `snapshot(${index})` };
+    const delayMs = this.#context.snapshotDelaysMs[this.number] ?? 0;
+    const take = (): void => {
+      this.#context.invariants.onSnapshotTaken(entryAt(this, index));
+      this.#await('snapshot', this.#invoke('snapshot', index, snapshotAt(index)));
+    };
+    if (delayMs === 0) this.stepSoon(input, take);
+    else this.stepAfter(delayMs, input, () => index > this.#installedIndex && take());
   }
 
   #save(raftState: unknown, snapshot: unknown): void {
