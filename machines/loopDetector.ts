@@ -11,7 +11,7 @@ import type {
 import { transitionsTakenIn } from './xstateInternals.js';
 
 /** The most microsteps in one step, unless the machine sets a higher `options.maxIterations`. */
-const microstepsMax = 10_000;
+const microstepsMax = 50_000;
 
 /** The transitions of each microstep that took any. */
 export type Microsteps = (readonly AnyTransitionDefinition[])[];
@@ -45,7 +45,9 @@ export class LoopDetector {
     if (count <= microstepsMax) return;
     const own = transitions[0]!.source.machine.config.options?.maxIterations ?? 0;
     if (count <= own && Number.isFinite(own)) return;
-    this.#error ??= new Error(loopText(this.#taken));
+    this.#error ??= new Error(
+      `${loopText(this.#taken)}, or needs \`options.maxIterations\` above ${count - 1}`,
+    );
     this.#throwIfLooping();
   }
 

@@ -53,6 +53,12 @@ export class Warnings {
     this.#print(message);
   }
 
+  /** Prints a message once. It is no warning, so it fails no test, not even through `onWarning`. */
+  note(message: string): void {
+    if (!this.#printed.has(message)) console.warn(`raftchart/testing: ${message}`);
+    this.#printed.add(message);
+  }
+
   #print(message: string): void {
     this.#printed.add(message);
     if (this.#options.onWarning !== undefined) this.#options.onWarning(message);

@@ -27,9 +27,10 @@ import {
   recursWithOtherSeeds,
 } from './audit/chance.js';
 import { CoverageCounter } from './coverage.js';
-import type { PathStep, SearchPath } from './explore.js';
+import type { Edge, PathStep, SearchPath } from './explore.js';
 import { eventsText, messageOf } from './formatState.js';
-import { statesIn, transitionsOf } from './model/model.js';
+import { hasChildMachine } from './model/childActors.js';
+import { type ModelState, statesIn, transitionsOf } from './model/model.js';
 import { ModelPlatform } from './model/modelPlatform.js';
 import {
   type ModelSearch,
@@ -189,9 +190,11 @@ function verdictOf(
   }));
   const subject = { machine, options };
   const conditions = [invariants, canReach].flatMap(Object.values);
+  const keyOf = (state: ModelState): string =>
+    options.abstract === undefined ? model.keyOf(state).text : search.keyOf(state);
   if (
     sources.size > 0 &&
-    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, sources))
+    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, sources, keyOf))
   )
     for (const source of sources) addChanceGap(source);
   else if (model.gaps.size === 0)
@@ -222,13 +225,18 @@ function verdictOf(
     warnings.add(`in the model, but perhaps not in a real actor, ${failureText(candidates[0]!)}`);
   const isInternal = ({ event, isTimer }: PathStep): boolean =>
     isTimer !== true && assumptions.internalTypes.has(event.type);
-  const sentFromOutside =
-    failure?.path.steps.filter(isInternal) ??
-    goals.flatMap(({ keys }) =>
-      assumptions.internalTypes.size === 0
-        ? []
-        : neededSteps(graph, [...keys, ...open], isInternal),
-    );
+  // Which events a child was meant to send is unknown, unless the test lists all the others.
+  const mayBeFromChild: StepTest = (step, before) =>
+    typeof options.events !== 'function' &&
+    hasChildMachine(before.snapshot) &&
+    step.isTimer !== true &&
+    !/^(?:xstate|raftchart)\./u.test(step.event.type);
+  const needed = (isOptional: StepTest): PathStep[] =>
+    goals.flatMap(({ keys }) => neededSteps(graph, [...keys, ...open], isOptional));
+  const sentFromOutside = failure?.path.steps.filter(isInternal) ?? [
+    ...needed(isInternal),
+    ...needed(mayBeFromChild).filter((step) => !isInternal(step)),
+  ];
   for (const { event } of sentFromOutside)
     assumptions.messages.add(
       `${event.type} has an outside sender, besides the chart or its children`,
@@ -311,28 +319,31 @@ function startsRace({ state, previous }: SearchPath): boolean {
   return kept.length > 0 && kept.length < timers.length;
 }
 
+type StepTest = (step: PathStep, before: ModelState) => boolean;
+
 /** Returns the optional steps that leave a state which reaches no goal without such steps. */
 function neededSteps(
   graph: ModelSearch['graph'],
   goals: readonly string[],
-  isOptional: (step: PathStep) => boolean,
+  isOptional: StepTest,
 ): PathStep[] {
-  return statesThatMiss(graph, goals, isOptional)
-    .flatMap((key) => graph.get(key)!.filter(({ target }) => target !== key))
-    .map(({ path }) => path.last!)
-    .filter(isOptional);
+  const isExcluded = ({ path }: Edge): boolean => isOptional(path.last!, path.previous!.state);
+  return statesThatMiss(graph, goals, isExcluded)
+    .flatMap((key) => graph.get(key)!.filter((edge) => edge.target !== key && isExcluded(edge)))
+    .map(({ path }) => path.last!);
 }
 
 /** Returns the keys of the states from which none of `goals` can be reached. */
 function statesThatMiss(
   graph: ModelSearch['graph'],
   goals: readonly string[],
-  isExcluded?: (step: PathStep) => boolean,
+  isExcluded?: (edge: Edge) => boolean,
 ): string[] {
   const sources = new Map<string, string[]>();
   for (const [key, edges] of graph) {
-    for (const { target, path } of edges) {
-      if (target === key || isExcluded?.(path.last!) === true) continue;
+    for (const edge of edges) {
+      const { target } = edge;
+      if (target === key || isExcluded?.(edge) === true) continue;
       if (!sources.has(target)) sources.set(target, []);
       sources.get(target)!.push(key);
     }

@@ -28,6 +28,9 @@ describe('a complete search', () => {
     createMachine({ context, initial: 'open', states: { open, sent: {} } } as never);
   const guarded = (guard: (args: any) => boolean) => ({ on: { go: { guard, target: 'sent' } } });
   const acting = (actions: unknown) => ({ on: { go: { actions, target: 'sent' } } });
+  const staying = (update: (context: any) => object) => ({
+    on: { go: 'sent', stay: { actions: assign(({ context }) => update(context)) } },
+  });
   const Alive = ({ status }: { status: string }) => status !== 'error';
   const invariants = { Unsent: (snapshot: any) => !canReach.Sent(snapshot) };
   class Counter {
@@ -94,8 +97,17 @@ describe('a complete search', () => {
       }
     });
 
+    it.each([false, true])('for an event that no child sends (children: %s)', (children) => {
+      const options = { canReach, children };
+      const ended = createMachine({ initial: 'end', states: { end: { type: 'final' } } });
+      expect(sendersOf(parent([], []), options)).toEqual(['go']);
+      expect(sendersOf({ invoke: { src: ended }, on: { go: 'sent' } }, options)).toEqual(['go']);
+      expect(sendersOf(parent([], []), { ...options, events: () => [go] })).toEqual([]);
+    });
+
     it('for the event of a child that does not run', () => {
-      expect(sendersOf(parent(sendParent(go), []), { canReach })).toEqual(['go']);
+      for (const report of [sendParent(go), sendParent(() => go)])
+        expect(sendersOf(parent(report, []), { canReach })).toEqual(['go']);
     });
 
     it('for a raised event that a goal or a counterexample needs', () => {
@@ -177,6 +189,29 @@ describe('a complete search', () => {
         },
         () => ({ since: Date.now() }),
       ],
+      ['reads the clock', staying(({ cart }) => ({ cart: { ...cart, [Date.now()]: 1 } }))],
+      [
+        'reads the clock',
+        staying(({ late, since }) => ({ late: Date.now() - since > 10 ? late + 1 : late })),
+        () => ({ late: 0, since: Date.now() }),
+      ],
+      [
+        'reads a random number',
+        staying(({ wins = 0 }) => ({ wins: Math.random() < 0.001 ? wins + 1 : wins })),
+      ],
+      [
+        'reads the clock',
+        {
+          on: {
+            edit: { actions: assign({ editedAt: () => Date.now() }) },
+            save: { actions: assign({ savedAt: () => Date.now() }) },
+            ...guarded(({ context }) => context.editedAt > context.savedAt).on,
+          },
+        },
+        { editedAt: undefined, savedAt: undefined },
+      ],
+      ['promise has no `id`', acting(spawnChild(src))],
+      ['promise has no `id`', acting(assign({ job: ({ spawn }) => spawn(src) }))],
       ['different results', guarded(() => ++outside % 2 === 0)],
       ['needs a payload', guarded(({ event }) => 'force' in event)],
       ['needs a payload', acting(assign(({ event }) => ({ ...event })))],
@@ -209,6 +244,12 @@ describe('a complete search', () => {
         acting(assign({ error: () => new TypeError('no') })),
         { format: String, url: new URL('a:b'), bytes: Buffer.from('a') },
       ],
+      [staying(() => ({ at: new Date(), text: String(new Date()), day: new Date().getDay() }))],
+      [staying(({ at }) => ({ previous: at, at: Date.now(), id: Date.now().toString(36) }))],
+      [
+        staying(({ since }) => ({ ms: Date.now() - since, isLate: Date.now() - since > 10 })),
+        () => ({ since: Date.now() }),
+      ],
       [guarded(() => outside >= 0)],
       [acting([]), ({ input }: any) => ({ input })],
       [guarded(() => new Intl.DateTimeFormat().format(0) !== '')],
@@ -238,7 +279,7 @@ describe('a complete search', () => {
       ['the actor job did not run', invoking(fromCallback(effect))],
       ['the actor job did not run', invoking(fromTransition(() => 0, 0))],
       ['the actor job has no implementation', invoking('missing')],
-      ['a spawned actor did not run', acting(spawnChild(src))],
+      ['a spawned actor did not run', acting(spawnChild(fromCallback(effect)))],
       ['an actor outside the chart did not run', acting(sendTo(other, { type: 'go' }))],
       ['the machine has a parent', acting(sendParent({ type: 'go' }))],
       ['no guard or condition depends on the clock', acting([log(now), emit(now), assign(now)])],

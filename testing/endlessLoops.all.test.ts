@@ -66,12 +66,14 @@ describe.each(['low', 'off'])('a loop of a machine that starts in %s', (initial)
 
 it('names a loop of raised events', () => {
   const machine = createMachine({ id: 'echo', on: { go: { actions: raise({ type: 'go' }) } } });
-  expect(() => checkChart(machine, { invariants })).toThrow('after go: the loop echo → echo');
+  expect(() => checkChart(machine, { invariants })).toThrow(
+    'after go: the loop echo → echo never ends, or needs `options.maxIterations` above 50000',
+  );
 });
 
 it.each([
-  [9_000, {}],
-  [11_000, { maxIterations: 12_000 }],
+  [20_000, {}],
+  [51_000, { maxIterations: 52_000 }],
 ])('lets a machine count to %i with %o', (max, options) => {
   const machine = createMachine({
     options,

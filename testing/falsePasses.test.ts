@@ -1,5 +1,5 @@
 /** Faults that a test of each single transition misses, and the reports that they cause. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, fromPromise, spawnChild } from 'xstate';
 import { coverageText } from './coverage.js';
 import type { PathFailed } from './pathFailedError.js';
@@ -291,14 +291,14 @@ describe.each([
       };
       return { ...system, send };
     };
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
     await testPaths(search, { ...options, sut });
-    const { warnings } = await testPaths(search, {
-      children,
-      sut,
-      lateResults: true,
-      onWarning() {},
-    });
-    expect(warnings?.join().includes('`event.isStale`')).toBe(target === 'loading');
+    await testPaths(search, { ...options, sut: box(), lateResults: true });
+    const notes = () => warn.mock.calls.filter(([text]) => text.includes('`event.isStale`'));
+    expect(notes()).toEqual([]);
+    await testPaths(search, { ...options, sut, lateResults: true });
+    expect(notes()).toHaveLength(1);
     expect(errors).toEqual([]);
   });
 });

@@ -171,10 +171,13 @@ export function planTests(
 
   const test: TestPlan['test'] = async (testCase, sut, own) => {
     const runOptions = withWarnings(options, own);
+    const onUnreadMark = (message: string): void => {
+      if (options.lateResults === true) warnings.note(message);
+    };
     const run = async ({ path, kind }: TestCase): Promise<void> => {
       if (typeof sut === 'function') options.signal?.throwIfAborted();
       const system = adaptSystem(machine, typeof sut === 'function' ? await sut() : sut, own);
-      if (kind !== 'slow') await replayPath(path, system, runOptions);
+      if (kind !== 'slow') await replayPath(path, system, runOptions, onUnreadMark);
       else
         await replayTimed(
           search.model,

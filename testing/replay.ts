@@ -10,7 +10,7 @@ import { type ChildrenOptions, createModel } from './model/createModel.js';
 import type { Model, ModelState } from './model/model.js';
 import { EventAudit } from './modelSearch.js';
 import { PathFailed } from './pathFailedError.js';
-import { isStale, previousActor, watchMark } from './staleResults.js';
+import { isStale, watchMark } from './staleResults.js';
 import {
   type AnySut,
   type RunOptions,
@@ -32,11 +32,16 @@ export interface LateResultOptions {
   readonly lateResults?: boolean;
 }
 
+const unreadMarkText =
+  'a stale result was not tested; read `event.isStale` from the event itself, not from a copy, ' +
+  'and if it is true, settle the request before the latest';
+
 /** Replays a path on a system, and stops the system. Rejects with {@link PathFailed}. */
 export function replayPath(
   path: ModelPath,
   system: AnySut,
   options: RunOptions & LateResultOptions,
+  onUnreadMark?: (message: string) => void,
 ): Promise<void> {
   return runAndStop(system, options, async (sut) => {
     const sentEvents: EventObject[] = [];
@@ -63,14 +68,14 @@ export function replayPath(
           options.signal?.throwIfAborted();
           // A system that refuses waits gets their time with the next event.
           if (isWait) continue;
-          if (!isUnderstood) return warnOfUnreadMark(path, stale!, options);
+          if (!isUnderstood) return onUnreadMark?.(unreadMarkText);
           if (isLate !== true || options.lateResults === true) throw error;
           options.onWarning?.(
             `a late ${event.type} was not tested, because \`send\` threw: ${messageOf(error)}`,
           );
           return;
         }
-        if (!isUnderstood) return warnOfUnreadMark(path, stale!, options);
+        if (!isUnderstood) return onUnreadMark?.(unreadMarkText);
         nowMs = clock.nowMs;
         await sut.check(snapshot);
       }
@@ -78,19 +83,6 @@ export function replayPath(
       throw new PathFailed(sentEvents, cause, expected, entries);
     }
   });
-}
-
-/** Warns only if the test asks for all late results, and the chart replaces a running actor. */
-function warnOfUnreadMark(
-  path: ModelPath,
-  event: EventObject,
-  options: RunOptions & LateResultOptions,
-): void {
-  if (options.lateResults === true && previousActor(path, actorEndedBy(event)!) === 'replaced')
-    options.onWarning?.(
-      `a stale ${event.type} was not tested; ` +
-        'if `event.isStale` is true, settle the request before the latest',
-    );
 }
 
 export interface TestEventsOptions<M extends AnyStateMachine> extends ChildrenOptions, RunOptions {
@@ -142,10 +134,8 @@ export async function testEvents<M extends AnyStateMachine>(
   const steps: PathStep[] = [];
   for (const event of options.events) steps.push(stepOf(model, steps.at(-1) ?? initial, event));
   const sut = adaptSystem(machine, await options.sut(), warnings);
-  await replayPath({ initial, steps }, sut, {
-    ...withWarnings(options, warnings),
-    lateResults: true,
-  });
+  const runOptions = { ...withWarnings(options, warnings), lateResults: true };
+  await replayPath({ initial, steps }, sut, runOptions, (message) => warnings.add(message));
   warnings.assertNone();
 }
 

@@ -15,7 +15,7 @@ import { actorEndedBy } from './model/childActors.js';
 import { clockBeforeNextTimer, type ModelState } from './model/model.js';
 import { PathFailed } from './pathFailedError.js';
 import { lateStep } from './replay.js';
-import { isStale, previousActor } from './staleResults.js';
+import { isStale, owesStaleResult } from './staleResults.js';
 import { waitEvent } from './systemUnderTest.js';
 import { hasTimers } from './timedPaths.js';
 
@@ -163,7 +163,7 @@ function retake(
     if (original.isLate === true) {
       const isAsSafe = state.snapshot.can(event) === original.snapshot.can(event);
       const canArrive = isStale(event)
-        ? previousActor({ initial, steps }, actorEndedBy(event)!) !== undefined
+        ? owesStaleResult({ initial, steps }, actorEndedBy(event)!)
         : isAsSafe && isCancelled(search, { initial, steps }, event);
       if (canArrive) steps.push(lateStep(state, event));
       continue;

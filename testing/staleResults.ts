@@ -45,25 +45,18 @@ export function startsActor(before: ModelState, step: PathStep, id: string): boo
   return actor !== runningAs(before, id) || step.started?.includes(id) === true;
 }
 
-/**
- * Returns what became of the actor `id` before the latest one, if it has given no result: one step
- * `replaced` it, or it was `cancelled` earlier.
- */
-export function previousActor(
-  { initial, steps }: ModelPath,
-  id: string,
-): 'replaced' | 'cancelled' | undefined {
-  let fate: ReturnType<typeof previousActor>;
+/** Whether the actor `id` before the latest one was cancelled without a result. */
+export function owesStaleResult({ initial, steps }: ModelPath, id: string): boolean {
+  let didOweResult = false;
   let owesResult = runningAs(initial, id) !== undefined;
   for (const [index, step] of steps.entries()) {
     const before = steps[index - 1] ?? initial;
     if (actorEndedBy(step.event) === id && !isStale(step.event)) owesResult = false;
     if (!startsActor(before, step, id)) continue;
-    fate = runningAs(before, id) === undefined ? 'cancelled' : 'replaced';
-    if (!owesResult) fate = undefined;
+    didOweResult = owesResult;
     owesResult = true;
   }
-  return fate;
+  return didOweResult;
 }
 
 /** Returns the steps of a path, extended by the fewest that start the cancelled actor `id`. */

@@ -5,6 +5,7 @@ import {
   fromCallback,
   fromPromise,
   initialTransition,
+  not,
   raise,
   transition,
 } from 'xstate';
@@ -33,6 +34,14 @@ const cases: Partial<Record<LintRule, readonly Case[]>> = {
     ['an always guard that is provided later', raising({ guard: 'ok', target: 'b' }), ''],
     ['an always action', raising({ actions: 'forward' }), ''],
     ['an always guard on the context', raising({ guard: isFull, target: 'b' }), 'a'],
+    ['a nested pattern', raising({ guard: ({ context: { n } }: any) => n, target: 'b' }), 'a'],
+    [
+      'a pattern with the event',
+      raising({ guard: ({ context: { n }, event }: any) => event[n], target: 'b' }),
+      '',
+    ],
+    ['a negated guard on the context', raising({ guard: not(isFull), target: 'b' }), 'a'],
+    ['a negated guard on the event', raising({ guard: not(isGo), target: 'b' }), ''],
   ],
   'unreachable-state': [
     ['an island', { a: {}, b: to('c'), c: { ...pair(), ...to('b') } }, 'b c'],

@@ -21,7 +21,8 @@ import {
 /** Matches the start of a call that spawns an actor, up to any of its options. */
 const spawnCall = String.raw`\bspawn(?:Child)?\s*[(<][^]{0,600}?`;
 const spawnWithComputedId = new RegExp(String.raw`${spawnCall}\bid\s*(?:[,}]|:\s*[^\s'"])`, 'u');
-const takesOnlyContext = /^[\w\s]*\(\s*\{\s*context\s*\}\s*\)/u;
+/** Matches a function that destructures its argument, and leaves out the event. */
+const omitsEvent = /^[\w\s]*\(\s*\{(?:(?!\bevent\b|\.{3})[^()])*\}\s*\)/u;
 
 export function checkReceivers(context: LintContext): void {
   for (const use of context.graph.states.flatMap((state) => context.actionsOf(state))) {
@@ -66,13 +67,19 @@ function checkRaise(context: LintContext, use: Use, action: BuiltInFunction): vo
 
 /** Whether an `always` transition of a state may react to an event that has no transition. */
 function seesEveryEvent(context: LintContext, state: ChartState): boolean {
-  return (context.nodeOf(state).always ?? []).some(({ guard, target }) => {
-    if (target === undefined) return true;
-    if (guard === undefined) return false;
+  const seen = new Set<unknown>();
+  const mayReadEvent = (guard: unknown): boolean => {
+    if (guard === undefined || seen.has(guard)) return false;
+    seen.add(guard);
     const code = context.resolve('guards', guard);
-    const hasParams = fieldsOf(guard)['params'] !== undefined;
-    return typeof code !== 'function' || hasParams || !takesOnlyContext.test(sourceOf(code));
-  });
+    if (typeof code !== 'function' || fieldsOf(guard)['params'] !== undefined) return true;
+    const { guards, stateValue } = code as BuiltInFunction;
+    return (
+      guards?.some(mayReadEvent) ?? (stateValue === undefined && !omitsEvent.test(sourceOf(code)))
+    );
+  };
+  const { always = [] } = context.nodeOf(state);
+  return always.some(({ guard, target }) => target === undefined || mayReadEvent(guard));
 }
 
 /** Returns the states that may be active when an event that an action has raised is processed. */

@@ -4,9 +4,9 @@
  */
 import type { AnyStateMachine } from 'xstate';
 import { evaluateGuard } from '../../machines/xstateInternals.js';
-import { possibleMoves, type SearchPath } from '../explore.js';
+import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';
-import { type Model, statesIn, transitionsOf } from '../model/model.js';
+import { type Model, type ModelState, statesIn, transitionsOf } from '../model/model.js';
 import { ModelPlatform, type PlatformOptions } from '../model/modelPlatform.js';
 import type { ModelSearch, SearchOptions } from '../modelSearch.js';
 import { replayOf, stepOf } from '../replay.js';
@@ -51,32 +51,73 @@ export function guardsReadChance({ graph, shortestPaths }: ModelSearch): boolean
   return hasRead;
 }
 
-/** Whether each step takes the same transitions with extreme values, and the conditions agree. */
+/**
+ * Whether each step takes the same transitions with extreme values, and the conditions agree.
+ *
+ * Fixed values merge states that others tell apart, as with a counter of late answers. So two twins
+ * with different extreme values follow the search, and visit a state again for each new shape.
+ */
 export function agreesAtExtremes(
   subject: Subject,
   { graph, shortestPaths, search }: ModelSearch,
   conditions: readonly Condition[],
   sources: ReadonlySet<string>,
+  keyOf: (state: ModelState) => string,
 ): boolean {
-  const agrees = (model: Model): boolean => {
-    const [start] = shortestPaths.values();
-    const twins = new Map([[start!, model.initialState()]]);
-    for (const [key, path] of shortestPaths) {
-      const twin = twins.get(path);
-      if (twin === undefined) return false;
-      const [edges, moves] = [graph.get(key)!, possibleMoves(model, twin, search.events)];
-      if (edges.length !== moves.length) return false;
-      for (const [index, edge] of edges.entries()) twins.set(edge.path, moves[index]!.step(twin));
+  const visitsMax = 100 + 10 * graph.size;
+  const agrees = (models: Model[]): boolean => {
+    const [model, otherModel] = models as [Model, Model];
+    const visits = new Map<string, readonly [string, ModelState, ModelState]>();
+    const arrivals = new Set<string>();
+    const arrive = ({ target, path }: Edge, twin: ModelState, step: () => ModelState): boolean => {
+      const text = keyOf(twin);
+      if (graph.has(target) && !arrivals.has(target + text)) {
+        arrivals.add(target + text);
+        const other = step();
+        const id = target + shapeOf([text, keyOf(other)]);
+        if (!visits.has(id)) visits.set(id, [target, twin, other]);
+      }
+      const { lines, snapshot } = path.state;
+      return (
+        lines.join() === twin.lines.join() &&
+        conditions.every((condition) => condition(snapshot) === condition(twin.snapshot))
+      );
+    };
+    const [target, path] = shortestPaths.entries().next().value!;
+    if (!arrive({ target, path }, model.initialState(), () => otherModel.initialState()))
+      return false;
+    for (const [key, twin, other] of visits.values()) {
+      const edges = graph.get(key)!;
+      const moves = possibleMoves(model, twin, search.events);
+      const otherMoves = possibleMoves(otherModel, other, search.events);
+      if (edges.length !== moves.length || visits.size > visitsMax) return false;
+      for (const [index, edge] of edges.entries())
+        if (!arrive(edge, moves[index]!.step(twin), () => otherMoves[index]!.step(other)))
+          return false;
     }
-    return [...twins].every(
-      ([{ state }, twin]) =>
-        state.lines.join() === twin.lines.join() &&
-        conditions.every((condition) => condition(state.snapshot) === condition(twin.snapshot)),
-    );
+    return true;
   };
+  const agreesAt = (extreme: 'low' | 'high'): boolean =>
+    holdsOn(subject, [{ extreme }, { extreme, seed: 1 }], agrees);
   // The clock of the search, which stands still, is the low extreme.
-  const low = sources.has('a random number') ? [{ extreme: 'low' } as const] : [];
-  return holdsOn(subject, [{ extreme: 'high' }, ...low], agrees);
+  return agreesAt('high') && (!sources.has('a random number') || agreesAt('low'));
+}
+
+/** Matches a string, a number, a word or any other character of a state's key. */
+const tokenPattern = /"(?:\\.|[^"\\])*"|[\w.+-]+|./gu;
+
+/**
+ * Returns what the keys of two twins share. The values that differ are timestamps and random ids.
+ * Of those it keeps only which is the greatest, because a guard may compare them.
+ */
+function shapeOf(keys: readonly string[]): string {
+  const [own = [], other = []] = keys.map((key): string[] => key.match(tokenPattern) ?? []);
+  if (own.length !== other.length) return keys.join();
+  const stamps = own.filter((token, index) => token !== other[index]);
+  const greatest = stamps.sort().at(-1);
+  return own
+    .map((token, index) => (token === other[index] ? token : `?${token === greatest}`))
+    .join();
 }
 
 /** Whether a failure also happens with other random numbers, and with a clock that advances. */
@@ -85,28 +126,25 @@ export function recursWithOtherSeeds(
   path: SearchPath,
   condition: Condition,
 ): boolean {
-  return holdsOn(
-    subject,
-    seeds.map((seed) => ({ seed })),
-    (model) => {
-      let state = model.initialState();
-      for (const event of replayOf(path)) state = stepOf(model, state, event);
+  return seeds.every((seed) =>
+    holdsOn(subject, [{ seed }], ([model]) => {
+      let state = model!.initialState();
+      for (const event of replayOf(path)) state = stepOf(model!, state, event);
       return state.snapshot.matches(path.state.snapshot.value) && !condition(state.snapshot);
-    },
+    }),
   );
 }
 
 function holdsOn(
   { machine, options }: Subject,
-  platforms: readonly PlatformOptions[],
-  test: (model: Model) => boolean,
+  settings: readonly PlatformOptions[],
+  test: (models: Model[]) => boolean,
 ): boolean {
+  const platforms = settings.map((item) => new ModelPlatform(item));
+  const modelOn = (platform: ModelPlatform): Model =>
+    createModel(machine, options, { platform, allowsCrash: true, sendOutside() {} });
   try {
-    return platforms.every((settings) => {
-      const platform = new ModelPlatform(settings);
-      const hooks = { platform, allowsCrash: true, sendOutside() {} };
-      return platform.runStep(0, () => test(createModel(machine, options, hooks)));
-    });
+    return platforms[0]!.runStep(0, () => test(platforms.map(modelOn)));
   } catch {
     options.signal?.throwIfAborted();
     return false; // The machine has left the path, so one of its events cannot happen.

@@ -70,7 +70,11 @@ export class InferredEvents {
   onState(state: ModelState, decided: readonly string[]): void {
     if (state.snapshot.status !== 'active') return;
     for (const child of this.#audited === undefined ? [] : state.pending) {
-      if (!isPromise(child) || isGeneratedId(child.id)) continue;
+      if (!isPromise(child)) continue;
+      if (isGeneratedId(child.id)) {
+        this.gaps.set('', 'a spawned promise has no `id`, so its result cannot be sent');
+        continue;
+      }
       this.#add(`xstate.done.actor.${child.id}`);
       this.#add(`xstate.error.actor.${child.id}`);
     }

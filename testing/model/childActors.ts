@@ -5,6 +5,7 @@ import {
   type BuiltInActionParams,
   builtInActionTypes,
   type ExecutedAction,
+  hostedActor,
   parseBuiltInEvent,
 } from '../../machines/xstateInternals.js';
 
@@ -90,6 +91,13 @@ export function isGeneratedId(id: string): boolean {
 
 export function isMachine(logic: unknown): logic is AnyStateMachine {
   return 'getStateNodeById' in Object(logic);
+}
+
+/** Whether a state has a child machine, even one that has ended by itself. */
+export function hasChildMachine({ children }: AnyMachineSnapshot): boolean {
+  return Object.values<AnyActorRef | undefined>(children).some(
+    (child) => child !== undefined && isMachine(hostedActor.logicOf(child)),
+  );
 }
 
 export function isActor(value: object): value is AnyActorRef {
