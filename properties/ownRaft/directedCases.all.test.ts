@@ -46,7 +46,7 @@ describe.each<[string, (omitted?: Omission) => MakePeer, harmless: Omission[]]>(
       const peer = await create(host);
       const receive = peer.receive.bind(peer);
       peer.receive = (message, from) => {
-        received.push(JSON.stringify([performance.now(), host.me, message]));
+        received.push(JSON.stringify([host.me, message]));
         return receive(message, from);
       };
       return peer;
