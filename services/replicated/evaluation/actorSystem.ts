@@ -227,34 +227,30 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  /**
-   * Starts the children that an upgrade has added, and takes the transitions that it enables.
-   * `deferred` is what to do instead, if those transitions must wait.
-   */
-  upgrade(
-    base: StepBase,
-    upgrades: readonly ActorUpgrade[],
-    time: TransitionTime,
-  ): { result: StepResult; deferred: ActorUpgrade[] } {
+  /** Starts the children that an upgrade has added, and takes the transitions that it enables. */
+  upgrade(base: StepBase, upgrades: readonly ActorUpgrade[], time: TransitionTime): StepResult {
     const restored = this.#restore(base);
     this.#taken = [];
-    const children = upgrades.map((it) => this.#createInvoked(it));
+    const children = upgrades.flatMap((it) => this.#createInvoked(it));
     if (time !== 'never') for (const it of upgrades) this.#settle(it, time);
+    if (time === 'trial') this.#assertCanWait(children.filter((it) => hostedActor.isStopped(it)));
     // As in XState, the children of a state that is left at once never start.
-    const deferred = upgrades.map((it, n) => ({
-      ...it,
-      invocations: it.invocations.filter((_, k) => !hostedActor.isStopped(children[n]![k]!)),
-      stranded: [],
-    }));
-    for (const child of children.flat()) if (!hostedActor.isStopped(child)) child.start();
+    for (const child of children) if (!hostedActor.isStopped(child)) child.start();
     const result = this.#finish(restored, true);
-    for (const { number, stranded } of upgrades) {
+    for (const { number, stranded } of time === 'later' ? [] : upgrades) {
       const [state, subject] = stranded.find(([{ id }]) => this.#hasStayedIn(number, id)) ?? [];
       if (state === undefined) continue;
       const remedy = `${moveRemedy}, or with an \`always\``;
       throw new Error(`${state.id} would wait for ${subject}, which is past; ${remedy}`);
     }
-    return { result, deferred };
+    return result;
+  }
+
+  /** Activities wait while their instance does, but these children would act before it moves on. */
+  #assertCanWait(skipped: readonly AnyActorRef[]): void {
+    for (const { actor, logic } of this.#members.values())
+      if (skipped.includes(actor) && (logic?.kind === 'link' || logic?.kind === 'machine'))
+        throw new Error(`${actor.id} would start while paused or failed; ${moveRemedy}`);
   }
 
   #createInvoked({ number, invocations }: ActorUpgrade): AnyActorRef[] {
@@ -273,7 +269,7 @@ export class ActorSystem implements SystemHost {
   #settle({ number, completed }: ActorUpgrade, time: TransitionTime): void {
     const { actor } = this.#members.get(number)!;
     const send = (event: EventObject): void => {
-      if (time === 'now') return this.relay(actor, event);
+      if (time !== 'later') return this.relay(actor, event);
       this.schedule({ source: actor, target: actor, event: { ...event }, delay: 0, id: undefined });
     };
     const trigger = eventlessTrigger((field) => {

@@ -20,8 +20,11 @@ export interface ActorUpgrade {
   readonly stranded: (readonly [state: AnyStateNode, subject: string])[];
 }
 
-/** A paused or failed instance takes its transitions `later`, by timers that are due at once. */
-export type TransitionTime = 'now' | 'later' | 'never';
+/**
+ * A paused or failed instance takes its transitions `later`, by timers that are due at once. A
+ * `trial` first takes them on a copy, so that the same rules hold for it.
+ */
+export type TransitionTime = 'now' | 'trial' | 'later' | 'never';
 
 export const moveRemedy = 'move the instance on with `migrate`';
 

@@ -45,7 +45,7 @@ export const reach = { none: 0, stays: 1, mayMove: 2, exits: 3 } as const;
 
 /**
  * By state and event: the reach of the transitions, and for an `after` a hash of their text. The
- * keys `logic ID` and `use ID` hold only the hashes of an invocation that has siblings.
+ * keys `logic ID` and `use ID` hold only the hashes of a spawn or a sibling invocation.
  */
 export type Reactions = Readonly<
   Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>

@@ -72,7 +72,7 @@ import {
   type UpgradeSemantics,
   type Work,
 } from './matchWork.js';
-import { handlesEvent, reactionTo } from './reactions.js';
+import { handlesEvent, reactionTo, sitesWithUses } from './reactions.js';
 
 export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
@@ -226,17 +226,17 @@ class InstanceUpgrade {
     const base = { ...this.#base, timers, activities };
     const stepBase = { key: this.#key, state, timers, activities };
     const salt = `${hosted.name}/invoke ${this.#key}`;
-    const step = (time: TransitionTime, changes: readonly ActorUpgrade[] = this.#changes) => {
-      const run = () => hosted.createSystem(this.#key).upgrade(stepBase, changes, time);
+    const step = (time: TransitionTime) => {
+      const run = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);
       return inSandbox(options.stepContext, salt, run, options.semantics.enterSandbox);
     };
-    let { result, deferred } = step(this.#isLogged ? 'now' : 'never');
+    const time = this.#isLogged ? ((base.failure ?? base.pause) ? 'trial' : 'now') : 'never';
+    let result = step(time);
     // The check of a deploy stores no draft, so it must meet an invalid message here.
     if (this.#isLogged)
       for (const sent of result.emitted.filter(isMessageEvent))
         encodeMessage(base.address, sent, release);
-    // A paused or failed instance has only tried the step, so that the same rules hold for it.
-    if (this.#isLogged && (base.failure ?? base.pause)) ({ result } = step('later', deferred));
+    if (time === 'trial') result = step('later');
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
   }
@@ -283,7 +283,7 @@ class InstanceUpgrade {
   #spawnedSrcOf({ parent, id, src, hasEnded }: PackedActor): string {
     const [before, after] = this.#logics.get(parent)!;
     if (before?.kind !== 'machine' || after?.kind !== 'machine' || !this.#isLogged) return src;
-    const sites = inlineSitesOf(before.original);
+    const sites = sitesWithUses(before);
     if (!sites.has(src)) return src;
     // Logic that is used in several places has the `src` of the first.
     const places = [...sites].filter(
@@ -291,7 +291,7 @@ class InstanceUpgrade {
     );
     const named = places.filter(([, site]) => site.id === id);
     const origins = named.length > 0 ? named : places;
-    const newSites = inlineSitesOf(after.original);
+    const newSites = sitesWithUses(after);
     const matches = origins.flatMap(([, it]) => findSpawn(it, sites, newSites) ?? []);
     const logics = new Set(matches.map((match) => childLogic(after, match)));
     // A later deploy must again find all places from which the child may come.

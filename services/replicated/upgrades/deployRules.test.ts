@@ -88,16 +88,31 @@ describe('names identify work', () => {
     expect(await deploy(twins('ba'))).toBe('open');
   });
 
-  it('the inputs show a new order if a minifier has changed all functions', async () => {
+  describe.each(['invoke', 'entry'])('if a minifier has changed all functions of %s', (field) => {
     const built = (inputs: string, names: string) => ({
-      invoke: inputs.split('').map((input, n) => {
-        const work = Object.assign(() => new Promise(() => {}), { toString: () => names[n] });
-        return { input, src: activity(work) };
+      [field]: inputs.split('').map((input, n) => {
+        const src = activity(
+          Object.assign(() => new Promise(() => {}), { toString: () => names[n] }),
+        );
+        return field === 'invoke' ? { input, src } : spawnChild(src, { input } as never);
       }),
     });
-    const { deploy } = await start(built('ab', 'pq'));
-    expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
-    expect(await deploy(built('ab', 'rs'))).toBe('open');
+
+    it('the inputs show a new order', async () => {
+      const { deploy } = await start(built('ab', 'pq'));
+      expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
+      expect(await deploy(built('ab', 'rs'))).toBe('open');
+    });
+
+    it('a chart of 0.6.0 is in doubt', async () => {
+      const { group, deploy } = await start(built('ab', 'pq'));
+      group.store.charts = StoredCharts.first(
+        recordedAt(7, group.store.charts!.packed.active),
+        true,
+      );
+      expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
+      expect(await deploy(built('ab', 'ps'))).toBe('open');
+    });
   });
 
   it('a written id must not equal the generated one of a sibling', async () => {
@@ -309,14 +324,27 @@ describe('adapting is a step', () => {
     expect(group.stateOf('k')).toMatchObject({ status: 'done', output: 'out' });
   });
 
+  it.each([
+    ['over', 0],
+    ['open', 1],
+  ])('that leaves a paused instance in %s after all, with %i bills', async (state, count) => {
+    const { group, admin, deploy, wait, keys } = await start({});
+    await wait(admin.pause(order));
+    for (const guard of [() => true, () => state === 'over'])
+      await deploy({ invoke: { src: 'bill' }, always: { guard, target: 'over' } });
+    await wait(admin.resume(order));
+    expect([group.stateOf('k').value, keys.size]).toEqual([state, count]);
+  });
+
   it('that is checked for a paused instance as for any other', async () => {
     const { group, admin, deploy, wait } = await start({ invoke: { src: 'bill' } });
     await wait(admin.pause(order));
     const actions = assign(({ event }: any) => ({ log: event.amount + 1 }));
     expect(await deploy({ always: { target: 'over', actions } })).toContain('event.amount');
     const invoke = [{ src: 'bill', onDone: 'over' }, { src: 'hang' }];
+    const child = { src: createMachine({}) };
+    expect(await deploy({ invoke: [...invoke, child], always: 'over' })).toContain('while paused');
     expect(await deploy({ invoke, always: 'over' })).toBe('open');
-    expect(group.store.get('m/k')!.activities).toEqual([]);
     await wait(admin.resume(order));
     expect(group.stateOf('k').value).toBe('over');
   });

@@ -87,7 +87,9 @@ export function inPlaceOf<T extends Sibling>(old: T, olds: readonly T[], news: r
       const hasGained = (it: T): boolean => hasText(it) && !hasText(before[after.indexOf(it)]);
       return sibling[part] !== undefined && !hasText(after[place]) && news.some(hasGained);
     });
-  return before.some(hasMoved) ? undefined : next;
+  // A chart from below feature level 8 has no `use`, so two changed texts may hide a swap.
+  const unproven = before.filter((it, n) => it.code && !it.use && it.code !== after[n]!.code);
+  return before.some(hasMoved) || unproven.length > 1 ? undefined : next;
 }
 
 function pairInvocations(olds: readonly Invoked[], news: readonly Invoked[], states: StateMatches) {

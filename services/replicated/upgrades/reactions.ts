@@ -10,6 +10,7 @@ import {
 } from '../../../machines/xstateInternals.js';
 import { contains } from '../evaluation/finishedWork.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
+import { inlineUsesOf } from '../packing/childLogic.js';
 import { matchesEvent } from '../state/codeIdentity.js';
 import { type Reactions, reach } from '../state/storedCharts.js';
 import { hashOfConfig, hashOfUse, inlineSitesOf } from './inlineLogic.js';
@@ -35,6 +36,9 @@ export function reactionsOf(machine: AnyStateMachine): Reactions {
       ];
       byType[`use ${it.id}`] = [reach.none, hashOfUse(it)];
     }
+    for (const [src, { state, trigger }] of inlineSitesOf(machine))
+      if (state === node.id && trigger !== 'invoke')
+        byType[`use ${src}`] = [reach.none, hashOfConfig(inlineUsesOf(machine).get(src))];
     const targets = node.always?.map(({ target }) => target?.map(({ id }) => id));
     if (targets) byType[`always ${JSON.stringify(targets)}`] = [reach.mayMove];
     return [node.id, byType] as const;
@@ -42,12 +46,23 @@ export function reactionsOf(machine: AnyStateMachine): Reactions {
   return Object.fromEntries(entries.filter(([, byType]) => Object.keys(byType).length > 0));
 }
 
-export function reactionTo({ original: machine }: HostedChart, { id }: AnyStateNode, type: string) {
+export function reactionTo(
+  { original: machine }: HostedChart,
+  { id }: { id: string },
+  type: string,
+) {
   if (!reactionsByMachine.has(machine)) reactionsByMachine.set(machine, reactionsOf(machine));
   const known = reactionsByMachine.get(machine)!;
   const [level = reach.none, code] =
     typeof known === 'number' ? [known] : (known[id]?.[type] ?? []);
   return { reach: level, code, isAssumed: typeof known === 'number' };
+}
+
+/** Returns the sites of a chart's inline logic. That of a spawn also has the hash of its input. */
+export function sitesWithUses(chart: HostedChart): ReturnType<typeof inlineSitesOf> {
+  const useOf = (src: string, id: string) => reactionTo(chart, { id }, `use ${src}`).code;
+  const sites = [...inlineSitesOf(chart.original)];
+  return new Map(sites.map(([src, it]) => [src, { ...it, use: useOf(src, it.state) }]));
 }
 
 function reachOf(node: AnyStateNode, type: string, list: readonly TransitionDefinition[]): number {

@@ -297,6 +297,8 @@ export function adaptCopy(
   if (isLeftBehind(instance, release)) return undefined;
   assertKeepsConversions(instance, group.charts, release, parked);
   const previous = previousReleaseOf(instance, group, releases);
-  // The copy also takes the transitions that would wait for the end of a pause.
+  const draft = upgradeDraft({ previous, release }, instance, options);
+  if (instance.pause === undefined) return draft;
+  // The copy also takes the transitions that would wait for the end of the pause.
   return upgradeDraft({ previous, release }, { ...instance, pause: undefined }, options);
 }
