@@ -260,7 +260,10 @@ function* playDirected(test: Test, electionMs: number): SlicedTest<void> {
     // Fast clocks and links raise the rate of a correct Raft's messages too.
     if (violation === undefined || ['No Message Storm', 'No Livelock'].includes(violation.law))
       continue;
-    const smallest = minimize(schedule, (candidate) =>
+    // A slow server may still be working off the requests of a fast one.
+    const patient = { ...schedule, quietMs: 8 * schedule.quietMs! };
+    if (violationsOf(patient).length === 0) continue;
+    const smallest = minimize(patient, (candidate) =>
       violationsOf(candidate).find(({ law }) => law === violation.law),
     );
     throw failureOf(test, { schedule: smallest, seed }, violation);

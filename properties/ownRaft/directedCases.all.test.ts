@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
 import { AsyncRaft } from '../testSupport/ownRaft/asyncRaft.js';
@@ -117,4 +118,16 @@ it('a snapshot must be newer than the applied state, and not only than the own s
     return raft;
   };
   expect(() => assertRaft({ make, runs: 1, scenarios: [] })).toThrow(paperRules.snapshot);
+});
+
+it('a correct Raft passes, although it handles only one request in 60 ms', async () => {
+  const make: MakePeer = (host) => {
+    const raft = new AsyncRaft(host);
+    const receive = raft.receive.bind(raft);
+    let queue: Promise<any> = Promise.resolve();
+    raft.receive = (request, from) =>
+      (queue = queue.then(() => sleep(60)).then(() => receive(request, from)));
+    return raft;
+  };
+  expect(await assertRaftAsync({ make, runs: 1, scenarios: [] })).toMatchObject({ runs: 1 });
 });

@@ -9,13 +9,8 @@ import type { LabPart, MakePeer } from './raftPeer.js';
 
 const [a, b, c, d, e] = [0, 1, 2, 3, 4];
 
-const timings = [
-  { speed: 16, timeouts: 1 },
-  // For a leader that sends its next request only after a response or a timeout.
-  { speed: 64, timeouts: 4 },
-  // For followers whose handlers wait for timers.
-  { speed: 4, timeouts: 1 },
-];
+/** A slower acting server suits implementations whose handlers wait for timers. */
+const speeds = [16, 4];
 
 /** More than one request holds, if an implementation has small batches. */
 const manyEntries = 20;
@@ -28,9 +23,9 @@ export function* directedCases(
   seed: number,
 ): Generator<Case<unknown>> {
   const scripts = Object.entries(scriptsByLab).flatMap(([part, list]) => (part <= lab ? list : []));
-  for (const timing of timings)
+  for (const speed of speeds)
     for (const script of scripts) {
-      const found = direct(make, script, { electionMs, ...timing }, seed++);
+      const found = direct(make, script, { electionMs, speed }, seed++);
       yield { ...found, schedule: { ...found.schedule, quietMs: quietMsOf(electionMs) } };
     }
 }

@@ -33,8 +33,6 @@ export interface Timing {
   readonly electionMs: number;
   /** The rate of the acting server's clock. */
   readonly speed: number;
-  /** The longest wait for the acting server, in its own election timeouts. */
-  readonly timeouts: number;
 }
 
 /** Runs a script, and returns its actions as a case. */
@@ -50,9 +48,7 @@ export function direct(
     delayScale: 2 ** -5,
     ...(script.hasSnapshots && { settings: { snapshotAfterEntries: 1 } }),
     ...(script.snapshotWaits && {
-      slowDisksMs: script.snapshotWaits.map((count) =>
-        Math.ceil(count * timing.timeouts * timing.electionMs),
-      ),
+      slowDisksMs: script.snapshotWaits.map((count) => Math.ceil(count * timing.electionMs)),
     }),
   };
   const { cluster } = createPeerCluster(make, { schedule, seed });
@@ -188,8 +184,7 @@ export class Director {
   }
 
   get #waitMs(): number {
-    const { electionMs, speed, timeouts } = this.#timing;
-    return Math.ceil((timeouts * electionMs) / speed);
+    return Math.ceil(this.#timing.electionMs / this.#timing.speed);
   }
 
   /** Voters may ignore a candidate until their own timeouts have passed (thesis §4.2.3). */

@@ -88,7 +88,7 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   failRead: { server: target },
   fullDisk: { server: target },
   clockJump: { server: target, ms: clockJumpMs },
-  drift: { server: target, percent: { type: 'number', minimum: -50, maximum: 10_000 } },
+  drift: { server: target, percent: { type: 'number', minimum: -50, maximum: 1_500 } },
   strobe: { server: target, ms: clockJumpMs, everyMs: positiveMs },
   impatient: { server: target },
   transfer: { server: target },
