@@ -189,16 +189,6 @@ describe('a complete search', () => {
         },
         () => ({ since: Date.now() }),
       ],
-      ['reads the clock', staying(({ cart }) => ({ cart: { ...cart, [Date.now()]: 1 } }))],
-      [
-        'reads the clock',
-        staying(({ late, since }) => ({ late: Date.now() - since > 10 ? late + 1 : late })),
-        () => ({ late: 0, since: Date.now() }),
-      ],
-      [
-        'reads a random number',
-        staying(({ wins = 0 }) => ({ wins: Math.random() < 0.001 ? wins + 1 : wins })),
-      ],
       [
         'reads the clock',
         {
@@ -236,6 +226,20 @@ describe('a complete search', () => {
       const { isComplete, warnings } = checkChart(chart(open, context), options);
       expect(warnings.join()).toContain(reason);
       expect(isComplete).toBe(false);
+    });
+
+    it.each<(context: any) => object>([
+      ({ cart }) => ({ cart: { ...cart, [Date.now()]: 1 } }),
+      ({ n, since }) => ({ n: Date.now() - since > 10 ? n + 1 : n }),
+      ({ n }) => ({ n: Math.random() < 0.001 ? n + 1 : n }),
+    ])('is impossible only if a condition depends on what grows by chance (%#)', (update) => {
+      const machine = chart(staying(update), () => ({ n: 0, cart: {}, since: Date.now() }));
+      const verdictWith = (max: number) => {
+        const Small = ({ context: { n, cart } }: any) => n + Object.keys(cart).length < max;
+        return checkChart(machine, { invariants: { Small }, children, onWarning() {} });
+      };
+      expect(verdictWith(20)).toMatchObject({ ok: false, isComplete: false });
+      expect(verdictWith(Infinity).ok).toBe(true);
     });
 
     it.each<[object, object?]>([

@@ -56,6 +56,7 @@ export function guardsReadChance({ graph, shortestPaths }: ModelSearch): boolean
  *
  * Fixed values merge states that others tell apart, as with a counter of late answers. So two twins
  * with different extreme values follow the search, and visit a state again for each new shape.
+ * A sum of durations has ever new shapes, so the number of such visits is limited.
  */
 export function agreesAtExtremes(
   subject: Subject,
@@ -64,15 +65,18 @@ export function agreesAtExtremes(
   sources: ReadonlySet<string>,
   keyOf: (state: ModelState) => string,
 ): boolean {
-  const visitsMax = 100 + 10 * graph.size;
+  const revisitsMax = 200 + graph.size / 2;
   const agrees = (models: Model[]): boolean => {
     const [model, otherModel] = models as [Model, Model];
     const visits = new Map<string, readonly [string, ModelState, ModelState]>();
     const arrivals = new Set<string>();
+    const visited = new Set<string>();
     const arrive = ({ target, path }: Edge, twin: ModelState, step: () => ModelState): boolean => {
-      const text = keyOf(twin);
-      if (graph.has(target) && !arrivals.has(target + text)) {
+      const mayVisit = !visited.has(target) || visits.size < visited.size + revisitsMax;
+      const text = mayVisit && graph.has(target) && keyOf(twin);
+      if (text !== false && !arrivals.has(target + text)) {
         arrivals.add(target + text);
+        visited.add(target);
         const other = step();
         const id = target + shapeOf([text, keyOf(other)]);
         if (!visits.has(id)) visits.set(id, [target, twin, other]);
@@ -90,7 +94,7 @@ export function agreesAtExtremes(
       const edges = graph.get(key)!;
       const moves = possibleMoves(model, twin, search.events);
       const otherMoves = possibleMoves(otherModel, other, search.events);
-      if (edges.length !== moves.length || visits.size > visitsMax) return false;
+      if (edges.length !== moves.length) return false;
       for (const [index, edge] of edges.entries())
         if (!arrive(edge, moves[index]!.step(twin), () => otherMoves[index]!.step(other)))
           return false;
