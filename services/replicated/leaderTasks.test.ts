@@ -32,6 +32,7 @@ function lead(rules = newestRules) {
     route,
     diagnostics: Object.assign(new Diagnostics(), { onWarning }),
     workerFeed: { workers: new Map() },
+    deployment: { lacksCode: false, lead: () => () => {} },
     rulesMax: newestRules,
     idKeptMs: 1_000,
     getMemory: () => undefined,

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
+import { recordedAt } from '../../state/storedCharts.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { chartSetOf } from '../../upgrades/skeleton.js';
 import { temporaryFolder } from '../testSupport/localServer.fixture.js';
@@ -23,7 +24,7 @@ it('a reset removes only the log of a development server that is not running', a
 
 it('the charts in the marker of an earlier release are read', async () => {
   const folder = temporaryFolder();
-  const { charts } = chartSetOf(releaseOf(createMachine({})));
+  const { charts } = recordedAt(6, chartSetOf(releaseOf(createMachine({}))));
   writeFileSync(
     join(folder, 'charts.json'),
     JSON.stringify({ version: 3, machines: { m: charts[0]!.skeleton } }),
