@@ -22,7 +22,7 @@ function copyAt(value: unknown, depth: number): unknown {
   const prototype: unknown = Object.getPrototypeOf(value);
   // A plain object may come from another realm.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null)
-    return copyBuiltIn(value, prototype, depth);
+    return copyBuiltIn(value, depth);
   const copy = prototype === null ? Object.assign(Object.create(null), value) : { ...value };
   for (const name in copy) {
     if (typeof copy[name] === 'object') copy[name] = copyAt(copy[name], depth + 1);
@@ -30,11 +30,23 @@ function copyAt(value: unknown, depth: number): unknown {
   return copy;
 }
 
-function copyBuiltIn(value: object, prototype: unknown, depth: number): unknown {
+function copyBuiltIn(value: object, depth: number): unknown {
   const items = () => copyAt([...(value as Iterable<unknown>)], depth) as [unknown, unknown][];
-  if (prototype === Map.prototype) return new Map(items());
-  if (prototype === Set.prototype) return new Set(items());
-  if (prototype === Date.prototype) return new Date(value as Date);
+  const name = builtInClassOf(value);
+  if (name === 'Map') return new Map(items());
+  if (name === 'Set') return new Set(items());
+  if (name === 'Date') return new Date((value as Date).getTime());
+  const isBytes = name === 'Uint8Array' || value instanceof Uint8Array;
   // The `slice` of a Buffer does not copy.
-  return value instanceof Uint8Array ? Uint8Array.prototype.slice.call(value) : value;
+  return isBytes ? Uint8Array.prototype.slice.call(value) : value;
+}
+
+/**
+ * Returns the name of an object's built-in class, or undefined for a subclass. The class may be
+ * that of another realm, as under Jest, or the `Date` of fake timers.
+ */
+export function builtInClassOf(value: object): string | undefined {
+  const name = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const isGlobalDate = Object.getPrototypeOf(value) === Date.prototype;
+  return isGlobalDate || value.constructor?.name === name ? name : undefined;
 }

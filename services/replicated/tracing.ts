@@ -64,6 +64,32 @@ export function isTracing(): boolean {
   return registry?.trace !== undefined && registry.context !== undefined;
 }
 
+/** The user's code may call these on the active span. */
+const ignoredMethods = Object.fromEntries(
+  'setAttribute setAttributes addEvent addLink addLinks setStatus updateName recordException end'
+    .split(' ')
+    .map((name) => [
+      name,
+      function (this: object): object {
+        return this;
+      },
+    ]),
+);
+
+/** Returns a stand-in for a caller's span, which records nothing. */
+function remoteSpanOf(traceparent: string): object {
+  const [, traceId, spanId, flags = ''] = traceparent.split('-');
+  const fields = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
+  return { ...ignoredMethods, isRecording: () => false, spanContext: () => fields };
+}
+
+/** Calls `run`, so that the spans that it starts are children of a caller's span. */
+export function withinTrace<T>(traceparent: string, run: () => T): T {
+  const context = globals[registryKey]?.context;
+  if (context === undefined) return run();
+  return context.with(context.active().setValue(spanKey, remoteSpanOf(traceparent)), run);
+}
+
 /** Starts a span. Without `traceparent` it begins a trace. Call it only if {@link isTracing}. */
 export function startSpan(
   name: string,
@@ -71,14 +97,7 @@ export function startSpan(
   attributes: Readonly<Record<string, string | number>>,
 ): OpenSpan {
   const { trace, context } = globals[registryKey] as Required<Registry>;
-  const [, traceId, spanId, flags = ''] = traceparent?.split('-') ?? [];
-  const spanContext = () => ({
-    traceId,
-    spanId,
-    traceFlags: Number.parseInt(flags, 16),
-    isRemote: true,
-  });
-  const parent = context.active().setValue(spanKey, traceparent && { spanContext });
+  const parent = context.active().setValue(spanKey, traceparent && remoteSpanOf(traceparent));
   const prefixed = Object.entries(attributes).map(([key, value]) => [`raftchart.${key}`, value]);
   const span = trace
     .getTracer('raftchart')

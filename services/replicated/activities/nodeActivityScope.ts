@@ -1,16 +1,7 @@
-/**
- * The async context of side effects. A log entry is applied in the context of whichever request
- * has woken the server, so the user's code must leave that context before it runs.
- *
- * This file also loads in browsers, which have no such context.
- */
+/** Runs side effects outside any caller's async context, and names them if they leave an error. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
+import { asyncHooks, inCleanScope } from '../sandbox/nodeAsyncScope.js';
 import { logRejection, setRejectionLog } from '../sandbox/nodeStepPromises.js';
-
-const hooks =
-  typeof process === 'undefined' ? undefined : process.getBuiltinModule?.('node:async_hooks');
-/** The context in which the package was loaded. */
-const root = hooks && new hooks.AsyncResource('raftchart.root');
 
 /** The symbol is registered, because a command may load a module that has its own raftchart. */
 const ownersKey = Symbol.for('raftchart.effectOwners');
@@ -18,11 +9,8 @@ const globals = globalThis as { [ownersKey]?: AsyncLocalStorage<string> };
 
 /** Calls `run` outside any caller's context. `owner` names the user's code that it runs, if any. */
 export function runDetached<T>(run: () => T, owner?: string): T {
-  if (root === undefined) return run();
   const owners = globals[ownersKey];
-  // Each call has a resource of its own, because `enterWith` writes to the current one.
-  const scope = root.runInAsyncScope(() => new hooks!.AsyncResource('raftchart.effect'));
-  return scope.runInAsyncScope(owners && owner ? () => owners.run(owner, run) : run);
+  return inCleanScope(owners && owner ? () => owners.run(owner, run) : run);
 }
 
 /**
@@ -33,7 +21,7 @@ export function runDetached<T>(run: () => T, owner?: string): T {
 export function logStrayRejections(log: (line: string) => void): void {
   if (globals[ownersKey] !== undefined) return;
   setRejectionLog(log);
-  const owners = (globals[ownersKey] = new hooks!.AsyncLocalStorage<string>());
+  const owners = (globals[ownersKey] = new asyncHooks!.AsyncLocalStorage<string>());
   process.on('uncaughtExceptionMonitor', () => {
     const owner = owners.getStore();
     if (owner !== undefined) log(`${owner} threw in a callback, and nothing caught the error`);

@@ -23,6 +23,7 @@
  * replication, and is rejected with its path, unless an {@link Extension} encodes it.
  */
 
+import { builtInClassOf } from '../../../actors/client/copyValue.js';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
@@ -149,7 +150,8 @@ export const currentEncoding: Encoding = {
   isArray: (value): value is unknown[] =>
     Array.isArray(value) && Array.isArray(Object.getPrototypeOf(value)),
   isOfClass: <T>(value: object, type: new () => T): value is T & object =>
-    Object.getPrototypeOf(value) === type.prototype,
+    Object.getPrototypeOf(value) === type.prototype ||
+    builtInClassOf(value) === (Object.is(type, RealDate) ? 'Date' : type.name),
   bufferTag: '$buffer',
   isBare: (record) => Object.getPrototypeOf(record) === null,
   toBare: (fields) => Object.assign(Object.create(null), fields),

@@ -15,6 +15,7 @@
  */
 import { systemClock } from '../../../actors/time/clock.js';
 import { blockedFactor, type Interrupter } from './interrupter.js';
+import { asyncHooks, cleanScope } from './nodeAsyncScope.js';
 
 /** The positions in the shared memory. `step` is 0 between steps, and -1 during a termination. */
 const cell = { step: 0, limitMs: 1, isAwake: 2 } as const;
@@ -117,7 +118,7 @@ class WatchdogInterrupter implements Interrupter {
         return true;
       }
       const call: Call = (slot.call = { work, isFinished: false });
-      newAsyncScope().runInAsyncScope(
+      cleanScope()!.runInAsyncScope(
         callAndUnwind,
         undefined,
         session.post.bind(session, 'Runtime.evaluate', request),
@@ -174,7 +175,7 @@ class WallTimeInterrupter implements Interrupter {
     const timeout = Math.min(blockedFactor * limitMs, 2 ** 31);
     this.#context['work'] = work;
     try {
-      newAsyncScope().runInAsyncScope(callAndUnwind, undefined, () =>
+      cleanScope()!.runInAsyncScope(callAndUnwind, undefined, () =>
         this.#script.runInContext(this.#context, { timeout }),
       );
       return true;
@@ -193,14 +194,6 @@ class WallTimeInterrupter implements Interrupter {
   nowMs(): number {
     return clock.monotonicMs();
   }
-}
-
-let asyncHooks: typeof import('node:async_hooks') | undefined;
-
-/** Returns a throwaway scope, which takes the stores that an interrupted step leaves behind. */
-function newAsyncScope(): import('node:async_hooks').AsyncResource {
-  asyncHooks ??= process.getBuiltinModule('node:async_hooks');
-  return new asyncHooks.AsyncResource('raftchart.step');
 }
 
 interface ProcessInternals {

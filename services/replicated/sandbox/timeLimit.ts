@@ -4,6 +4,7 @@
  */
 import { prepareRecovery } from '../interruptions.js';
 import type { Interrupter } from './interrupter.js';
+import { inCleanScope } from './nodeAsyncScope.js';
 
 /** Thrown by {@link withinTimeLimit}. */
 export class MigrationTimeout extends Error {
@@ -19,7 +20,8 @@ export function withinTimeLimit<T>(
   limitMs: number,
   compute: () => T,
 ): T {
-  if (interrupter === undefined || limitMs === Number.POSITIVE_INFINITY) return compute();
+  if (interrupter === undefined || limitMs === Number.POSITIVE_INFINITY)
+    return inCleanScope(compute);
   const recover = prepareRecovery(interrupter);
   let result: T;
   const step = (): void => {

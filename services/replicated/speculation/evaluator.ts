@@ -36,6 +36,7 @@ import {
   timeoutOf,
   upgradeEvent,
 } from '../stepRunner.js';
+import { withinTrace } from '../tracing.js';
 import type { MemoryGuard } from './memoryGuard.js';
 import { type SpeculatedEntry, Speculation, type SpeculationHost } from './speculation.js';
 import { Rounds, Turns, turnMsMax } from './turns.js';
@@ -182,7 +183,9 @@ export class Evaluator implements StepRunner {
       else if (this.#host.hasCodeFor(speculation.store)) {
         speculation.beginStep(step);
         try {
-          outcome = { hasThrown: false, value: this.#admit(compute(step), step, record.entry) };
+          const { trace } = this.#host.view.context;
+          const result = trace ? withinTrace(trace, () => compute(step)) : compute(step);
+          outcome = { hasThrown: false, value: this.#admit(result, step, record.entry) };
         } catch (value) {
           outcome = { hasThrown: true, value };
         }

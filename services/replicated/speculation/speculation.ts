@@ -14,6 +14,7 @@ import { prepareRecovery } from '../interruptions.js';
 import type { Replica } from '../replica.js';
 import type { LogHost } from '../results/slowSteps.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
+import { inCleanScope } from '../sandbox/nodeAsyncScope.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { endOfSpeculation, type Step, type StepRunner, upgradeEvent } from '../stepRunner.js';
 import { SpeculativeStore } from './speculativeStore.js';
@@ -109,7 +110,7 @@ export class Speculation {
         if (record !== undefined) log.onRunAhead(index);
       }
     };
-    if (this.#interrupter === undefined) return work();
+    if (this.#interrupter === undefined) return inCleanScope(work);
     const recover = prepareRecovery(this.#interrupter);
     if (!this.#interrupter.run(work, this.#limitFactor * releases.upgradeTimeoutMs)) recover();
   }
