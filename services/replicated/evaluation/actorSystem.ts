@@ -287,7 +287,7 @@ export class ActorSystem implements SystemHost {
 
   #hasStayedIn(actorNumber: number, stateId: string): boolean {
     const { actor } = this.#members.get(actorNumber)!;
-    const taken = this.#taken!.flatMap(([taker, it]) => (taker === actor ? [it] : []));
+    const taken = this.#taken!.flatMap(([owner, it]) => (owner === actor ? [it] : []));
     return hasStayedIn(actor.getSnapshot(), stateId, taken);
   }
 
