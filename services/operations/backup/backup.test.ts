@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createMachine } from 'xstate';
+import { assign, createMachine } from 'xstate';
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { createClient } from '../../../actors/client/createClient.js';
@@ -13,6 +13,7 @@ import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { replicate } from '../../replicated/replicate.js';
+import { shardOfAddress } from '../../replicated/state/shardMapping.js';
 import { fromShardReducer } from '../../sharding/shards/fromShardReducer.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
@@ -195,6 +196,29 @@ describe('the backup of several groups', () => {
     await flipAll(client);
     const copy = await startGroups(machines, await bytesOf({ groups }));
     expect(new Set(await flipAll(copy.client))).toEqual(new Set(['worn']));
+  });
+
+  it('holds the record of finished work, also of an instance that has moved', slow, async () => {
+    const note = (text: string) => ({
+      actions: assign(({ context }) => ({ log: [...context['log'], text] })),
+    });
+    const deploy = async (after: object, source?: BackupSource) => {
+      const machines = replicate({ m: createMachine({ context: { log: [] }, after } as never) });
+      const { groups, client } = await startGroups(machines, source && (await bytesOf(source)));
+      const actor = machines.actor(client, 'm', 'k');
+      const log = async () => (await actor.execute({ type: 'look' })).snapshot.context['log'];
+      return { groups, client, log };
+    };
+    const first = await deploy({ 1: note('fee') });
+    await eventually(async () => expect(await first.log()).toEqual(['fee']));
+    // Once the chart lacks the timer, only the record shows that it has fired.
+    const second = await deploy({}, first);
+    await second.log();
+    const shard = shardOfAddress('m/k');
+    await second.client.move({ first: shard, last: shard, to: 'west' });
+    const third = await deploy({ 1: note('fee'), 2: note('mail') }, second);
+    await eventually(async () => expect(await third.log()).toContain('mail'));
+    expect(await third.log()).toEqual(['fee', 'mail']);
   });
 
   it('starts over if a pause ends before every group is captured', async () => {
