@@ -135,7 +135,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   readonly #workerFeed = new WorkerFeed(this.#getStore);
   readonly #digests: DigestChecks;
   readonly #diagnostics = new Diagnostics();
-  readonly #versionUse = new VersionUse();
+  #versionUse = new VersionUse();
   #onFailure: (failed: FailedInstance) => void = () => {};
   #isDraining = false;
   /** True while applying entries that this server may have applied before it restarted. */
@@ -205,7 +205,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       log,
       releases: this.#options.releases,
       getStore: this.#getStore,
-      checkInstance: (instance, target) => this.#replica.upgrader.checkInstance(instance, target),
       tryInstance: (instance, target) => this.#replica.upgrader.tryInstance(instance, target),
       getMemory: () => this.memory,
       assumedCharts: this.assumedCharts,
@@ -352,7 +351,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#digests.onRestore();
       this.#releaseStore();
       this.#droppedUsage = undefined;
-      this.#versionUse.reset(store);
+      this.#versionUse = new VersionUse();
+      this.#versionUse.update(store, 0);
       if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#replica.upgrader.rescan();
       this.#replica.install(store);

@@ -20,7 +20,7 @@ import { type PackedCharts, recordedAt, StoredCharts } from '../state/storedChar
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 import { conversionsOf, type ParkedEvent, parkedEventsOf } from '../upgrades/droppedConversions.js';
 import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from '../upgrades/fitCheck.js';
-import { describeShortage, growthOf, noGrowth } from '../upgrades/migrationGrowth.js';
+import { growthOf } from '../upgrades/migrationGrowth.js';
 import { chartSetOf } from '../upgrades/skeleton.js';
 import { adaptCopy } from '../upgrades/upgrader.js';
 import { Consequences, type DeployConsequence } from './consequences.js';
@@ -65,7 +65,6 @@ export async function findUnfitInstances(
   const { releases } = definitionOf(machines);
   const release = releases.newest;
   let [{ version }, timeoutCount] = [release, 0];
-  let shortage: string | undefined;
   const check = new FitCheck((it) => it instanceof MigrationTimeout && ++timeoutCount === 3);
   const [addresses, removed] = [new Set<string>(), new Set<string>()];
   const plan = new Consequences(release);
@@ -103,15 +102,14 @@ export async function findUnfitInstances(
       });
     }
     // The last page of each group has its room.
-    shortage ??= describeShortage(check.growth, page.room);
-    if (page.room !== undefined) check.growth = noGrowth;
+    if (page.room !== undefined) check.endGroup(page.room);
   }
   const consequences = plan.list();
   return {
     version,
     instanceCount: addresses.size,
     unfit: describeUnfit(release, check.unfit.values()),
-    ...(shortage !== undefined && { shortage }),
+    ...(check.shortage !== undefined && { shortage: check.shortage }),
     ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
     ...(consequences.length > 0 && { consequences }),
   };

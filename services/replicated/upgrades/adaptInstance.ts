@@ -215,10 +215,9 @@ class InstanceUpgrade {
     this.#adaptMachine(0);
     // Parents have lower numbers, so each child was already renamed or stopped by its parent.
     for (const number of this.#actors.keys()) this.#adaptChild(this.#actors.get(number)!);
-    const isRunning = (number = 0) => number === 0 || this.#isRunning(number);
-    const timers = this.#timers.filter(({ actor }) => isRunning(actor));
+    const timers = this.#timers.filter(({ actor }) => this.#isRunning(actor));
     const activities = this.#activities
-      .filter(({ actor }) => isRunning(actor))
+      .filter(({ actor }) => this.#isRunning(actor))
       .map((activity) => this.#adaptActivity(activity));
     const { actors: _, ...root } = this.#root;
     const state = this.#actors.size === 0 ? root : { ...root, actors: [...this.#actors.values()] };
@@ -269,9 +268,9 @@ class InstanceUpgrade {
     return { ...(event as object), type: type.slice(0, -actorId!.length) + id, actorId: id };
   }
 
-  #isRunning(number: number): boolean {
+  #isRunning(number = 0): boolean {
     const actor = this.#actors.get(number);
-    return actor !== undefined && actor.hasEnded !== true;
+    return number === 0 || (actor !== undefined && actor.hasEnded !== true);
   }
 
   /** A step that every server runs, also in a replay, must keep the result of its release. */
@@ -317,10 +316,7 @@ class InstanceUpgrade {
     if (child.hasEnded === true && this.#payloads !== undefined)
       this.#actors.set(number, this.#payloads.endedChild({ ...child, src }, this.#base.release));
     if (!this.#isRunning(number)) return;
-    if (
-      logic === undefined ||
-      (oldLogic !== undefined && stateFormatOf(logic) !== stateFormatOf(oldLogic))
-    ) {
+    if (logic === undefined || stateFormatOf(logic) !== stateFormatOf(oldLogic ?? logic)) {
       const problem = logic === undefined ? 'lacks' : 'has another kind of logic for';
       throw new Error(
         `the new chart ${problem} ${src}, which the child ${id} runs; keep it, or ${childRemedy}`,
@@ -359,8 +355,7 @@ class InstanceUpgrade {
       throw new Error(`${subject}, ${problem}; keep that state, or \`migrate\` the child`);
     }
     const oldTemplate = oldChart && tryTemplate(oldChart, oldState);
-    const wasActive = oldTemplate !== undefined && oldTemplate.status === 'active';
-    const oldNodes = wasActive ? activeStateNodes(oldTemplate) : [];
+    const oldNodes = oldTemplate?.status === 'active' ? activeStateNodes(oldTemplate) : [];
     const nodes = activeStateNodes(template);
     const recordOf = ({ id }: AnyStateNode) =>
       new Map(oldState.finishedWork?.filter((it) => it[0] === id).map((it) => [it[1], it[2]]));
@@ -531,18 +526,13 @@ class InstanceUpgrade {
 
   /** Throws if a delayed event is pending for this actor, and only the old chart handles it. */
   #assertEventsHandled({ number, before, after }: ActorChange): void {
-    for (const { event, to = 0, actor = 0 } of this.#timers) {
+    for (const { event, to = 0, actor } of this.#timers) {
       const { type } = event as unknown as EventObject;
-      if (to !== number || parseBuiltInEvent(type) !== undefined) continue;
-      if (actor !== 0 && !this.#isRunning(actor)) continue;
-      if (
-        !handlesEvent(before.chart.machine.root, type) ||
-        handlesEvent(after.chart.machine.root, type)
-      )
-        continue;
-      throw new Error(
-        `a timer will send ${type}, which the new chart does not handle; keep a transition for it`,
-      );
+      if (to !== number || parseBuiltInEvent(type) || !this.#isRunning(actor)) continue;
+      const handles = ({ chart }: ActorVersion): boolean => handlesEvent(chart.machine.root, type);
+      if (!handles(before) || handles(after)) continue;
+      const problem = `a timer will send ${type}, which the new chart does not handle`;
+      throw new Error(`${problem}; keep a transition for it`);
     }
   }
 

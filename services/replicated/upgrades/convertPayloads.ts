@@ -31,11 +31,10 @@ import {
 } from '../state/instance.js';
 import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
+import { attemptParts, type Part } from './droppedConversions.js';
 import { ownField, payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
 type Fields = Readonly<Record<string, Packed>>;
-
-type Part = 'input' | 'output' | 'error' | 'checkpoint';
 
 /** Returns a version's function for a payload, if that version has changed it. */
 type Select = (changed: PayloadMigrations, payload: Packed) => ConvertPayload | undefined;
@@ -104,11 +103,7 @@ export class PayloadConverter {
    */
   activity(activity: Activity, from: number, child: PackedActor): Activity {
     if (activity.claim !== undefined)
-      this.#assertNotRenamed(
-        child,
-        ['output', 'error', 'checkpoint'],
-        activity.claim.release ?? from,
-      );
+      this.#assertNotRenamed(child, attemptParts, activity.claim.release ?? from);
     if (payloadMigrationsOf(this.#release, this.#machine, from).length === 0) return activity;
     const { claim, payloadDigest: _, ...rest } = activity;
     const { input: oldInput = pack(undefined, 'input') } = activity;
@@ -176,10 +171,8 @@ export class PayloadConverter {
         const remedy = 'give the client its `version`, or reload an outdated page';
         throw new Rejection('unfit', `${subject} has changed the meaning of ${name}; ${remedy}`);
       }
-      const [value, valueVersion] = [
-        unpack(copyPacked(payload), name, withPlaceholders),
-        oldVersion,
-      ];
+      const value = unpack(copyPacked(payload), name, withPlaceholders);
+      const valueVersion = oldVersion;
       payload = inSandbox(this.#context, `migratePayloads ${this.#address}`, () =>
         pack(convert(value, valueVersion), `${name} from migratePayloads`, withPlaceholders),
       );

@@ -13,8 +13,8 @@ import { validatePayloads } from '../validation/validatePayloads.js';
 import { Deployment } from './deployment.js';
 import { serverStatus } from './describeVersions.js';
 import { ConversionCheck } from './droppedConversions.js';
-import { BackgroundCheck } from './fitCheck.js';
-import { IncompatibilityList, upgrade } from './requestUpgrade.js';
+import { BackgroundCheck, FitCheck } from './fitCheck.js';
+import { upgrade } from './requestUpgrade.js';
 import { chartSetOf } from './skeleton.js';
 import { VersionUse } from './versionUse.js';
 
@@ -41,7 +41,7 @@ function setUp(release: number, peer: object | undefined, hasUnfit = false) {
     onUnfit: () => {},
     getMemory: () => undefined,
     isReplaying: () => true,
-    checkInstance: () => {
+    tryInstance: () => {
       throw new Error('unfit');
     },
   } as never);
@@ -310,9 +310,9 @@ it.each([
 );
 
 it.each([20, 21])('a refused upgrade lists at most 20 of %i states', (count) => {
-  const list = new IncompatibilityList();
-  for (let n = 0; n < count; n++) list.add(`m in ${n}`, 1, []);
-  expect(list.describe(2)).toContain(count === 20 ? 'm in 19;' : 'm in 19, and others;');
+  const check = new FitCheck();
+  for (let n = 0; n < count; n++) check.addFindings({ unfit: { [`m in ${n}`]: 1 } });
+  expect(check.refusalOf(2)).toContain(count === 20 ? 'm in 19;' : 'm in 19, and others;');
 });
 
 it('a log without stored charts refuses a version that converts payloads', () => {
@@ -327,7 +327,7 @@ it('a log without stored charts refuses a version that converts payloads', () =>
 });
 
 it('old code is needed until a snapshot covers its last entry, or replaces the state', () => {
-  const use = new VersionUse();
+  let use = new VersionUse();
   const storeOf = (release: number, logsResults: boolean, upgradedFrom = 0) =>
     ({ release, logsResults, upgradedFrom, version: 1 }) as InstanceStore;
   [
@@ -345,7 +345,8 @@ it('old code is needed until a snapshot covers its last entry, or replaces the s
     '1 false true',
     '2 false false',
   ]);
-  use.reset(storeOf(3, true));
+  use = new VersionUse();
+  use.update(storeOf(3, true), 0);
   expect(needsAfter(0)).toBe('3 false false');
 });
 
@@ -402,7 +403,7 @@ describe('a server with other charts', () => {
       onUnfit: vi.fn(),
       getMemory: vi.fn(),
       isReplaying: vi.fn(() => false),
-      checkInstance: vi.fn(() => ({ bytes: 0, heapBytes: 0 })),
+      tryInstance: vi.fn(() => ({ bytes: 0, heapBytes: 0 })),
     };
     const deployment = new Deployment(host as never);
     const statusAfter = (ms: number) => {
@@ -429,16 +430,24 @@ describe('a server with other charts', () => {
     expect(deployment.describe({} as never, true).needsOldCode).toBe(true);
   });
 
+  it('is ready despite an instance that the active charts could not adapt either', () => {
+    const { store, tryInstance, statusAfter, change } = startServer();
+    tryInstance.mockImplementation(() => JSON.parse('{'));
+    const failure = { refusedBy: 1, timers: [], activities: [] };
+    store.change({ ...change(), failure, lastNumber: 0 } as never);
+    expect(statusAfter(250).notReady).toBeUndefined();
+  });
+
   it('warns once in each deploy that an instance does not fit', () => {
-    const { checkInstance, statusAfter, onUnfit, change, activate } = startServer();
-    checkInstance.mockImplementation(() => JSON.parse('{'));
+    const { tryInstance, statusAfter, onUnfit, change, activate } = startServer();
+    tryInstance.mockImplementation(() => JSON.parse('{'));
     for (const count of [1, 2]) {
       activate('old');
       expect(statusAfter(0).notReady).toContain('is checking');
       expect(statusAfter(250).notReady).toContain('cannot take over 1 instance:');
       change();
       statusAfter(100);
-      expect([checkInstance.mock.calls.length, onUnfit.mock.calls.length]).toEqual([
+      expect([tryInstance.mock.calls.length, onUnfit.mock.calls.length]).toEqual([
         2 * count,
         count,
       ]);
@@ -462,13 +471,13 @@ describe('a server with other charts', () => {
     ['needs feature level 7', { rules: 6 }],
     ['deploy version 3', { release: 3 }],
   ])('checks nothing if it says "%s"', (remedy, fields) => {
-    const { store, statusAfter, onUnfit, checkInstance } = startServer({
+    const { store, statusAfter, onUnfit, tryInstance } = startServer({
       version: 2,
       payloads: new Map([['m', {}]]),
     });
     Object.assign(store, fields);
     expect(statusAfter(250).notReady).toContain(remedy);
-    expect([onUnfit.mock.calls.length, checkInstance.mock.calls.length]).toEqual([1, 0]);
+    expect([onUnfit.mock.calls.length, tryInstance.mock.calls.length]).toEqual([1, 0]);
   });
 
   it('switches an idle group that it leads, and stops when it is deposed', () => {
@@ -509,8 +518,8 @@ describe('a server with other charts', () => {
   });
 
   it('does not warn if they are active by the end of a check', () => {
-    const { deployment, checkInstance, activate, clock, onUnfit } = startServer();
-    checkInstance.mockImplementation(() => {
+    const { deployment, tryInstance, activate, clock, onUnfit } = startServer();
+    tryInstance.mockImplementation(() => {
       activate('new');
       throw new Error('unfit');
     });
@@ -550,10 +559,10 @@ describe('a server with other charts', () => {
   });
 
   it('refuses a migration that needs more than the reserve of its memory', () => {
-    const { deployment, servers, clock, checkInstance, getMemory, statusAfter } = startServer();
+    const { deployment, servers, clock, tryInstance, getMemory, statusAfter } = startServer();
     const size = { bytes: 1e6, heapBytes: 1e6 };
     Object.assign(servers.get('s1')!, { fittedCharts: setOf('new').id });
-    checkInstance.mockReturnValue(size);
+    tryInstance.mockReturnValue(size);
     getMemory.mockReturnValue({ own: { limit: size, used: size, groupCount: 1 } });
     deployment.plan();
     clock.advance(30);
@@ -588,7 +597,7 @@ it('a log that has only logged results needs no old code, also after a restore',
   const [use, store] = [new VersionUse(), { release: 1, logsResults: true, version: 0 }];
   use.update(store as InstanceStore, 1);
   expect([use.needsSnapshot(0), use.replaysWithCode(0)]).toEqual([false, false]);
-  use.reset({ ...store, logsResults: false } as InstanceStore);
+  use.update({ ...store, logsResults: false } as InstanceStore, 0);
   expect(use.replaysWithCode(9)).toBe(true);
 });
 

@@ -46,7 +46,6 @@ export interface DeploymentHost {
     'clock' | 'term' | 'commitIndex' | 'pollVersions' | 'handOver'
   >;
   readonly releases: Releases;
-  readonly checkInstance: Upgrader['checkInstance'];
   readonly tryInstance: Upgrader['tryInstance'];
   /** The charts that the instances follow if the log records none. Default: the server's own. */
   readonly assumedCharts?: ChartSet | undefined;
@@ -338,7 +337,7 @@ export class Deployment {
 
   /** Returns the check of the instances, unless this server's version is too old for any. */
   #fitCheck(): BackgroundCheck | undefined {
-    const { log, checkInstance, tryInstance } = this.#host;
+    const { log, tryInstance } = this.#host;
     const [store, code, { lacksCode }] = [this.#host.getStore(), this.#code, this];
     if (this.#isOutdated || this.#levelProblem || store.isPlaceholder) return undefined;
     if (lacksCode && store.charts === undefined) return undefined;
@@ -350,7 +349,8 @@ export class Deployment {
       tryInstance: oncePerShape(
         store,
         chartSetOf(code),
-        (instance) => (lacksCode ? checkInstance : tryInstance)(instance, code),
+        // An instance that the active charts could not adapt either is no reason to keep those.
+        (it) => !(lacksCode && it.failure?.refusedBy !== undefined) && tryInstance(it, code),
         (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),
       ),
       shortageOf: (growth) =>
@@ -358,7 +358,7 @@ export class Deployment {
       isNeeded: () =>
         this.#check?.fit === fit && this.#host.getStore() === store && this.#code === code,
       onPassEnded: () => {
-        this.#obstacle = fit.list().describe(code.version)?.replaceAll('\n', ' ') ?? fit.shortage;
+        this.#obstacle = fit.refusalOf(code.version)?.replaceAll('\n', ' ');
         this.#warn();
       },
     });

@@ -18,9 +18,11 @@ import { activityEventTypes } from '../stepResult.js';
 import { childNames } from '../validation/validatePayloads.js';
 import { payloadMigrationsOf, typeOfPacked, unknownVersion } from './payloadVersions.js';
 
-const parts = ['input', 'output', 'error', 'checkpoint'] as const;
+/** The payloads that an attempt makes, under the code that has claimed it. */
+export const attemptParts = ['output', 'error', 'checkpoint'] as const;
+const parts = ['input', ...attemptParts] as const;
 
-type Part = (typeof parts)[number];
+export type Part = (typeof parts)[number];
 
 /** Returns, by the path of each function in `migratePayloads`, the newest version that has it. */
 export function conversionsOf(
@@ -135,7 +137,6 @@ export function assertKeepsConversions(
     check.actor('input', own);
     if (checkpoint !== undefined) check.actor('checkpoint', own);
     if (claim === undefined || failure !== undefined) continue;
-    for (const part of ['output', 'error', 'checkpoint'] as const)
-      check.actor(part, claim.release ?? own);
+    for (const part of attemptParts) check.actor(part, claim.release ?? own);
   }
 }

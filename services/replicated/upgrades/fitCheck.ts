@@ -2,8 +2,8 @@
  * The check of a deploy: it adapts copies of instances, and collects those that do not fit.
  *
  * Every check is a `FitCheck`, and only the source of its instances differs. `actors check` reads a
- * backup or a dump, a query of `upgrade` reads one slice of the table, and its command reads what
- * has changed since. Servers and `dev` follow their own table with a `BackgroundCheck`.
+ * backup or a dump, `upgrade` has the leader read one slice for each query, and its command reads
+ * what has changed since. Servers and `dev` follow their own table with a `BackgroundCheck`.
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
@@ -13,8 +13,7 @@ import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { MissingState } from '../stepRunner.js';
-import { addGrowth, noGrowth } from './migrationGrowth.js';
-import { IncompatibilityList } from './requestUpgrade.js';
+import { addGrowth, describeShortage, noGrowth, type Room } from './migrationGrowth.js';
 
 export type StoredInstance = Omit<Instance, 'digest'>;
 export type Obstacle = readonly [instance: StoredInstance, error: unknown];
@@ -22,6 +21,20 @@ export type Obstacle = readonly [instance: StoredInstance, error: unknown];
 /** Throws if the instance cannot be adapted. Returns its growth, or false if it was not tried. */
 type Trial<I = Instance> = (instance: I) => MemorySize | false;
 
+/** What a check has found, in the form in which a server sends it to a client. */
+export interface Findings {
+  /** The counts of unfit instances by label: `order in "packing"`, and a line with any reason. */
+  readonly unfit: Readonly<Record<string, number>>;
+  /** The keys of the first few instances for each label. Older servers do not send them. */
+  readonly keys?: Readonly<Record<string, readonly string[]>>;
+  /** What the deploy adds to the memory of these instances, and what it may add to their group. */
+  readonly growth?: MemorySize;
+  readonly room?: Room | undefined;
+}
+
+/** A refusal lists at most `labelsMax` problems, with `keysMax` example keys for each. */
+const keysMax = 5;
+const labelsMax = 20;
 /** The work of one slice, in instances that are read. Trying one costs `tryCost`. */
 const sliceWorkMax = 10_000;
 const tryCost = 100;
@@ -34,8 +47,11 @@ export class FitCheck {
   readonly unfit = new Map<string, Obstacle>();
   /** What adapting the tried instances adds to their memory. */
   growth = noGrowth;
+  /** Why some group has no memory for its growth, if so. */
+  shortage: string | undefined;
   /** The address of the instance whose error has ended the check. */
   endedBy: string | undefined;
+  readonly #received: Findings[] = [];
   readonly #endsCheck: (error: unknown) => boolean;
 
   /** By default a timeout ends the check, because all other migrations may take as long. */
@@ -74,16 +90,62 @@ export class FitCheck {
     }
   }
 
+  /** Adds a slice that a server has checked. */
+  addFindings(findings: Findings): void {
+    this.#received.push(findings);
+    this.growth = addGrowth(this.growth, findings.growth ?? noGrowth);
+  }
+
+  /** Call it after the last instance of each group, with the room of that group. */
+  endGroup(room: Room | undefined): void {
+    this.shortage ??= describeShortage(this.growth, room);
+    this.growth = noGrowth;
+  }
+
   /** Groups the instances that do not fit by their machine, their state and the reason. */
-  list(): IncompatibilityList {
-    const list = new IncompatibilityList();
+  findings(): Findings {
+    const [unfit, keys]: [Record<string, number>, Record<string, string[]>] = [{}, {}];
+    const add = (label: string, count: number, examples: readonly string[] = []): void => {
+      unfit[label] = (unfit[label] ?? 0) + count;
+      keys[label] = (keys[label] ?? []).concat(examples).slice(0, keysMax);
+    };
+    for (const it of this.#received)
+      for (const [label, count] of Object.entries(it.unfit)) add(label, count, it.keys?.[label]);
     for (const [instance, error] of this.unfit.values()) {
       const [{ machine, key }, reason] = [parseAddress(instance.address), reasonOf(error)];
       const state = JSON.stringify(statusAndValueOf(instance as Instance).value);
-      list.add(`${machine} in ${state}${reason === undefined ? '' : `\n${reason}`}`, 1, [key]);
+      add(`${machine} in ${state}${reason === undefined ? '' : `\n${reason}`}`, 1, [key]);
     }
-    return list;
+    return { unfit, keys, growth: this.growth };
   }
+
+  /** Returns the reason to refuse the switch to `version`, or undefined if there is none. */
+  refusalOf(version: number): string | undefined {
+    const findings = this.findings();
+    const [missing, others] = [listUnfit(findings, false), listUnfit(findings, true)];
+    const remedy = 'keep these states in the machine, or `migrate` them to others';
+    const lines = [
+      missing && `version ${version} does not have the states of ${missing}; ${remedy}`,
+      others && `version ${version} cannot take over ${others}`,
+    ];
+    return lines.filter(Boolean).join('\n') || this.shortage;
+  }
+}
+
+/** Lists either the labels with a reason, or those of missing states. */
+function listUnfit({ unfit, keys }: Findings, hasReason: boolean): string | undefined {
+  const labels = Object.keys(unfit).filter((label) => label.includes('\n') === hasReason);
+  if (labels.length === 0) return undefined;
+  const total = labels.reduce((sum, label) => sum + unfit[label]!, 0);
+  const items = labels.slice(0, labelsMax).map((label) => {
+    const [subject, ...reason] = label.split('\n');
+    const [count, names] = [unfit[label]!, keys![label]!.map((key) => JSON.stringify(key))];
+    const keyText = names[0] ? ` (${names.join(', ')}${count > names.length ? ', …' : ''})` : '';
+    return `${count} of ${subject}${keyText}${hasReason ? `: ${reason.join(' ')}` : ''}`;
+  });
+  if (labels.length > labelsMax) items.push('and others');
+  const list = hasReason ? `\n- ${items.join('\n- ')}` : ` ${items.join(', ')}`;
+  return `${total} instance${total === 1 ? '' : 's'}:${list}`;
 }
 
 /** Returns why an instance cannot be adapted, or undefined if the new chart lacks its state. */
@@ -114,9 +176,8 @@ export class BackgroundCheck extends FitCheck {
   passedVersionMin = 0;
   /** The store's version at the start of the latest complete pass; -1 before the first. */
   checkedVersion = -1;
-  /** The growth in the latest pass over all instances, and why that is too much, if it is. */
+  /** The growth in the latest pass over all instances. */
   totalGrowth = noGrowth;
-  shortage: string | undefined;
   /** The size of the store at the start of that pass. */
   #measuredBytes = 0;
   #passedVersion = -1;

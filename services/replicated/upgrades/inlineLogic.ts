@@ -7,19 +7,14 @@ import { linkDefinitionOf } from '../../../machines/replicatedParts.js';
 import { defaultInvokeId } from '../../../machines/xstateInternals.js';
 import { activityDefinitionOf } from '../activities/activity.js';
 import { childLogicsOf, inlinePlacesOf, inlineUsesOf, isMachine } from '../packing/childLogic.js';
-import { inlineSitesIn } from '../state/codeIdentity.js';
 import { digestOf, formatDigest } from '../state/instance.js';
 import type { ChartSkeleton, InlineSite } from '../state/storedCharts.js';
 import { inPlaceOf } from './matchWork.js';
 
 type Sites = ReadonlyMap<string, InlineSite>;
 
-const sitesByMachine = new WeakMap<AnyStateMachine, Sites>();
-
-/** Call it for a machine that was built from a skeleton. */
-export function restoreInlineSites(machine: AnyStateMachine, skeleton: ChartSkeleton): void {
-  sitesByMachine.set(machine, inlineSitesIn(skeleton));
-}
+/** A machine from a skeleton has its stored sites. */
+export const sitesByMachine = new WeakMap<AnyStateMachine, Sites>();
 
 export function inlineSitesOf(machine: AnyStateMachine): Sites {
   if (!sitesByMachine.has(machine)) {

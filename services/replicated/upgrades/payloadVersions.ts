@@ -35,7 +35,9 @@ export function senderVersionOf(
   { events, start }: Pick<SendCommand, 'events' | 'start'>,
 ): SenderVersion {
   const { version, withoutCode } = release;
-  if (withoutCode === 'unversioned') return unversioned(version);
+  // An empty log of an earlier release begins at `release`, whose default is 1.
+  if (withoutCode === 'unversioned')
+    return version > 1 ? { release: version, isUnversioned: true } : {};
   if (version === 1) return { release: version };
   // Without the code, any payload may be one that has changed.
   if (withoutCode === 'versioned') return { release: version, releaseMin: version };
@@ -46,11 +48,6 @@ export function senderVersionOf(
         events.some((event) => ownField(changed.events, typeOfPacked(event))),
     ) ?? [];
   return releaseMin === undefined ? { release: version } : { release: version, releaseMin };
-}
-
-/** An empty log of an earlier release begins at `release`, whose default is 1. */
-function unversioned(release: number): SenderVersion {
-  return release > 1 ? { release, isUnversioned: true } : {};
 }
 
 /** Returns the version that has made the payloads of a command. */

@@ -22,7 +22,12 @@ import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { childLogicsOf, isMachine } from '../packing/childLogic.js';
-import { activityKeyOf, activityKeysOf, placedKeyOf } from '../state/codeIdentity.js';
+import {
+  activityKeyOf,
+  activityKeysOf,
+  inlineSitesIn,
+  placedKeyOf,
+} from '../state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance } from '../state/instance.js';
 import type { StoreCounters } from '../state/instanceStore.js';
 import {
@@ -34,7 +39,8 @@ import {
 } from '../state/storedCharts.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { conversionsOf } from './droppedConversions.js';
-import { hashOfUse, restoreInlineSites, storedSitesOf, twinsIn } from './inlineLogic.js';
+import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
+import { statesIn } from './matchStates.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
@@ -49,11 +55,6 @@ export function chartSetOf(release: MachineRelease): ChartSet {
   const charts = [...release.machines].map(([name, { chart }]) =>
     storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
   );
-  const withEvents = (chart: StoredChart): StoredChart => ({
-    ...withReactions(chart, release.machines.get(chart.name)!.chart.original),
-    handlers: hashHandlers(release.machines.get(chart.name)!.chart.original.root),
-    ...conversionsOf(release, chart.name),
-  });
   const { version } = release;
   // Release 0.5.0 converts no payloads, so its ids stay valid.
   const converted = charts.flatMap(({ name }) => {
@@ -61,13 +62,14 @@ export function chartSetOf(release: MachineRelease): ChartSet {
     return Object.keys(conversions).map((path) => `${name} ${path}`);
   });
   const id = hashOf([version, charts, transitions, ...converted.sort()]);
-  set = { id, version, charts: charts.map(withEvents) };
+  set = { id, version, charts: charts.map((chart) => withDetails(chart, release)) };
   setsByRelease.set(release, set);
   return set;
 }
 
-/** The id of a set does not cover the reactions, so that all releases agree on it. */
-function withReactions(chart: StoredChart, root: AnyStateMachine): StoredChart {
+/** Adds what the id of a set does not cover, so that all releases agree on that id. */
+function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
+  const { original } = release.machines.get(chart.name)!.chart;
   const reactions: Record<string, Reactions> = {};
   const visit = (machine: AnyStateMachine, { actors }: ChartSkeleton, key: string): void => {
     reactions[key] = reactionsOf(machine);
@@ -75,9 +77,10 @@ function withReactions(chart: StoredChart, root: AnyStateMachine): StoredChart {
       if (typeof it === 'object')
         visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
   };
-  visit(root, chart.skeleton, '');
+  visit(original, chart.skeleton, '');
   const reaches = JSON.stringify(reactions, (_, it) => (Array.isArray(it) ? it[0] : it));
-  return { ...chart, reactions, layout: `${chart.layout}+${hashOf(reaches)}` };
+  const [layout, handlers] = [`${chart.layout}+${hashOf(reaches)}`, hashHandlers(original.root)];
+  return { ...chart, reactions, layout, handlers, ...conversionsOf(release, chart.name) };
 }
 
 /** Returns the logic of all activities that a worker with this code can run. */
@@ -97,17 +100,14 @@ export function activitiesByKey(releases: Releases): ReadonlyMap<string, AnyActo
 
 function hashHandlers(root: AnyStateNode): Record<string, string> {
   const lines = new Map<string, string[]>();
-  const visit = (node: AnyStateNode): void => {
+  for (const node of statesIn(root)) {
     for (const [event, list] of transitionsByEvent(node)) {
       if (parseBuiltInEvent(event) !== undefined) continue;
       if (!lines.has(event)) lines.set(event, []);
-      lines
-        .get(event)!
-        .push(JSON.stringify([node.id, list.map((it) => it.target?.map(({ id }) => id))]));
+      const targets = list.map((it) => it.target?.map(({ id }) => id));
+      lines.get(event)!.push(JSON.stringify([node.id, targets]));
     }
-    for (const child of Object.values(node.states)) visit(child);
-  };
-  visit(root);
+  }
   return Object.fromEntries([...lines].map(([event, list]) => [event, hashOf(list.sort())]));
 }
 
@@ -155,17 +155,14 @@ function skeletonOf(
       states: Object.fromEntries(children.map(([key, child]) => [key, configOf(child)])),
     };
   };
-  const actors = [...childLogicsOf(machine)].flatMap(
-    ([name, logic]): [string, ChartSkeleton['actors'][string]][] => {
-      if (logic === undefined) return [];
-      if (path.includes(logic)) return [[name, path.indexOf(logic)]];
-      if (isMachine(logic)) return [[name, skeletonOf(logic, path, transitions)]];
-      return [[name, ['reducer', 'link'].includes(logicKindOf(logic)) ? 'reducer' : 'activity']];
-    },
-  );
-  const links = [...childLogicsOf(machine)].flatMap(([name, logic]) =>
-    linkDefinitionOf(logic) ? name : [],
-  );
+  const logics = [...childLogicsOf(machine)];
+  const actors = logics.flatMap(([name, logic]): [string, ChartSkeleton['actors'][string]][] => {
+    if (logic === undefined) return [];
+    if (path.includes(logic)) return [[name, path.indexOf(logic)]];
+    if (isMachine(logic)) return [[name, skeletonOf(logic, path, transitions)]];
+    return [[name, ['reducer', 'link'].includes(logicKindOf(logic)) ? 'reducer' : 'activity']];
+  });
+  const links = logics.flatMap(([name, logic]) => (linkDefinitionOf(logic) ? name : []));
   const delays = Object.entries(implementationsOf(machine).delays).filter(([, ms]) =>
     Number.isFinite(ms),
   );
@@ -221,7 +218,7 @@ function machineOf(
   // The children are added afterwards, because a machine may invoke itself.
   const actors: Record<string, AnyActorLogic> = {};
   const machine = createMachine({ ...config, on }, { actors, delays });
-  restoreInlineSites(machine, skeleton);
+  sitesByMachine.set(machine, inlineSitesIn(skeleton));
   // Unchanged machines may differ from the charts of release 0.5.0, so nothing counts as new there.
   const assumed = chart.handlers === undefined ? reach.exits : reach.mayMove;
   reactionsByMachine.set(machine, chart.reactions?.[key] ?? assumed);

@@ -209,7 +209,6 @@ it('an ended instance that one version refuses is ended again under the next', (
     getStore: () => store,
   } as never);
   const { newest } = definitionOf(mended).releases;
-  expect(upgrader.checkInstance(store.get('m/k')!, newest)).toBe(false);
   upgrader.activate({ set: chartSetOf(newest), release: 2, adapts: true });
   next.instances.tick(1);
   expect(next.state()).toMatchObject({ status: 'done', output: { $set: [1] } });

@@ -65,7 +65,7 @@ export interface UpgraderHost {
   store(draft: Draft): void;
   forget(instance: Instance): void;
   /** Runs the code of `release` for an instance outside any log entry, within its time limit. */
-  runCheck(release: MachineRelease, instance: Instance, compute: () => void): void;
+  runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T;
   runStep<T>(step: Step, compute: () => T): T;
   /** Resumes an instance whose only failure was that earlier charts could not adapt it. */
   restore(instance: Instance): void;
@@ -99,21 +99,12 @@ export class Upgrader {
     const target = this.targetOf(upgrade);
     const trial = (instance: Instance): MemorySize => this.tryInstance(instance, target);
     const next = check.addSlice(store, { page }, trial, this.host.nowMs);
-    const [{ unfit, keys }, room] = [check.list(), this.host.getRoom()];
-    return { unfit, keys, version, growth: check.growth, room, ...(next && { next }) };
+    return { ...check.findings(), version, room: this.host.getRoom(), ...(next && { next }) };
   }
 
-  /** Throws if an instance does not fit `target`. Returns its growth, or false if not tried. */
-  checkInstance(instance: Instance, target: MachineRelease): MemorySize | false {
-    // An instance that the active charts could not adapt either is no reason to keep those.
-    if (instance.failure?.refusedBy !== undefined) return false;
-    return this.tryInstance(instance, target);
-  }
-
-  /** Like `checkInstance`, but skips no instance. */
+  /** Throws if an instance does not fit `target`. Returns its growth. */
   tryInstance(instance: Instance, target: MachineRelease): MemorySize {
-    let adapted: Draft | undefined;
-    this.host.runCheck(target, instance, () => (adapted = this.tryAdapting(instance, target)));
+    const adapted = this.host.runCheck(target, instance, () => this.tryAdapting(instance, target));
     return growthOf(instance, adapted);
   }
 
@@ -145,7 +136,7 @@ export class Upgrader {
     let count = 0;
     const trial = (instance: Instance): false => {
       const isFull = hasActorSystems && count++ < recheckedMax;
-      this.#runStep(instance, undefined, () => {
+      this.#runStep(instance, () => {
         if (isFull) this.tryAdapting(instance, target);
         else this.tryMigrating(instance, target);
       });
@@ -156,7 +147,7 @@ export class Upgrader {
       return error instanceof (logsResults ? StepTimeout : MigrationTimeout);
     });
     for (const instance of changed) check.add(instance, trial);
-    const problem = check.list().describe(version);
+    const problem = check.refusalOf(version);
     if (problem !== undefined) throw new Rejection('unfit', problem);
   }
 
@@ -170,12 +161,8 @@ export class Upgrader {
     this.rescan();
   }
 
-  #runStep<T>(
-    instance: Instance,
-    base: Instance | undefined,
-    compute: () => T,
-    isSweep = false,
-  ): T {
+  /** A step without `base` is only a trial. */
+  #runStep<T>(instance: Instance, compute: () => T, base?: Instance, isSweep = false): T {
     const store = this.host.getStore();
     const [{ address, version: seed }, { lastNumber }] = [instance, store];
     store.work += workOf(instance);
@@ -226,7 +213,7 @@ export class Upgrader {
     const { charts } = store;
     // Without stored charts, a server that lacks one of the two versions must stop here.
     const release = charts ? releases.codeFor(store.release) : releases.get(store.release);
-    if (charts === undefined) this.#previousReleaseOf(instance);
+    if (charts === undefined) previousReleaseOf(instance, store, releases);
     if (isLeftBehind(instance, charts ?? release)) {
       this.host.forget(instance);
       return true;
@@ -234,10 +221,10 @@ export class Upgrader {
     try {
       const upgrade = (): Draft => {
         if (instance.release < release.version) assertKeepsConversions(instance, charts, release);
-        const previous = this.#previousReleaseOf(instance);
+        const previous = previousReleaseOf(instance, store, releases);
         return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
       };
-      this.host.store(this.#runStep(instance, instance, upgrade, isSweep));
+      this.host.store(this.#runStep(instance, upgrade, instance, isSweep));
       const { refusedBy, event } = instance.failure ?? {};
       const hasNoOtherFailure = Object(event).type === upgradeEvent.type;
       if (refusedBy === store.release && hasNoOtherFailure) this.host.restore(store.get(address)!);
@@ -258,10 +245,6 @@ export class Upgrader {
     return instance.release !== release || !charts.hasActiveLayout(instance);
   }
 
-  #previousReleaseOf(instance: Instance): MachineRelease {
-    return previousReleaseOf(instance, this.host.getStore(), this.host.releases);
-  }
-
   protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
     const [{ releases }, store] = [this.host, this.host.getStore()];
     const parked = parkedEventsOf(store, instance.address);
@@ -273,11 +256,8 @@ export class Upgrader {
     const { stepContext, semantics } = this.host.draftOptions();
     if (isLeftBehind(instance, release)) return;
     const hosted = hostedMachineOf(release, instance.address);
-    if (
-      !hosted.hasState(semantics.migrateForStep(release, versionedStateOf(instance), stepContext))
-    ) {
-      throw new MissingState();
-    }
+    const state = semantics.migrateForStep(release, versionedStateOf(instance), stepContext);
+    if (!hosted.hasState(state)) throw new MissingState();
   }
 }
 

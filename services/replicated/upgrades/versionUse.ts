@@ -11,7 +11,7 @@ export class VersionUse {
   /** The index up to which a replay runs the machines, if the later entries have logged results. */
   #lastEvaluatedIndex = 0;
 
-  /** Call it whenever the entry at `index` may have changed the versions in `store`. */
+  /** Call it whenever the entry at `index` may have changed the versions; with 0 for a snapshot. */
   update({ upgradedFrom, release, logsResults, version }: InstanceStore, index: number): void {
     if (logsResults && !this.#logsResults && version > 0) this.#lastEvaluatedIndex = index;
     this.#logsResults = logsResults;
@@ -19,14 +19,6 @@ export class VersionUse {
     if (oldest === this.#current) return;
     if (this.#current > 0) this.#lastIndexes.set(this.#current, index);
     this.#current = oldest;
-  }
-
-  /** Call it after a snapshot has replaced the state. */
-  reset(store: InstanceStore): void {
-    this.#lastIndexes.clear();
-    this.#logsResults = store.logsResults;
-    this.#lastEvaluatedIndex = 0;
-    this.#current = store.upgradedFrom || store.release;
   }
 
   /** Returns the oldest version that the entries after `snapshotIndex` need; 0 if there is none. */
