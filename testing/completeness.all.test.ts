@@ -200,8 +200,6 @@ describe('a complete search', () => {
         },
         { editedAt: undefined, savedAt: undefined },
       ],
-      ['promise has no `id`', acting(spawnChild(src))],
-      ['promise has no `id`', acting(assign({ job: ({ spawn }) => spawn(src) }))],
       ['different results', guarded(() => ++outside % 2 === 0)],
       ['needs a payload', guarded(({ event }) => 'force' in event)],
       ['needs a payload', acting(assign(({ event }) => ({ ...event })))],
@@ -240,6 +238,22 @@ describe('a complete search', () => {
       };
       expect(verdictWith(20)).toMatchObject({ ok: false, isComplete: false });
       expect(verdictWith(Infinity).ok).toBe(true);
+    });
+
+    it('is impossible if a count of late answers hides among timestamps', () => {
+      const stamps = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((name) => [name, 0]));
+      const { on } = staying(({ n, since }) => ({ n: Date.now() - since > 10 ? n + 1 : n }));
+      const touches = Object.keys(stamps).map((name) => [
+        name,
+        staying(({ since }) => ({ [name]: Date.now() - since })).on.stay,
+      ]);
+      const machine = chart({ on: { ...Object.fromEntries(touches), ...on } }, () => ({
+        ...stamps,
+        n: 0,
+        since: Date.now(),
+      }));
+      const Few = ({ context }: any) => context.n < 10;
+      expect(checkChart(machine, { invariants: { Few }, children, onWarning }).ok).toBe(false);
     });
 
     it.each<[object, object?]>([
@@ -288,7 +302,7 @@ describe('a complete search', () => {
       ['the machine has a parent', acting(sendParent({ type: 'go' }))],
       ['no guard or condition depends on the clock', acting([log(now), emit(now), assign(now)])],
       [
-        'no guard or condition depends on a random number',
+        'no guard or condition depends on a random id',
         acting(assign({ id: () => crypto.randomUUID() })),
       ],
       ['the events that only * matches behave alike', { on: { '*': guarded(() => true).on.go } }],
@@ -313,6 +327,52 @@ describe('a complete search', () => {
       const machine = chart({ initial: 'listening', states });
       expect(checkChart(machine, { invariants, children, onWarning }).counterexample?.message).toBe(
         'Unsent does not hold after go → xstate.done.actor.job',
+      );
+    });
+
+    describe.each([
+      ['spawnChild', spawnChild(src)],
+      ['spawn', assign({ job: ({ spawn }) => spawn(src) })],
+    ])('a promise of %s without an id', (_, start) => {
+      const options = { invariants: { Alive }, children, strict: true };
+
+      it('is rejected, even behind another actor without an id', () => {
+        const machine = chart(acting([start, spawnChild(fromCallback(effect))]));
+        expect(checkChart(machine, { canReach, children, strict: true }).ok).toBe(true);
+        expect(checkChart(machine, options).counterexample?.message).toBe(
+          'Alive does not hold after go → xstate.error.actor.(spawned 1)',
+        );
+      });
+
+      it('may be spawned in a loop', () => {
+        const machine = chart({ on: { go: { actions: start }, 'xstate.error.*': {} } });
+        expect(checkChart(machine, options).ok).toBe(true);
+      });
+
+      it('settles once, with a listed result', () => {
+        const actions = assign(({ context, event }) => ({ n: context.n + { ...event }.output }));
+        const machine = chart(
+          { entry: [start, start], on: { 'xstate.done.*': { actions } } },
+          { n: 0 },
+        );
+        const events = [1, 2].map((n) => ({ type: `xstate.done.actor.(spawned ${n})`, output: 1 }));
+        const staysBelow = (max: number) =>
+          checkChart(machine, {
+            ...options,
+            events,
+            invariants: { Few: ({ context }: any) => context.n < max },
+          }).ok;
+        expect([2, 3].map(staysBelow)).toEqual([false, true]);
+        expect(() => checkChart(machine, { ...options, invariants })).toThrow('needs a payload');
+      });
+    });
+
+    it('gives a guard the generated id of a promise', () => {
+      const { go } = guarded(({ context, event }) => event.actorId === context.job.id).on;
+      const entry = [spawnChild(src), assign({ job: ({ spawn }) => spawn(src) })];
+      const machine = chart({ entry, on: { 'xstate.done.*': go } });
+      expect(checkChart(machine, { invariants, children }).counterexample?.message).toBe(
+        'Unsent does not hold after xstate.done.actor.(spawned 2)',
       );
     });
 

@@ -23,7 +23,7 @@ export interface VirtualPlatform {
   readonly onRead?: ((source: Source) => void) | undefined;
 }
 
-type Source = 'the clock' | 'a random number';
+type Source = 'the clock' | 'a random number' | 'a random id';
 
 type AnyFunction = (...args: any[]) => unknown;
 
@@ -198,11 +198,7 @@ function install(): () => void {
     'random',
     reader('a random number', !isNative(Math, 'random'), (platform) => platform.random()),
   );
-  replace(
-    crypto,
-    'randomUUID',
-    reader('a random number', isMocked(crypto, 'randomUUID'), randomUuid),
-  );
+  replace(crypto, 'randomUUID', reader('a random id', isMocked(crypto, 'randomUUID'), randomUuid));
   replace(crypto, 'getRandomValues', observer('a random number'));
   const host = Reflect.get(globalThis, 'process') as { hrtime?: object } | undefined;
   replace(host, 'uptime', observer('the clock'));

@@ -8,7 +8,7 @@
  * A search is complete only if it met no gap. Side effects are no gaps, but assumptions.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import { hostedActor, isCallbackLogic, isPromiseLogic } from '../../machines/xstateInternals.js';
+import { hostedActor, isCallbackLogic } from '../../machines/xstateInternals.js';
 import { isOpaque, type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText } from '../formatState.js';
 import {
@@ -16,6 +16,7 @@ import {
   isActor,
   isGeneratedId,
   isMachine,
+  isUnnamedPromise,
   type PendingChild,
 } from '../model/childActors.js';
 import { type ChildrenOptions, createModel } from '../model/createModel.js';
@@ -42,10 +43,13 @@ interface Probe {
   readonly key: ValueKey | undefined;
 }
 
+/** The most promises without an id that a key counts for a machine. A loop may spawn any number. */
+const unnamedMax = 3;
+
 export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
   readonly assumptions: Assumptions;
-  /** What the steps have read: `the clock`, `a random number`, or both. */
+  /** What the steps have read: `the clock`, `a random number` or `a random id`. */
   readonly sources = new Set<string>();
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
@@ -137,7 +141,7 @@ export class AuditedModel implements Model {
       actors[timer.owner ?? 0],
       actors[timer.target ?? 0],
     ]);
-    const ids = pending.map(({ id }) => (isGeneratedId(id) ? '' : id)).sort();
+    const ids = this.#idsOf(pending, children);
     const [header, ...values] = partsOf(snapshot);
     const hasOnlyContext =
       values.length + children.length + ids.length + timers.length === 2 &&
@@ -150,12 +154,30 @@ export class AuditedModel implements Model {
       if (!isActor(value)) return undefined;
       const id = isGeneratedId(value.id) ? '' : value.id;
       const logic = hostedActor.logicOf(value);
-      if (!actors.includes(value) || !isMachine(logic)) return id;
+      if (!actors.includes(value) || !isMachine(logic))
+        return id === '' ? pending.some(({ actor }) => actor === value) : id;
       const own = value.getSnapshot();
       return [id, logic, hostedActor.isRunning(value) ? children.indexOf(own) : partsOf(own)];
     });
     const references = key.references.filter((item) => item !== parts && item !== snapshot.context);
     return { text: `${header as string} ${key.text}`, opaque: key.opaque, references };
+  }
+
+  /** Returns what stands for the pending children in a key. */
+  #idsOf(pending: readonly PendingChild[], children: readonly AnyMachineSnapshot[]): string[] {
+    const ids = pending
+      .map((child) => {
+        if (!isGeneratedId(child.id)) return child.id;
+        const parent = children.indexOf(hostedActor.parentOf(child.actor!)?.getSnapshot());
+        return `${isUnnamedPromise(child) ? '?' : ''}${parent}`;
+      })
+      .sort();
+    const kept = ids.filter((id, index) => !id.startsWith('?') || id !== ids[index - unnamedMax]);
+    if (kept.length < ids.length)
+      this.assumptions.messages.add(
+        `more than ${unnamedMax} pending promises without an id behave like ${unnamedMax}`,
+      );
+    return kept;
   }
 
   /** Records a gap if a later step has changed `state`. */
@@ -267,7 +289,10 @@ function withoutActors(part: object): 0 | undefined {
 function partsOf(machine: AnyMachineSnapshot): unknown[] {
   const { status, value, context, output, children } = machine;
   const parts = [`${status} ${JSON.stringify(value)} ${historyText(machine)}`, context, output];
-  for (const id of Object.keys(children).sort()) parts.push(children[id]);
+  // Other actors without an id count only while they are pending.
+  for (const id of Object.keys(children).sort())
+    if (!isGeneratedId(id) || isMachine(hostedActor.logicOf(Object(children[id]))))
+      parts.push(children[id]);
   return parts;
 }
 
@@ -278,9 +303,4 @@ function isSameState(before: ModelState, { snapshot, clock, pending }: ModelStat
     clock === before.clock &&
     pending.length === before.pending.length
   );
-}
-
-/** Whether a child ends like a promise. One without an implementation is taken to. */
-export function isPromise({ logic }: PendingChild): boolean {
-  return logic === undefined || (!isMachine(logic) && isPromiseLogic(logic));
 }

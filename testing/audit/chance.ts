@@ -19,6 +19,9 @@ interface Subject {
   readonly options: SearchOptions<AnyStateMachine>;
 }
 
+/** The least budgets: in visits for other counts, and in steps for other timestamps. */
+const budgetMin = 40;
+
 const seeds = Array.from({ length: 32 }, (_, index) => index + 1);
 
 /** Whether a guard of a machine, given the states and events of a search, reads either source. */
@@ -54,9 +57,9 @@ export function guardsReadChance({ graph, shortestPaths }: ModelSearch): boolean
 /**
  * Whether each step takes the same transitions with extreme values, and the conditions agree.
  *
- * Fixed values merge states that others tell apart, as with a counter of late answers. So two twins
- * with different extreme values follow the search, and visit a state again for each new shape.
- * A sum of durations has ever new shapes, so the number of such visits is limited.
+ * Fixed values merge states that others tell apart, as with a counter of late answers. So a twin
+ * with extreme values follows the search, and visits a state again with other counts or other
+ * timestamps. Each kind has its own budget, so that many timestamps cannot hide a counter.
  */
 export function agreesAtExtremes(
   subject: Subject,
@@ -65,21 +68,24 @@ export function agreesAtExtremes(
   sources: ReadonlySet<string>,
   keyOf: (state: ModelState) => string,
 ): boolean {
-  const revisitsMax = 200 + graph.size / 2;
-  const agrees = (models: Model[]): boolean => {
-    const [model, otherModel] = models as [Model, Model];
-    const visits = new Map<string, readonly [string, ModelState, ModelState]>();
-    const arrivals = new Set<string>();
-    const visited = new Set<string>();
-    const arrive = ({ target, path }: Edge, twin: ModelState, step: () => ModelState): boolean => {
-      const mayVisit = !visited.has(target) || visits.size < visited.size + revisitsMax;
-      const text = mayVisit && graph.has(target) && keyOf(twin);
-      if (text !== false && !arrivals.has(target + text)) {
-        arrivals.add(target + text);
-        visited.add(target);
-        const other = step();
-        const id = target + shapeOf([text, keyOf(other)]);
-        if (!visits.has(id)) visits.set(id, [target, twin, other]);
+  const agrees = (model: Model): boolean => {
+    let spareVisits = budgetMin + graph.size / 8;
+    let spareSteps = budgetMin + graph.size / 2;
+    const visits: (readonly [string, ModelState])[] = [];
+    const shapes = new Map<string, { constants: Set<string>; known: Shape[] }>();
+    const arrive = ({ target, path }: Edge, twin: ModelState): boolean => {
+      const edges = graph.get(target);
+      if (!shapes.has(target))
+        shapes.set(target, { constants: new Set(target.match(tokenPattern)), known: [] });
+      const { constants, known } = shapes.get(target)!;
+      const shape = shapeOf(keyOf(twin), constants);
+      const alike = known.filter(({ counts }) => counts === shape.counts);
+      const mayVisit = known.length === 0 || (alike.length === 0 ? spareVisits : spareSteps) > 0;
+      if (edges && mayVisit && !alike.some(({ stamps }) => stamps === shape.stamps)) {
+        if (alike.length > 0) spareSteps -= edges.filter(takesTransition).length;
+        else if (known.length > 0) spareVisits--;
+        known.push(shape);
+        visits.push([target, twin]);
       }
       const { lines, snapshot } = path.state;
       return (
@@ -88,40 +94,52 @@ export function agreesAtExtremes(
       );
     };
     const [target, path] = shortestPaths.entries().next().value!;
-    if (!arrive({ target, path }, model.initialState(), () => otherModel.initialState()))
-      return false;
-    for (const [key, twin, other] of visits.values()) {
+    if (!arrive({ target, path }, model.initialState())) return false;
+    for (const [key, twin] of visits) {
       const edges = graph.get(key)!;
       const moves = possibleMoves(model, twin, search.events);
-      const otherMoves = possibleMoves(otherModel, other, search.events);
       if (edges.length !== moves.length) return false;
-      for (const [index, edge] of edges.entries())
-        if (!arrive(edge, moves[index]!.step(twin), () => otherMoves[index]!.step(other)))
-          return false;
+      for (const [index, edge] of edges.entries()) {
+        const next = moves[index]!.step(twin);
+        const isIgnored = edge.target === key && !takesTransition(edge) && next.lines.length === 0;
+        if (!isIgnored && !arrive(edge, next)) return false;
+      }
     }
     return true;
   };
-  const agreesAt = (extreme: 'low' | 'high'): boolean =>
-    holdsOn(subject, [{ extreme }, { extreme, seed: 1 }], agrees);
-  // The clock of the search, which stands still, is the low extreme.
+  const agreesAt = (extreme: 'low' | 'high'): boolean => holdsOn(subject, { extreme }, agrees);
+  // The clock of the search, which stands still, is the low extreme. A UUID has no extremes.
   return agreesAt('high') && (!sources.has('a random number') || agreesAt('low'));
 }
 
-/** Matches a string, a number, a word or any other character of a state's key. */
-const tokenPattern = /"(?:\\.|[^"\\])*"|[\w.+-]+|./gu;
+function takesTransition({ path }: Edge): boolean {
+  return path.state.lines.length > 0;
+}
 
-/**
- * Returns what the keys of two twins share. The values that differ are timestamps and random ids.
- * Of those it keeps only which is the greatest, because a guard may compare them.
- */
-function shapeOf(keys: readonly string[]): string {
-  const [own = [], other = []] = keys.map((key): string[] => key.match(tokenPattern) ?? []);
-  if (own.length !== other.length) return keys.join();
-  const stamps = own.filter((token, index) => token !== other[index]);
-  const greatest = stamps.sort().at(-1);
-  return own
-    .map((token, index) => (token === other[index] ? token : `?${token === greatest}`))
-    .join();
+/** Matches a string, or a number that is too long for a count. */
+const tokenPattern = /"(?:\\.|[^"\\])*"|[\d.]{7,}/gu;
+
+/** A twin's key without the values of its stamps: its timestamps, durations and random ids. */
+interface Shape {
+  /** The key, with 0 for each stamp. */
+  readonly counts: string;
+  /** Where the stamps are, and which is the greatest, because a guard may compare them. */
+  readonly stamps: string;
+}
+
+/** A stamp is a long token with digits that is not among the `constants` of the search's key. */
+function shapeOf(key: string, constants: ReadonlySet<string>): Shape {
+  const offsets: number[] = [];
+  let [removed, position, greatest] = [0, 0, ''];
+  const counts = key.replace(tokenPattern, (token, offset: number) => {
+    if (token.length < 7 || !/\d/u.test(token) || constants.has(token)) return token;
+    offsets.push(offset - removed);
+    removed += token.length - 1;
+    if (token.length === greatest.length ? token > greatest : token.length > greatest.length)
+      [position, greatest] = [offsets.length, token];
+    return '0';
+  });
+  return { counts, stamps: `${offsets.join()} ${position}` };
 }
 
 /** Whether a failure also happens with other random numbers, and with a clock that advances. */
@@ -131,9 +149,9 @@ export function recursWithOtherSeeds(
   condition: Condition,
 ): boolean {
   return seeds.every((seed) =>
-    holdsOn(subject, [{ seed }], ([model]) => {
-      let state = model!.initialState();
-      for (const event of replayOf(path)) state = stepOf(model!, state, event);
+    holdsOn(subject, { seed }, (model) => {
+      let state = model.initialState();
+      for (const event of replayOf(path)) state = stepOf(model, state, event);
       return state.snapshot.matches(path.state.snapshot.value) && !condition(state.snapshot);
     }),
   );
@@ -141,14 +159,13 @@ export function recursWithOtherSeeds(
 
 function holdsOn(
   { machine, options }: Subject,
-  settings: readonly PlatformOptions[],
-  test: (models: Model[]) => boolean,
+  settings: PlatformOptions,
+  test: (model: Model) => boolean,
 ): boolean {
-  const platforms = settings.map((item) => new ModelPlatform(item));
-  const modelOn = (platform: ModelPlatform): Model =>
-    createModel(machine, options, { platform, allowsCrash: true, sendOutside() {} });
+  const platform = new ModelPlatform(settings);
+  const hooks = { platform, allowsCrash: true, sendOutside() {} };
   try {
-    return platforms[0]!.runStep(0, () => test(platforms.map(modelOn)));
+    return platform.runStep(0, () => test(createModel(machine, options, hooks)));
   } catch {
     options.signal?.throwIfAborted();
     return false; // The machine has left the path, so one of its events cannot happen.

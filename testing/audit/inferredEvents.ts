@@ -2,9 +2,9 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
-import { isGeneratedId } from '../model/childActors.js';
+import { isPromise, testIdOf } from '../model/childActors.js';
 import { type Model, type ModelState, statesIn } from '../model/model.js';
-import { type AuditedModel, isPromise } from './auditedModel.js';
+import type { AuditedModel } from './auditedModel.js';
 
 /** Replaces the `*` of a wildcard, to stand for the events that the chart does not name. */
 const unnamedType = '(other)';
@@ -71,12 +71,9 @@ export class InferredEvents {
     if (state.snapshot.status !== 'active') return;
     for (const child of this.#audited === undefined ? [] : state.pending) {
       if (!isPromise(child)) continue;
-      if (isGeneratedId(child.id)) {
-        this.gaps.set('', 'a spawned promise has no `id`, so its result cannot be sent');
-        continue;
-      }
-      this.#add(`xstate.done.actor.${child.id}`);
-      this.#add(`xstate.error.actor.${child.id}`);
+      const id = testIdOf(child, state.pending);
+      this.#add(`xstate.done.actor.${id}`);
+      this.#add(`xstate.error.actor.${id}`);
     }
     for (const event of this.events)
       if (

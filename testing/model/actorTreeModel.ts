@@ -33,9 +33,11 @@ import {
   finishedAfterAction,
   finishedAfterEvent,
   isMachine,
+  isUnnamedPromise,
   type PendingChild,
   runningChildren,
   startedAfterAction,
+  withOwnId,
 } from './childActors.js';
 import {
   clockAtNextTimer,
@@ -103,12 +105,12 @@ export class ActorTreeModel implements Model {
   }
 
   canReceive(state: ModelState, event: EventObject): boolean {
-    return (state as TreeState).tree.deliveryOf(event) !== undefined;
+    return (state as TreeState).tree.deliveryOf(withOwnId(event, state.pending)) !== undefined;
   }
 
   step(state: ModelState, event: EventObject): ModelState {
     const { deliveries, tree, clock } = state as TreeState;
-    const delivery = tree.deliveryOf(event);
+    const delivery = tree.deliveryOf(withOwnId(event, state.pending));
     return delivery === undefined
       ? state
       : this.#replay([...deliveries, { ...delivery, atMs: clock.nowMs }], clock);
@@ -274,7 +276,13 @@ class ActorTree implements SystemHost {
 
   #pendingOf(machine: AnyActorRef): PendingChild[] {
     const isNested = machine !== this.#actors[0];
-    return runningChildren(machine.getSnapshot(), this.#finishedOf(machine))
+    const unnamed = [...this.#stubs]
+      .filter(
+        ([actor, logic]) =>
+          hostedActor.parentOf(actor) === machine && isUnnamedPromise({ id: actor.id, logic }),
+      )
+      .map(([actor]) => actor);
+    return runningChildren(machine.getSnapshot(), this.#finishedOf(machine), unnamed)
       .filter(({ actor }) => actor === undefined || this.#stubs.has(actor))
       .map(({ id, actor }) => ({ id, actor, logic: actor && this.#stubs.get(actor), isNested }));
   }

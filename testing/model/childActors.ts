@@ -6,6 +6,7 @@ import {
   builtInActionTypes,
   type ExecutedAction,
   hostedActor,
+  isPromiseLogic,
   parseBuiltInEvent,
 } from '../../machines/xstateInternals.js';
 
@@ -22,13 +23,77 @@ export interface PendingChild extends Child {
   readonly isNested: boolean;
 }
 
-/** Returns the children of a state that are not `finished`. XState keeps listing those. */
-export function runningChildren(snapshot: AnyMachineSnapshot, finished: readonly Child[]): Child[] {
+/**
+ * Returns the children of a state that are not `finished`. XState keeps listing those. It lists
+ * only the latest child of a `spawnChild` without an id, so `unnamed` supplies such promises.
+ */
+export function runningChildren(
+  snapshot: AnyMachineSnapshot,
+  finished: readonly Child[],
+  unnamed: readonly AnyActorRef[] = [],
+): Child[] {
   const { children } = snapshot;
   const ids = new Set(Object.keys(children).filter((id) => children[id] !== undefined));
   for (const { invoke } of activeNodes(snapshot)) for (const { id } of invoke) ids.add(id);
   for (const { id, actor } of finished) if (children[id] === actor) ids.delete(id);
-  return [...ids].map((id) => ({ id, actor: children[id] }));
+  const listed = [...ids].map((id) => ({ id, actor: children[id] }));
+  if (unnamed.length === 0) return listed;
+  return [
+    ...listed.filter(({ actor }) => !unnamed.includes(actor)),
+    ...[...new Set(unnamed)]
+      .filter((actor) => !finished.some(({ id }) => id === actor.id))
+      .map((actor) => ({ id: actor.id, actor })),
+  ];
+}
+
+/** Whether a child ends like a promise. One without an implementation is taken to. */
+export function isPromise({ logic }: Pick<PendingChild, 'logic'>): boolean {
+  return logic === undefined || (!isMachine(logic) && isPromiseLogic(logic));
+}
+
+export function isUnnamedPromise(child: Pick<PendingChild, 'id' | 'logic'>): boolean {
+  return isGeneratedId(child.id) && isPromise(child);
+}
+
+/** Returns the promises without an id that a step inherits or spawns, the oldest first. */
+export function unnamedPromises(
+  pending: readonly Child[],
+  actions: readonly ExecutedAction[],
+  { children }: AnyMachineSnapshot,
+): AnyActorRef[] {
+  const actors = Object.values<AnyActorRef>(children);
+  for (const { actor } of pending) if (actor) actors.push(actor);
+  for (const { type, params } of actions)
+    if (type === builtInActionTypes.spawnChild) actors.push(Object(params).actorRef);
+  return actors
+    .filter(
+      (actor) => actor && isUnnamedPromise({ id: actor.id, logic: hostedActor.logicOf(actor) }),
+    )
+    .sort((a, b) => Number(a.id.slice(2)) - Number(b.id.slice(2)));
+}
+
+/** Returns a child's id in test events. Pending promises without an id are numbered from 1. */
+export function testIdOf(child: PendingChild, pending: readonly PendingChild[]): string {
+  if (!isUnnamedPromise(child)) return child.id;
+  return `(spawned ${pending.filter(isUnnamedPromise).indexOf(child) + 1})`;
+}
+
+/** Returns a test event as the machine gets it, with a promise's own id in place of its number. */
+export function withOwnId(event: EventObject, pending: readonly PendingChild[]): EventObject {
+  if (!event.type.includes('.(spawned ')) return event;
+  const testId = actorEndedBy(event);
+  const actorId = pending.find((child) => testIdOf(child, pending) === testId)?.id;
+  if (actorId === undefined) return event;
+  const own = { type: event.type.replace(testId!, actorId), actorId };
+  // A copy would count as a read of the payload.
+  const holderOf = (name: PropertyKey): object => (Object.hasOwn(own, name) ? own : event);
+  return new Proxy(own, {
+    get: (_, name) => Reflect.get(holderOf(name), name),
+    has: (_, name) => name in holderOf(name),
+    ownKeys: () => Reflect.ownKeys({ ...event, ...own }),
+    getOwnPropertyDescriptor: (_, name) =>
+      Reflect.getOwnPropertyDescriptor({ ...event, ...own }, name),
+  });
 }
 
 /**

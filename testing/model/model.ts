@@ -36,6 +36,8 @@ import {
   type PendingChild,
   runningChildren,
   startedAfterAction,
+  unnamedPromises,
+  withOwnId,
 } from './childActors.js';
 import { ModelPlatform } from './modelPlatform.js';
 
@@ -240,13 +242,13 @@ export class MachineModel implements Model {
     );
   }
 
-  canReceive({ snapshot, finished }: ModelState, event: EventObject): boolean {
-    return canReceive(event, snapshot, finished);
+  canReceive({ snapshot, finished, pending }: ModelState, event: EventObject): boolean {
+    return withOwnId(event, pending) !== event || canReceive(event, snapshot, finished);
   }
 
   step(state: ModelState, event: EventObject): ModelState {
     return this.#runStep(state.clock, (state.stepCount ?? 0) + 1, () =>
-      this.#receive(state, event),
+      this.#receive(state, withOwnId(event, state.pending)),
     );
   }
 
@@ -303,15 +305,18 @@ export class MachineModel implements Model {
       const { to, event, delay } = action.params as BuiltInActionParams;
       if (to === self && typeof delay !== 'number') this.#mailbox.push(event);
     }
+    const unnamed = unnamedPromises(before.pending, actions, snapshot);
     for (const { id, actor } of before.pending)
       if (
         actor &&
+        !unnamed.includes(actor) &&
         snapshot.children[id] !== actor &&
         !actions.some(({ params }) => params === actor)
       )
         this.#hooks.onReplaced?.(id);
     const finished = actions.reduce(finishedAfterAction, before.finished ?? []);
-    const running = snapshot.status === 'active' ? runningChildren(snapshot, finished) : [];
+    const running =
+      snapshot.status === 'active' ? runningChildren(snapshot, finished, unnamed) : [];
     for (const [systemId, found] of this.#lookups) {
       const actor = running.find(({ id }) => id === found.id)?.actor;
       if (actor !== found && !before.pending.some((child) => actor && child.actor === actor))

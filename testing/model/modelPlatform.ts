@@ -6,7 +6,7 @@ import { withVirtualGlobals } from '../../properties/protocols/virtualGlobals.js
 import { draw, purposes } from '../../sim/random.js';
 
 export interface PlatformOptions {
-  /** Selects other random numbers, and makes the clocks follow the model's time or leap further. */
+  /** Selects other random numbers, and makes the clocks follow the model's time. */
   readonly seed?: number;
   /** Selects the lowest or highest random numbers. With `high`, the clocks leap at each read. */
   readonly extreme?: 'low' | 'high';
@@ -36,7 +36,7 @@ export class ModelPlatform {
     let [drawCount, readCount] = [0, 0];
     const timeFrom = (startMs: number): number => {
       if (extreme !== 'high') return startMs + (seed === undefined ? 0 : this.nowMs);
-      return startMs + leapMs * (1 + (seed ?? 0)) * (stepCount + ++readCount / 128);
+      return startMs + leapMs * (stepCount + ++readCount / 128);
     };
     const platform = {
       wallMs: () => timeFrom(this.startMs),

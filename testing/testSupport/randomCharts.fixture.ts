@@ -71,6 +71,7 @@ export function randomChart(choose: Choose, id = 'root'): AnyStateMachine {
       [cancel('later'), sendTo(({ self }) => self, delayed, { id: 'later', delay: 7 })],
       [cancel('later'), raise(delayed, { id: 'later', delay: 13 })],
       cancel('later'),
+      spawnChild(promise),
       isRoot ? [stopChild('job'), spawnChild(promise, { id: 'job' })] : sendParent(echo),
     ]),
   });
@@ -166,8 +167,13 @@ export class RealRun {
     const [, kind, id] = /^xstate\.(done|error)\.actor\.(.*)$/u.exec(event.type) ?? [];
     this.#nowMs += afterMs;
     if (kind !== undefined) {
-      for (const [actor, settle] of promises.get(this.actor.system)!)
-        if (actor.id === id) settle[kind]!(undefined);
+      const all = promises.get(this.actor.system)!;
+      const unnamed = [...all.keys()]
+        .filter((actor) => actor.id === actor.sessionId && actor.getSnapshot().status === 'active')
+        .sort((a, b) => Number(b._parent === this.actor) - Number(a._parent === this.actor));
+      for (const [actor, settle] of all)
+        if (id === actor.id || id === `(spawned ${unnamed.indexOf(actor) + 1})`)
+          settle[kind]!(undefined);
       await Promise.resolve();
     } else if (event.type === 'timer') {
       const timer = this.#nextTimer()!;
