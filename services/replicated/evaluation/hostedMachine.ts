@@ -11,7 +11,7 @@ import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
 import { pack } from '../packing/pack.js';
 import { type PackedState, resolveSnapshot } from '../packing/packedState.js';
 import { enterSandbox, withLoopStates } from '../sandbox/sandbox.js';
-import type { StepContext } from '../sandbox/stepContext.js';
+import { adoptEarlyDate, type StepContext } from '../sandbox/stepContext.js';
 import type { Delivery, StepBase, StepResult } from '../stepResult.js';
 import { ActorSystem, type SystemOptions } from './actorSystem.js';
 import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
@@ -45,6 +45,7 @@ export class HostedMachine {
     const salt = `${this.name}/begin ${key}`;
     const leave = enterSandbox(context, salt, undefined, `${this.name}/${key}`);
     try {
+      adoptEarlyDate();
       return this.createSystem(key).begin(input === undefined ? this.inputFor(key) : input.value);
     } catch (error) {
       throw withLoopStates(error);

@@ -10,8 +10,8 @@
  */
 import { onDateUnpacked } from '../packing/pack.js';
 import { type Patch, patchesFor } from '../sandbox/patches.js';
-import { enterSandbox, patchSandbox } from '../sandbox/sandbox.js';
-import { type RunningStep, running, type StepContext } from '../sandbox/stepContext.js';
+import { enterSandbox } from '../sandbox/sandbox.js';
+import { onDate, running, type StepContext } from '../sandbox/stepContext.js';
 import { formatterPatches, monotonicClockPatches, nowMs } from '../sandbox/stepGlobals.js';
 import { utcMethodPatches } from '../sandbox/utcDates.js';
 import { RealDate, virtualDate } from '../sandbox/virtualDate.js';
@@ -48,16 +48,12 @@ const methodTraps = utcMethods.map((patch) => ({
   substitute: trap(`${patch.name}() of a date`, 'the UTC methods, such as toISOString()'),
 }));
 
-/** The patches that a step gets with its first date. */
-const pendingPatches = new WeakMap<RunningStep, readonly Patch[]>();
 /** Whether a date was unpacked outside any step. The next step with traps counts it as its own. */
 let hasEarlyDate = false;
 
 function noteDate(): void {
-  const { step } = running;
-  if (step === undefined) return void (hasEarlyDate = true);
-  patchSandbox(pendingPatches.get(step) ?? []);
-  pendingPatches.delete(step);
+  hasEarlyDate ||= running.step === undefined;
+  onDate();
 }
 
 onDateUnpacked(noteDate);
@@ -130,8 +126,7 @@ function throwNondeterministic(call: string, replacement: string): never {
 }
 
 export function enterTraps(context: StepContext, salt: string): () => void {
-  const leave = enterSandbox(context, salt, traps);
-  pendingPatches.set(running.step!, methodTraps);
+  const leave = enterSandbox(context, salt, { always: traps, withDate: methodTraps });
   if (hasEarlyDate) noteDate();
   hasEarlyDate = false;
   return leave;
@@ -143,7 +138,7 @@ const localTimePatches = [
 ];
 
 export function enterLocalTime(context: StepContext, salt: string): () => void {
-  return enterSandbox(context, salt, localTimePatches);
+  return enterSandbox(context, salt, { always: localTimePatches });
 }
 
 function convert(args: readonly unknown[]): readonly unknown[] {
@@ -169,7 +164,5 @@ const utcPatches = [
 ];
 
 export function enterUtc(context: StepContext, salt: string): () => void {
-  const leave = enterSandbox(context, salt, utcPatches);
-  pendingPatches.set(running.step!, utcMethods);
-  return leave;
+  return enterSandbox(context, salt, { always: utcPatches, withDate: utcMethods });
 }

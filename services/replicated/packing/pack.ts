@@ -27,6 +27,7 @@ import { builtInClassOf } from '../../../actors/client/copyValue.js';
 import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { Rejection } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
+import { onDate } from '../sandbox/stepContext.js';
 import { RealDate } from '../sandbox/virtualDate.js';
 import { asBuffer, isBuffer } from './platformBuffer.js';
 
@@ -191,9 +192,9 @@ export function fieldsOf(packed: unknown): unknown {
     : packed;
 }
 
-let dateListener: (() => void) | undefined;
+let dateListener = onDate;
 
-/** Sets the function that `unpack` calls for each date. */
+/** Sets the function that `unpack` calls for each date. It must call `onDate`. */
 export function onDateUnpacked(listener: () => void): void {
   dateListener = listener;
 }
@@ -402,7 +403,7 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
       return new Set(unpackArray(content, path, depth));
     case '$date':
       if (content !== null && typeof content !== 'number') throw malformedError();
-      dateListener?.();
+      dateListener();
       return new RealDate(content ?? Number.NaN);
     case '$bytes':
       return (

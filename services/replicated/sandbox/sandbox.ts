@@ -9,22 +9,34 @@
  * The sandbox is no security boundary. The time limit is in `nodeInterrupter.ts`.
  */
 import { nameLoop } from '../../../machines/loopDetector.js';
-import { watchPromisesOf } from './nodeStepPromises.js';
+import { watchPromises } from './nodeStepPromises.js';
 import { type Patch, patchesFor, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';
-import { running, type StepContext } from './stepContext.js';
+import { onDate, running, type StepContext, stepUndoLog } from './stepContext.js';
 import { logTimePatches, seededRandomPatches } from './stepGlobals.js';
 
-const undoLog = new UndoLog();
+const batchUndoLog = new UndoLog();
+let isInBatch = false;
+
+/** Begins a batch of steps that share most of their patches. Returns the function that ends it. */
+export function beginBatch(): () => void {
+  if (running.step !== undefined) return () => {};
+  isInBatch = true;
+  return () => {
+    isInBatch = false;
+    batchUndoLog.rollBackTo(0);
+    watchPromises(false);
+  };
+}
 
 /** Returns a function that leaves all steps entered after this call, even interrupted ones. */
 export function saveSandbox(): () => void {
   const { step } = running;
-  const { length } = undoLog;
+  const { length } = stepUndoLog;
   return () => {
-    undoLog.rollBackTo(length);
+    stepUndoLog.rollBackTo(length);
     running.step = step;
-    watchPromisesOf(step);
+    watchPromises(isInBatch || step !== undefined);
   };
 }
 
@@ -39,10 +51,14 @@ export function enterSandbox(
   const { at, seed, runsOnce, isSimulated } = context;
   const isRandom = runsOnce === true && isSimulated !== true;
   const bits = isRandom ? undefined : new SeededBits({ at, seed, salt });
-  running.step = { context, name, bits, drawCount: 0, microsteps: [] };
-  if (!isRandom) undoLog.apply(seededRandomPatches);
-  undoLog.apply(patches);
-  watchPromisesOf(running.step);
+  const { always, shared, withDate: datePatches } = patches;
+  if (!isInBatch || running.step !== undefined) stepUndoLog.apply(shared ?? []);
+  else if (shared === undefined) batchUndoLog.rollBackTo(0);
+  else if (batchUndoLog.length === 0) batchUndoLog.apply(shared);
+  running.step = { context, name, bits, drawCount: 0, microsteps: [], datePatches };
+  if (!isRandom) stepUndoLog.apply(seededRandomPatches);
+  stepUndoLog.apply(always);
+  watchPromises(true);
   return leave;
 }
 
@@ -54,6 +70,8 @@ export function inSandbox<T>(
 ): T {
   const leave = enter(context, name);
   try {
+    // The caller may have unpacked the step's arguments already.
+    if (enter === enterSandbox) onDate();
     return step();
   } catch (error) {
     throw withLoopStates(error);
@@ -71,12 +89,12 @@ export function withLoopStates(error: unknown): unknown {
 
 /** Applies further patches until the running step ends. */
 export function patchSandbox(patches: readonly Patch[]): void {
-  undoLog.apply(patches);
+  stepUndoLog.apply(patches);
 }
 
 /** Replaces the platform's `structuredClone` until the returned function is called. */
 export function replaceStructuredClone(substitute: () => never): () => void {
   const restore = saveSandbox();
-  undoLog.apply(patchesFor(globalThis, { structuredClone: substitute }));
+  stepUndoLog.apply(patchesFor(globalThis, { structuredClone: substitute }));
   return restore;
 }

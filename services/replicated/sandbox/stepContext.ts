@@ -4,6 +4,7 @@ import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { Microsteps } from '../../../machines/loopDetector.js';
+import { type Patch, UndoLog } from './patches.js';
 import type { SeededBits } from './seededBits.js';
 
 /** The time and the random seed that a replicated machine sees while it processes one event. */
@@ -35,10 +36,31 @@ export interface RunningStep {
   /** How often the step has called `random`. */
   drawCount: number;
   readonly microsteps: Microsteps;
+  /** The patches that wait for the step's first date. */
+  datePatches: readonly Patch[] | undefined;
 }
 
 /** Only `sandbox.ts` changes it. */
 export const running: { step: RunningStep | undefined } = { step: undefined };
+
+/** The patches that end with their step. */
+export const stepUndoLog = new UndoLog();
+
+let hasEarlyDate = false;
+
+/** Call it for each date that is created or unpacked. */
+export function onDate(): void {
+  const { step } = running;
+  hasEarlyDate = step === undefined;
+  if (step?.datePatches === undefined) return;
+  stepUndoLog.apply(step.datePatches);
+  step.datePatches = undefined;
+}
+
+/** Counts a date that was unpacked before the running step as its own. An input may hold one. */
+export function adoptEarlyDate(): void {
+  if (hasEarlyDate) onDate();
+}
 
 /**
  * Returns the time in ms since the Unix epoch: the timestamp of the log entry during a step of a

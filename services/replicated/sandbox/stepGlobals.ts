@@ -3,9 +3,9 @@
  * the running step from `stepContext.ts`.
  */
 import { type Patch, patchesFor } from './patches.js';
-import { running } from './stepContext.js';
+import { onDate, running } from './stepContext.js';
 import { parseAsUtc, utcArguments, utcMethodPatches, withDefaultUtc } from './utcDates.js';
-import { datePatches, RealDate } from './virtualDate.js';
+import { constructorPatches, RealDate, virtualDate } from './virtualDate.js';
 
 const { crypto, performance, process, Temporal: temporal } = globalThis as Record<string, any>;
 
@@ -114,15 +114,28 @@ export const formatterPatches: readonly Patch[] = patchesFor(Intl, {
   }),
 });
 
+const logDate = virtualDate(RealDate, {
+  now: nowMs,
+  parse: duringSteps(RealDate, 'parse', parseAsUtc),
+  convert(args) {
+    if (!isStepping()) return args;
+    onDate();
+    return utcArguments(args);
+  },
+});
+
+/** The patches of a step, by when they are applied. */
+export interface StepPatches {
+  readonly always: readonly Patch[];
+  /** These do no harm between steps, so a batch of steps applies them once. */
+  readonly shared?: readonly Patch[];
+  /** These are applied when the step creates or unpacks its first date. */
+  readonly withDate?: readonly Patch[];
+}
+
 /** Makes every clock stand at the time of the step, in UTC. */
-export const logTimePatches: readonly Patch[] = [
-  ...datePatches(RealDate, {
-    now: nowMs,
-    parse: duringSteps(RealDate, 'parse', parseAsUtc),
-    convert: (args) => (isStepping() ? utcArguments(args) : args),
-  }),
-  ...utcMethodPatches,
-  ...formatterPatches,
-  ...monotonicClockPatches,
-  ...temporalPatches,
-];
+export const logTimePatches: StepPatches = {
+  always: patchesFor(globalThis, { Date: logDate }),
+  shared: [...utcMethodPatches, ...formatterPatches, ...monotonicClockPatches, ...temporalPatches],
+  withDate: constructorPatches(RealDate, logDate),
+};

@@ -38,6 +38,11 @@ export function virtualDate(real: DateConstructor, behaviour: DateBehaviour): Da
 /** Returns the patches that put a virtual constructor in the place of `real`. */
 export function datePatches(real: DateConstructor, behaviour: DateBehaviour): Patch[] {
   const date = virtualDate(real, behaviour);
+  return [...patchesFor(globalThis, { Date: date }), ...constructorPatches(real, date)];
+}
+
+/** Returns the patches with which libraries recognize dates while `date` replaces `real`. */
+export function constructorPatches(real: DateConstructor, date: DateConstructor): Patch[] {
   // oxlint-disable-next-line typescript/unbound-method -- they are called with a receiver
   const [{ get: realGet, has: mapHas }, { has: setHas }] = [Map.prototype, Set.prototype];
   function get(this: Map<unknown, unknown>, key: unknown): unknown {
@@ -48,7 +53,6 @@ export function datePatches(real: DateConstructor, behaviour: DateBehaviour): Pa
       return realHas.call(this, key) || (key === date && realHas.call(this, real));
     };
   return [
-    ...patchesFor(globalThis, { Date: date }),
     ...patchesFor(real.prototype, { constructor: date }),
     ...patchesFor(Map.prototype, { get, has: findingDate(mapHas) }),
     ...patchesFor(Set.prototype, { has: findingDate(setHas) }),

@@ -15,6 +15,7 @@ import type { Replica } from '../replica.js';
 import type { LogHost } from '../results/slowSteps.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { inCleanScope } from '../sandbox/nodeAsyncScope.js';
+import { beginBatch } from '../sandbox/sandbox.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { endOfSpeculation, type Step, type StepRunner, upgradeEvent } from '../stepRunner.js';
 import { SpeculativeStore } from './speculativeStore.js';
@@ -110,9 +111,14 @@ export class Speculation {
         if (record !== undefined) log.onRunAhead(index);
       }
     };
-    if (this.#interrupter === undefined) return inCleanScope(work);
-    const recover = prepareRecovery(this.#interrupter);
-    if (!this.#interrupter.run(work, this.#limitFactor * releases.upgradeTimeoutMs)) recover();
+    const endBatch = beginBatch();
+    try {
+      if (this.#interrupter === undefined) return inCleanScope(work);
+      const recover = prepareRecovery(this.#interrupter);
+      if (!this.#interrupter.run(work, this.#limitFactor * releases.upgradeTimeoutMs)) recover();
+    } finally {
+      endBatch();
+    }
   }
 
   /** Starts the time limit of a step. Throws {@link endOfSpeculation} if the slice is over. */
