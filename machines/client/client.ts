@@ -63,7 +63,7 @@ const clientSetup = setup({
   actions: {
     /**
      * A placeholder action whose parameters carry the effects of the other actions. It does nothing
-     * here. `createClientStepper` overrides it to collect the effects.
+     * here. `createClientStepper` collects the effects.
      */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 

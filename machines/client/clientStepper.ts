@@ -1,6 +1,6 @@
 /** Runs the client statechart synchronously, and returns the effects of each event. */
-import { createActor } from 'xstate';
-import { pushAll } from '../arrays.js';
+import type { SnapshotFrom } from 'xstate';
+import { createRuleStepper } from '../ruleStepper.js';
 import { clientMachine } from './client.js';
 import type { ClientContext, ClientEffect, ClientEvent, ClientSettings } from './clientContext.js';
 
@@ -13,41 +13,23 @@ export interface ClientStepper {
   step(event: ClientEvent): readonly ClientEffect[];
 }
 
-/** The effects of each client's latest step. */
-const effectsByActor = new WeakMap<object, ClientEffect[]>();
-const collectingMachines = new WeakMap<object, typeof clientMachine>();
-
-function perform({ self }: { self: object }, params: { effects: readonly ClientEffect[] }): void {
-  pushAll(effectsByActor.get(self) ?? [], params.effects);
-}
-
-/** Clients share the result, because `provide` builds every state node again. */
-function collectingMachineOf(machine: typeof clientMachine): typeof clientMachine {
-  const collecting = collectingMachines.get(machine) ?? machine.provide({ actions: { perform } });
-  collectingMachines.set(machine, collecting);
-  return collecting;
-}
-
 /** Starts a client. Tests may pass an instrumented or mutated `machine`. */
 export function createClientStepper(
   settings: Partial<ClientSettings> = {},
   machine: typeof clientMachine = clientMachine,
 ): ClientStepper {
-  const actor = createActor(collectingMachineOf(machine), { input: settings }).start();
+  const { stepper } = createRuleStepper<SnapshotFrom<typeof clientMachine>, ClientEffect>(
+    machine,
+    settings,
+    (context, patch) => Object.assign({}, context, patch),
+  );
   return {
     get state() {
-      return actor.getSnapshot().value as ClientState;
+      return stepper.snapshot.value as ClientState;
     },
     get context() {
-      return actor.getSnapshot().context;
+      return stepper.snapshot.context;
     },
-    step(event) {
-      const effects: ClientEffect[] = [];
-      effectsByActor.set(actor, effects);
-      actor.send(event);
-      const snapshot = actor.getSnapshot();
-      if (snapshot.status === 'error') throw snapshot.error;
-      return effects;
-    },
+    step: (event) => stepper.step(event),
   };
 }
