@@ -48,6 +48,13 @@ export class ServerAddresses {
     return !this.#isMemberListVerified && !includesAddress(this.#seeds, address);
   }
 
+  /** Whether the address is a seed, or is on a verified list. */
+  isTrusted(address: Address): boolean {
+    return (
+      !this.isUnverified(address) && includesAddress(this.addressesByPriority().flat(), address)
+    );
+  }
+
   markResponsive(address: Address): void {
     this.#triedAddresses.clear();
     this.#triedAddresses.add(formatAddress(address));

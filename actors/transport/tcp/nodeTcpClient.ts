@@ -2,13 +2,15 @@
  * The native client's connection to a cluster. It connects to any one server, which forwards
  * requests to the leader, and fails over to another server if the connection is lost.
  *
+ * With `prefersLeader`, a client that sends commands moves to the leader. It connects there first,
+ * and moves only while no request is pending, so nothing is reordered or lost.
+ *
  * Each request is sent at most once. Requests pending on a lost connection get *unknown*; retries
  * are left to the session layer above.
  */
 
 import type { TLSSocket } from 'node:tls';
-import { decodeReport } from '../../membersFormat.js';
-import type { MemberStatus } from '../../observing/status.js';
+import { decodeReport, type MembersReport } from '../../membersFormat.js';
 import { backoffMs } from '../../time/retry.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
@@ -81,13 +83,24 @@ const unverifiedAddressTimeoutMs = 1_000;
 /** A retry avoids a server that has owed a response for this long, in ms. */
 const suspicionMs = 1_500;
 
-const noBytes = new Uint8Array(0);
+/** How often a client that sends commands asks which server leads, in ms. */
+const leaderCheckMs = 10_000;
+
+const membersRequest: ForwardRequest = {
+  kind: 'members',
+  sessionId: 0,
+  sequence: 0,
+  firstUnacknowledged: 0,
+  bytes: new Uint8Array(0),
+};
 
 export class TcpClient {
   /** Called after the notice of a connection whose credentials or cluster name do not fit. */
   onLastingFailure: (peer: string, failure: LastingFailure) => void = () => {};
   /** Called with connection errors, once for each distinct reason. */
   onNotice: (notice: TransportNotice) => void = () => {};
+  /** Whether the client moves to the leader, which saves its commands a hop. */
+  prefersLeader = false;
   readonly #errorReporter = new PeerErrorReporter((peer, reason) =>
     this.onNotice({ type: 'refused', peer, reason }),
   );
@@ -104,6 +117,10 @@ export class TcpClient {
   #queuedBytes = 0;
   #queuedWatchCount = 0;
   #stream: TcpForwardStream | undefined;
+  #address: Address | undefined;
+  /** A connection to the leader that waits to replace `#stream`. It counts as draining. */
+  #leader: readonly [TcpForwardStream, Address] | undefined;
+  #leaderCheckDueMs = 0;
   /**
    * Streams that still have pending requests, although the client has switched to another server.
    * Each stream maps to a timer that closes the stream if the responses take too long.
@@ -151,6 +168,7 @@ export class TcpClient {
 
   request(request: ForwardRequest, done: ResponseCallback): void {
     if (this.#isClosed) return respondAsync(done, transportResponses.notConnected);
+    if (this.prefersLeader && request.kind === 'command') this.#seekLeader();
     if (this.#stream !== undefined) return this.#send(this.#stream, request, done);
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     const isWatch = request.kind === 'watch';
@@ -193,6 +211,10 @@ export class TcpClient {
   #dial(): void {
     this.#retryTimer = undefined;
     const address = this.#addresses.nextAddress();
+    this.#use(this.#open(address), address);
+  }
+
+  #open(address: Address): TcpForwardStream {
     const outgoing = dial(address, this.#credentials, this.#limits.messageBytesMax);
     this.#socketCount++;
     outgoing.socket.once('close', () => this.#onSocketClosed());
@@ -208,9 +230,38 @@ export class TcpClient {
           this.onLastingFailure(formatAddress(address), handshake.lastingFailure ?? {});
       },
     });
-    this.#stream = stream;
+    return stream;
+  }
+
+  #use(stream: TcpForwardStream, address: Address): void {
+    [this.#stream, this.#address, this.#leader] = [stream, address, undefined];
     for (const [request, done] of this.#takeQueued()) this.#send(stream, request, done);
     this.#watchMembers(stream, address, 0);
+  }
+
+  #seekLeader(): void {
+    const [stream, leader] = [this.#stream, this.#leader];
+    if (stream === undefined) return;
+    if (leader?.[0].isEnded === false && stream.pendingCount === 0) {
+      clearTimeout(this.#drainingStreams.get(leader[0]));
+      this.#drainingStreams.delete(leader[0]);
+      this.#use(leader[0], leader[1]);
+      this.#drain(stream);
+      return stream.close('switched to the leader');
+    }
+    if (performance.now() < this.#leaderCheckDueMs) return;
+    this.#leaderCheckDueMs = performance.now() + leaderCheckMs;
+    stream.request(membersRequest, (response) => this.#tryLeader(leaderOf(response)), true);
+  }
+
+  #tryLeader(address: Address | undefined): void {
+    if (address === undefined || this.#isClosed || !this.#addresses.isTrusted(address)) return;
+    if (formatAddress(address) === formatAddress(this.#address!)) return;
+    const stream = this.#open(address);
+    this.#drain(stream);
+    stream.request(membersRequest, ({ type }) => {
+      if (type === 'done') this.#leader = [stream, address];
+    });
   }
 
   /**
@@ -219,7 +270,6 @@ export class TcpClient {
    * again, since it may be the only server that this client can reach.
    */
   #watchMembers(stream: TcpForwardStream, from: Address, knownIndex: number): void {
-    const membersRequest = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
     const onMembers = (response: ForwardAnswer) => {
       if (response.type === 'threw' || stream.isEnded) return;
       const hasChanged = response.type === 'done' && response.index !== knownIndex;
@@ -234,7 +284,7 @@ export class TcpClient {
       this.#addresses.setAdvertised(addresses, from);
       this.#watchMembers(stream, from, response.index);
     };
-    stream.request({ ...membersRequest, firstUnacknowledged: 0, bytes: noBytes }, onMembers, true);
+    stream.request({ ...membersRequest, sequence: knownIndex }, onMembers, true);
   }
 
   #send(stream: TcpForwardStream, request: ForwardRequest, done: ResponseCallback): void {
@@ -291,6 +341,10 @@ export class TcpClient {
       return;
     this.#lastSwitchMs = nowMs;
     this.#stream = undefined;
+    this.#drain(stream);
+  }
+
+  #drain(stream: TcpForwardStream): void {
     const timeoutReason = `no response for ${this.#silenceMs} ms after switching to another server`;
     this.#drainingStreams.set(
       stream,
@@ -348,19 +402,26 @@ function hasCertificateError({
 
 /** Returns the voters' addresses from a report. Without TLS, omits those that require it. */
 export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
-  return parseMembers(report).flatMap(({ address, role }) => {
+  return parseReport(report).members.flatMap(({ address, role }) => {
     const parsed = role === 'voter' ? parseAddress(address) : undefined;
     if (parsed === undefined) return [];
     return validatePlainText(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
   });
 }
 
-/** Parses the members from an encoded report. Returns an empty list if it is malformed. */
-function parseMembers(report: Uint8Array): readonly MemberStatus[] {
+function leaderOf(response: ForwardAnswer): Address | undefined {
+  if (response.type !== 'done') return undefined;
+  const { members, leaderId } = parseReport(response.bytes);
+  const leader = members.find(({ id }) => id === leaderId);
+  return leader && parseAddress(leader.address);
+}
+
+/** Decodes a report. A malformed one has no members. */
+function parseReport(report: Uint8Array): Pick<MembersReport, 'members' | 'leaderId'> {
   try {
-    return decodeReport(report).members;
+    return decodeReport(report);
   } catch {
-    return [];
+    return { members: [] };
   }
 }
 

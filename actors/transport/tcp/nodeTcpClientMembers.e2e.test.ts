@@ -5,13 +5,15 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
+import { encodeReport } from '../../membersFormat.js';
 import { startSilentServer } from '../../testSupport/nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from '../../testSupport/nodeTcpPair.fixture.js';
-import type { ForwardAnswer } from '../transport.js';
-import { tcpClientPort } from './nodeTcpClientPort.js';
+import type { ForwardAnswer, Forwarded } from '../transport.js';
+import { TcpClient } from './nodeTcpClient.js';
 
-function clientOf(port: number) {
-  const client = tcpClientPort({ servers: [`${loopback}:${port}`], cluster: 'contract' });
+function clientOf(port: number, prefersLeader = false) {
+  const client = new TcpClient({ servers: [`${loopback}:${port}`], cluster: 'contract' });
+  client.prefersLeader = prefersLeader;
   onTestFinished(() => new Promise<void>((resolve) => client.close(resolve)));
   return client;
 }
@@ -60,5 +62,51 @@ describe('a members request', () => {
     client.request(sessionlessRequest('command', Uint8Array.of(2)), () => {});
     await eventually(() => receivedFrames.length > 0, 'a command arrives');
     expect(receivedFrames).toHaveLength(1);
+  });
+});
+
+describe('a client that prefers the leader', () => {
+  /** Connects to `a`, which names `b` as its leader. */
+  async function start({ isLeaderUp = true, isBehindProxy = false } = {}) {
+    const pair = await pairOf();
+    const ids = ['a', 'b'] as const;
+    const members = ids.map((id) => {
+      const port = isBehindProxy && id === 'a' ? pair.ports.b : pair.ports[id];
+      return { id, role: 'voter', address: `${loopback}:${port}` };
+    });
+    const report = encodeReport({ members, leaderId: 'b' } as never);
+    const held: Forwarded[] = [];
+    for (const id of ids.slice(0, isLeaderUp ? 2 : 1)) {
+      await openTransport(pair[id], pair.options(id));
+      pair[id].clients$.subscribe((request) => {
+        if (request.kind === 'query') held.push(request);
+        else if (request.sequence === 0)
+          request.answer({ type: 'done', index: 1 + ids.indexOf(id), bytes: report });
+      });
+    }
+    const client = clientOf(pair.ports.a, true);
+    const send = (kind: 'command' | 'query' = 'command') =>
+      new Promise((resolve) =>
+        client.request(sessionlessRequest(kind, Uint8Array.of(1)), (response) =>
+          resolve(response.type === 'done' ? ids[response.index - 1] : response.type),
+        ),
+      );
+    const expectToStay = async () => {
+      for (let n = 0; n < 50; n++) expect(await send()).toBe('a');
+    };
+    return { send, held, expectToStay };
+  }
+
+  it('moves there once no request is pending', async () => {
+    const { send, held, expectToStay } = await start();
+    const read = send('query');
+    await expectToStay();
+    held[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
+    expect(await read).toBe('a');
+    await expect.poll(() => send()).toBe('b');
+  });
+
+  it.each([{ isLeaderUp: false }, { isBehindProxy: true }])('stays with %o', async (options) => {
+    await (await start(options)).expectToStay();
   });
 });

@@ -89,6 +89,7 @@ function pooledPort(
   const pool: { readonly port: TcpClient; watchCount: number }[] = [];
   const open = () => pool[pool.push({ port: new TcpClient(options), watchCount: 0 }) - 1]!;
   const { port: first } = open();
+  first.prefersLeader = true;
   observe(first);
   return {
     request(request, done) {
