@@ -669,6 +669,7 @@ export class ServerActor {
     store.listen({
       persisted: (writeNumber) => {
         if (!this.#isStopped) this.#disk.onPersisted(writeNumber);
+        this.#applyLoop.endWriteWait();
       },
       failed: (error) => this.#fail(error),
       room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
@@ -758,7 +759,7 @@ export class ServerActor {
   #finishStep(context: ServerContext, effects: readonly Effect[]): void {
     if (!this.#isStopped) this.#members.onStep(context);
     for (const effect of effects) {
-      if (!this.#isStopped && !isSuperseded(effect, effects)) this.#performEffect(effect);
+      if (!this.#isStopped && !isSuperseded(effect, effects)) this.#performEffect(effect, effects);
     }
   }
 
@@ -806,7 +807,7 @@ export class ServerActor {
 
   // ---- effects
 
-  #performEffect(effect: Effect): void {
+  #performEffect(effect: Effect, effects: readonly Effect[]): void {
     switch (effect.type) {
       case 'send':
         return this.#disk.send(effect);
@@ -818,6 +819,9 @@ export class ServerActor {
         return this.#time.timers.clear(effect.timer);
       case 'apply':
         this.#options.store.committed?.(effect.commitIndex);
+        // The entries of a state machine that looks ahead are batches, which take a while.
+        if (this.#lookAhead.isActive && effects.some(isWrite) && !this.isLeader)
+          return this.#applyLoop.runAfterWrite();
         return this.#applyLoop.run();
       case 'confirmReads':
         this.#reads.queue.confirm(effect.batch, effect.readIndex);
@@ -940,3 +944,5 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,
   );
 }
+
+const isWrite = ({ type }: Effect): boolean => type === 'persist';
