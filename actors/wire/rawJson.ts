@@ -6,6 +6,19 @@ const placeholder = '\u0000raw';
 /** The texts that the `stringifyWithRawJson` call in progress has met. */
 let rawTexts: string[] | undefined;
 
+/** Stands for the value of a JSON text, for a reader that only encodes it as JSON. */
+export class JsonText {
+  readonly #text: string;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  toJSON(): unknown {
+    return rawTexts?.push(this.#text) === undefined ? JSON.parse(this.#text) : placeholder;
+  }
+}
+
 /**
  * Returns an object with the fields `names` of the JSON object `text`. The text is parsed when a
  * field is first read, unless the field is in `knownFields`.

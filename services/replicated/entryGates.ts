@@ -43,6 +43,11 @@ export class EntryGates {
     return this.#current?.admit(index) ?? true;
   }
 
+  /** Whether the current entry has a seal, and may make further calls. */
+  get expectsCalls(): boolean {
+    return this.#results.expectsCalls;
+  }
+
   /** Returns the source of the results for one `apply`, or with undefined for one `tick`. */
   beginCall(command: unknown): StepRunner {
     this.#current?.beginCall(command);

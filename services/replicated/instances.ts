@@ -96,6 +96,7 @@ import {
   type StoreUsage,
 } from './state/memoryBudget.js';
 import { shardCount } from './state/shardMapping.js';
+import { unparsedStateOf } from './state/stateText.js';
 import type { ChartSet } from './state/storedCharts.js';
 import { Deployment, type DeploymentHost, hasCodeFor } from './upgrades/deployment.js';
 import { serverStatus } from './upgrades/describeVersions.js';
@@ -200,6 +201,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     });
   }
 
+  /** Declares that all results are encoded as JSON at once, so their states need no parsing. */
+  useJsonResults(): void {
+    this.#context.resultStateOf = this.#context.watchers.recent.stateOf = unparsedStateOf;
+  }
+
   #createDeployment(log: DeploymentHost['log']): Deployment {
     return new Deployment({
       log,
@@ -279,6 +285,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   #endCall(): void {
+    // If the entry ends early instead, its seal follows, which is a call too.
+    if (this.#gates?.expectsCalls === true) return;
     this.#fitIntoBudget();
     this.#versionUse.update(this.#context.store, this.#lastIndex);
     this.#reconcile();

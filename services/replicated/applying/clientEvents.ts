@@ -28,7 +28,6 @@ import {
   type SendResult,
   unpackEvent,
 } from '../state/instanceCommand.js';
-import { resultStateOf } from '../state/stateText.js';
 import type { Delivery, Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import { versionOfSender } from '../upgrades/payloadVersions.js';
@@ -182,7 +181,7 @@ export class ClientEvents {
     const { context } = this.parts;
     const { version, release } = context.store;
     if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
-    const snapshot = wholeStateOf(draft);
+    const snapshot = this.#stateOf(draft);
     return release > 1 ? { version, snapshot, release } : { version, snapshot };
   }
 
@@ -302,13 +301,13 @@ export class ClientEvents {
       return { at: context.logTimeMs, version: (instance ?? context.store).version };
     const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
     const { version, state } = isCurrent
-      ? { version: instance.version, state: wholeStateOf(draft) }
+      ? { version: instance.version, state: this.#stateOf(draft) }
       : context.updateOf(address);
     const at = context.logTimeMs;
     return { at, version, ...(state && { snapshot: state }), ...context.tagOf(instance) };
   }
-}
 
-function wholeStateOf({ state, text }: Draft): PackedState {
-  return 'context' in state ? (state as PackedState) : resultStateOf(text);
+  #stateOf({ state, text }: Draft): PackedState {
+    return 'context' in state ? (state as PackedState) : this.parts.context.resultStateOf(text);
+  }
 }

@@ -1,4 +1,5 @@
 /** The state that the parts of the bookkeeping share while they apply a log entry. */
+
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { PendingActivity } from '../activities/activityClaims.js';
 import type { LinkWait, SettleCommand, SystemCommand } from '../activities/systemCommand.js';
@@ -8,6 +9,7 @@ import type { TracedStep } from '../admin/stepSpans.js';
 import { InstanceViews } from '../instanceViews.js';
 import type { Packed } from '../packing/pack.js';
 import type { Instance, Message } from '../state/instance.js';
+import { resultStateOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { directRunner, type StepRunner } from '../stepRunner.js';
 import type { SweepPosition } from '../upgrades/upgrader.js';
@@ -31,6 +33,8 @@ export interface EntryObserver {
 }
 
 export class EntryContext extends InstanceViews {
+  /** Converts a stored state for the result of a command. */
+  resultStateOf = resultStateOf;
   /** Supplies the results of steps. */
   runner: StepRunner = directRunner;
   /** A speculation has neither. */

@@ -63,6 +63,8 @@ export interface ShardArrival {
 export class ChangeRing {
   /** Lowers `limits.changesLengthMax` for a small heap. */
   lengthMax = Number.POSITIVE_INFINITY;
+  /** Converts a stored state for a response. */
+  stateOf = parseState;
   /** The migrations into this group, oldest first. They expire with the buffered changes. */
   #arrivals: ShardArrival[] = [];
   #changes: StoredChange[] = [];
@@ -147,7 +149,7 @@ export class ChangeRing {
         patchedLength += delta.textLength;
       } else {
         if (delta !== undefined && text === undefined) return undefined;
-        changes.push(wholeChangeOf(stored, base !== undefined));
+        changes.push(wholeChangeOf(stored, base !== undefined, this.stateOf));
         length += stored.length;
       }
       heldHash = delta?.hash;
@@ -205,20 +207,20 @@ function trimmedLengthOf({ length, text, delta }: StoredChange): number {
 }
 
 /** With `isBase`, a long state is sent as text, so that the next patch can refer to it. */
-function wholeChangeOf(stored: StoredChange, isBase: boolean): InstanceChange {
+function wholeChangeOf(
+  stored: StoredChange,
+  isBase: boolean,
+  stateOf: typeof parseState,
+): InstanceChange {
   const { text, delta } = stored;
   if (text === undefined) return eventsOf(stored);
   const json = typeof text === 'string' ? text : readText(text);
-  const state =
-    isBase && delta ? { patch: [json], hash: delta.hash } : { snapshot: parseState(json) };
-  return { ...eventsOf(stored), ...state };
+  const state = isBase && delta ? { patch: [json], hash: delta.hash } : { snapshot: stateOf(json) };
+  return Object.assign(eventsOf(stored), state);
 }
 
 function eventsOf({ version, eventsJson }: StoredChange): InstanceChange {
-  return {
-    version,
-    ...(eventsJson === undefined ? {} : (JSON.parse(eventsJson) as Partial<InstanceChange>)),
-  };
+  return eventsJson === undefined ? { version } : { version, ...JSON.parse(eventsJson) };
 }
 
 function serializeEvents(emitted: readonly EventObject[], rejected: Change['rejected']): string {

@@ -3,6 +3,9 @@ import { type AnyMachineSnapshot, type AnyStateMachine, createMachine } from 'xs
 import { type PackedState, resolveSnapshot } from '../packing/packedState.js';
 
 let placeholder: AnyStateMachine | undefined;
+const noValue = {};
+const withoutTransitions = { can: (): boolean => false };
+const withoutChart = { can: needsChart, hasTag: needsChart };
 
 /** Returns the machine that takes the place of a missing chart. It has no states. */
 export function placeholderChart(): AnyStateMachine {
@@ -14,10 +17,11 @@ export function placeholderChart(): AnyStateMachine {
  * state has no tags or transitions. Without any chart, the methods that would need one throw.
  */
 export function chartlessSnapshot(state: PackedState, hasChart: boolean): AnyMachineSnapshot {
-  const { history: _history, order: _order, value, ...fields } = state;
-  const snapshot = resolveSnapshot(placeholderChart(), { ...fields, value: {} });
-  const methods = hasChart ? { can: () => false } : { can: needsChart, hasTag: needsChart };
-  return { ...snapshot, ...methods, value, tags: new Set() } as never;
+  const bare = { ...state, value: noValue };
+  if (state.history ?? state.order) Object.assign(bare, { history: undefined, order: undefined });
+  const snapshot = resolveSnapshot(placeholderChart(), bare);
+  Object.assign(snapshot, hasChart ? withoutTransitions : withoutChart);
+  return Object.assign(snapshot, { value: state.value, tags: new Set() });
 }
 
 function needsChart(): never {

@@ -216,7 +216,9 @@ class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
   readonly #connection: BatchingConnection;
-  readonly #senders = new WeakMap<ActorSelf, ActorSender>();
+  /** Most logic serves one call and no actor, so both are created on demand. */
+  #senders: WeakMap<ActorSelf, ActorSender> | undefined;
+  #proxyActors: ProxyActors | undefined;
   /** How far the cluster's time was ahead of the local clock in the latest response, in ms. */
   #clockOffsetMs = 0;
   /** The instance's version after the last `retry` or `forget`. Older updates are ignored. */
@@ -228,24 +230,28 @@ class InstanceProxy {
     this.#connection = withBatching(options.connection, this.#clock);
   }
 
-  logic() {
-    const { machine = placeholderChart() } = this.#options;
-    const actors = new ProxyActors({
+  get #actors(): ProxyActors {
+    return (this.#proxyActors ??= new ProxyActors({
       follow: (self, onUpdate, input) => this.#follow(self, onUpdate, input),
       send: (self, event) => this.#senderOf(self).send(event),
       drain: (self, last, done) => this.#drain(self, last, done),
-    });
+    }));
+  }
+
+  logic() {
+    const { machine = placeholderChart() } = this.#options;
     return {
       config: machine.config,
       implementations: machine.implementations,
-      transition: actors.transition.bind(actors),
+      transition: (snapshot: AnyMachineSnapshot, event: EventObject, scope: AnyActorScope) =>
+        this.#actors.transition(snapshot, event, scope),
       getInitialSnapshot: (scope: AnyActorScope, input: unknown) => {
-        actors.keepInput(scope, input);
+        this.#actors.keepInput(scope, input);
         return this.#initialSnapshot(input);
       },
       // XState calls `start` with a snapshot and a scope. Users call it with options.
       start: (options?: object, scope?: AnyActorScope) =>
-        scope?.self === undefined ? this.#begin(options) : actors.start(scope.self),
+        scope?.self === undefined ? this.#begin(options) : this.#actors.start(scope.self),
       getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => toPersistedSnapshot(snapshot),
       // A snapshot from `read` is already resolved; a persisted one must be unpacked.
       restoreSnapshot: (state: object) =>
@@ -330,7 +336,7 @@ class InstanceProxy {
 
   /** Called when an actor ends. Rejects its queued events, and waits for those in flight. */
   #drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean {
-    const queue = this.#senders.get(self);
+    const queue = this.#senders?.get(self);
     if (queue === undefined || queue.isIdle) return false;
     const { hosted, key } = this.#options;
     const error = last.error as Error | undefined;
@@ -351,7 +357,7 @@ class InstanceProxy {
   }
 
   #senderOf(self: ActorSelf): ActorSender {
-    let queue = this.#senders.get(self);
+    let queue = this.#senders?.get(self);
     if (queue !== undefined) return queue;
     // The queue ignores the states in responses, as the subscription delivers states in order.
     queue = new ActorSender({
@@ -359,7 +365,7 @@ class InstanceProxy {
       execute: (batch) => this.#executeQueued(batch),
       onRejected: (event, error) => reportRejection(self, event, error),
     });
-    this.#senders.set(self, queue);
+    (this.#senders ??= new WeakMap()).set(self, queue);
     return queue;
   }
 

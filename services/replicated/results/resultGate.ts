@@ -96,6 +96,11 @@ export class ResultGate implements StepRunner {
     return this.#seals.decisions.poll();
   }
 
+  get expectsCalls(): boolean {
+    const application = this.#application;
+    return application !== undefined && application.callCount < application.commands.length;
+  }
+
   /** Call it at the start of each `apply`, and with undefined at the start of each `tick`. */
   beginCall(command: unknown): void {
     const application = this.#application;

@@ -94,6 +94,7 @@ export function machineService(createInstances: (serverId: ServerId) => Instance
 function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
   const { group } = host;
   instances.memory = host.memory;
+  instances.useJsonResults();
   const isFirst = groupNumber(group) === 1;
   const typed = sharded<any, any, any, any>(instances, {
     group,

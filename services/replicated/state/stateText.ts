@@ -1,5 +1,5 @@
 /** Reads the stored JSON of a state without parsing its context, which few readers need. */
-import { rawJson } from '../../../actors/wire/rawJson.js';
+import { JsonText, rawJson } from '../../../actors/wire/rawJson.js';
 import { type PackedState, parseState } from '../packing/packedState.js';
 import { labelOf } from './instanceIndex.js';
 
@@ -30,4 +30,9 @@ export function headOf(text: string): StateHead {
 export function resultStateOf(text: string): PackedState {
   if (text.length <= parsedLengthMax) return parseState(text);
   return rawJson(text.trimEnd(), stateFields, {});
+}
+
+/** Returns a state for a result that is only ever encoded as JSON. It has no readable fields. */
+export function unparsedStateOf(text: string): PackedState {
+  return new JsonText(text.trimEnd()) as unknown as PackedState;
 }
