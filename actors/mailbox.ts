@@ -8,6 +8,7 @@
  * in the term of that moment. Results are matched to proposals by that position. So only reads
  * reach the statechart ahead of a queued proposal, whichever step has queued it.
  */
+
 import type { ServerContext, ServerEvent } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
 import type { ProposedEntry } from '../machines/entry.js';
@@ -16,6 +17,7 @@ import type { ServerSnapshot } from '../machines/server.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { ReadQueue } from './pending/readQueue.js';
 import type { ServerTime } from './serverTime.js';
+import { cleanScope } from './time/nodeAsyncScope.js';
 
 export interface MailboxOptions {
   readonly time: ServerTime;
@@ -39,6 +41,8 @@ export interface MailboxOptions {
 export class Mailbox {
   readonly #options: MailboxOptions;
   readonly #events: ServerEvent[] = [];
+  /** Steps call the state machine and listeners, which must not see a caller's async context. */
+  readonly #scope = cleanScope();
   #pendingProposals: ProposedEntry[] = [];
   #stepper: Omit<Stepper, 'resume'> | undefined;
   /** Whether a step or the work of `holdEvents` is running. */
@@ -104,7 +108,7 @@ export class Mailbox {
     if (this.#isBusy) return work();
     this.#isBusy = true;
     try {
-      work();
+      this.#scope.runInAsyncScope(work);
     } finally {
       this.#isBusy = false;
     }
@@ -140,7 +144,7 @@ export class Mailbox {
       // Let overdue heartbeats go out first: a large append would delay them further.
       if (timers.checkOverdue(clock.monotonicMs())) return clock.defer(flush);
       this.#isFlushDeferred = false;
-      if (!this.#isClosed) this.drain(true);
+      if (!this.#isClosed) this.#scope.runInAsyncScope(this.#drain, undefined, true);
     };
     clock.defer(flush);
   }
@@ -152,11 +156,13 @@ export class Mailbox {
       this.drain();
   }
 
-  /**
-   * Processes all queued events, including those that are posted meanwhile. The state machine runs
-   * ahead only in the mailbox's own tick, so that its code never runs inside a callback of I/O.
-   */
-  drain(isOwnTick = false): void {
+  /** Processes all queued events, including those that are posted meanwhile. */
+  drain(): void {
+    if (!this.#isBusy) this.#scope.runInAsyncScope(this.#drain, undefined, false);
+  }
+
+  /** The state machine runs ahead only in the mailbox's own tick, never in a callback of I/O. */
+  readonly #drain = (isOwnTick: boolean): void => {
     if (this.#isBusy || this.#stepper === undefined) return;
     this.#isBusy = true;
     try {
@@ -179,7 +185,7 @@ export class Mailbox {
     } finally {
       this.#isBusy = false;
     }
-  }
+  };
 
   #appendProposals(earlyWallMs?: number): void {
     const { time } = this.#options;

@@ -1,6 +1,6 @@
 /** Runs side effects outside any caller's async context, and names them if they leave an error. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import { asyncHooks, inCleanScope } from '../sandbox/nodeAsyncScope.js';
+import { inCleanScope } from '../../../actors/time/nodeAsyncScope.js';
 import { logRejection, setRejectionLog } from '../sandbox/nodeStepPromises.js';
 
 /** The symbol is registered, because a command may load a module that has its own raftchart. */
@@ -21,7 +21,8 @@ export function runDetached<T>(run: () => T, owner?: string): T {
 export function logStrayRejections(log: (line: string) => void): void {
   if (globals[ownersKey] !== undefined) return;
   setRejectionLog(log);
-  const owners = (globals[ownersKey] = new asyncHooks!.AsyncLocalStorage<string>());
+  const hooks = process.getBuiltinModule('node:async_hooks');
+  const owners = (globals[ownersKey] = new hooks.AsyncLocalStorage<string>());
   process.on('uncaughtExceptionMonitor', () => {
     const owner = owners.getStore();
     if (owner !== undefined) log(`${owner} threw in a callback, and nothing caught the error`);

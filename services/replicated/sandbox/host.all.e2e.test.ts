@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { context, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { createCluster } from '../../../actors/cluster.js';
 import { replicate } from '../replicate.js';
 
@@ -33,6 +34,38 @@ it.each([500, Infinity])('a step with a limit of %d ms sees no caller', async (s
   );
   const seen = await Promise.all(['ann', 'bob'].map((name) => user.run(name, send)));
   expect(seen).toEqual(['none', 'none']);
+});
+
+it('a reducer and a listener see no caller', async () => {
+  const [user, seen] = [newStorage(), new Set()];
+  const apply = (state: number) => ({ state, result: seen.add(user.getStore()).size });
+  const stateMachine = fromReducer({ initial: 0, apply });
+  const cluster = await user.run('first', () => createCluster({ servers: 3, stateMachine }));
+  onTestFinished(() => cluster.stop());
+  for (const server of cluster.servers.values())
+    server.applied$.subscribe(() => seen.add(user.getStore()));
+  await Promise.all(['ann', 'bob'].map((name) => user.run(name, () => cluster.execute(0))));
+  expect([...seen]).toEqual([undefined]);
+});
+
+it('only a step with a date changes Map, and no step leaves a patch', async () => {
+  const globals = () => [Date, Reflect.get(Date.prototype, 'getHours'), mapGet()];
+  const mapGet = () => Reflect.get(Map.prototype, 'get');
+  const before = globals();
+  const send = await start(() => mapGet() !== before[2]);
+  const values = [1, 2, new Date(), 3];
+  await send();
+  expect(await Promise.all(values.map(send))).toEqual([false, false, true, false]);
+  expect(globals()).toEqual(before);
+});
+
+it('a library recognizes a date in an input', async () => {
+  const context = ({ input }: any) => ({ isDate: input?.constructor === Date });
+  const machines = replicate({ m: createMachine({ context }) });
+  const cluster = await createCluster({ servers: 1, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const { snapshot } = await machines.actor(cluster, 'm', 'k').start({ input: new Date() });
+  expect(snapshot.context).toEqual({ isDate: true });
 });
 
 it("a step's active span is that of its own caller", async () => {

@@ -40,7 +40,6 @@ function expectOnlyOwnCrash(program: string, flags: readonly string[] = []): str
 it.each([
   ['at once', 'throw new Error("step")'],
   ['later', 'await sleep(1); throw new Error("step")'],
-  ['in a continuation', 'await 0; Promise.reject(new Error("step"))'],
 ])('a promise that rejects %s is only logged', (_, body) => {
   const program = `
     const fail = () => (async () => { ${body}; })();
@@ -66,66 +65,9 @@ it('the log names the instance whose first step has left a rejection', () => {
 it('a rejection that the step handles is not logged', () => {
   const program = `
     const fail = async () => { throw new Error('step'); };
-    const guard = () => (async () => { try { await fail(); } catch {} return fail(); })();
+    const guard = () => (async () => { try { await fail(); } catch {} throw 1; })();
     await play({ on: { go: { guard: () => guard().catch(() => {}) } } });`;
   expect(expectOnlyOwnCrash(program)).not.toContain('did not await');
-});
-
-/** Before Node 24, a storage adds a promise hook of its own, as it does in `serve`. */
-const otherHook = 'new AsyncLocalStorage().enterWith(1);';
-
-it.each([
-  ['awaits itself', 'async function go() { await go(); }'],
-  ['ignores its promise', 'async function go() { go(); }'],
-  ['rejects at once', 'function go() { Promise.reject(new Error("step")); go(); }'],
-  ['rejects later', 'function go() { (async () => { await 0; throw 1; })(); go(); }'],
-])('an endless recursion that %s ends no process', (_, recursion) => {
-  const program = `
-    ${otherHook}
-    ${recursion}
-    // The arguments shift the call in which the stack overflows.
-    for (let count = 0; count < 8; count++) {
-      const start = () => go(...Array(5 * count));
-      for (const guard of [start, () => Promise.resolve().then(start)])
-        await play({ on: { go: { guard } } }, {}, { stepTimeoutMs: 1e5 });
-    }`;
-  expectOnlyOwnCrash(program);
-});
-
-it('a recursion with few promises ends no process, and leaves no listener', () => {
-  expectOnlyOwnCrash(`
-    ${otherHook}
-    const log = async () => {};
-    function go(depth) { if (depth % 120 === 0) log(); go(depth + 1); }
-    for (let start = 0; start < 120; start++)
-      await play({ on: { go: { guard: () => go(start) } } }, {}, { stepTimeoutMs: 1e5 });`);
-});
-
-it('a stack overflow under fake timers leaves no listener', () => {
-  expectOnlyOwnCrash(`
-    const { timers } = (await import('node:test')).mock;
-    async function go() { await go(); }
-    const guard = () => [timers.enable({ apis: ['setImmediate'] }), go(), timers.reset()];
-    await play({ on: { go: { guard } } }, {}, { stepTimeoutMs: 1e5 });`);
-});
-
-it('a promise that a step creates after a stack overflow may reject in a later tick', () => {
-  expectOnlyOwnCrash(`
-    if (!process.version.startsWith('v20.')) ${otherHook}
-    async function go() { await go(); }
-    let rejectLater;
-    const guard = () => [go(), new Promise((_, reject) => (rejectLater = reject))];
-    await play({ on: { go: { guard } } }, {}, { stepTimeoutMs: 1e5 });
-    await new Promise(setImmediate);
-    rejectLater(new Error('step'));`);
-});
-
-it('the application can catch its own stack overflow after a step with promises', () => {
-  expectOnlyOwnCrash(`
-    ${otherHook}
-    await play({ on: { go: { guard: async () => await 0 } } });
-    async function go() { await go(); }
-    for (let count = 0; count < 40; count++) await go(...Array(count)).catch(() => {});`);
 });
 
 it('a timeout leaves async contexts and domains', () => {

@@ -13,9 +13,10 @@
  * Limits: outside Linux, the processor time is that of the whole process. A worker thread, Bun and
  * Deno have no such inspector; they use `node:vm`, with the limit for blocked steps.
  */
+
 import { systemClock } from '../../../actors/time/clock.js';
+import { cleanScope } from '../../../actors/time/nodeAsyncScope.js';
 import { blockedFactor, type Interrupter } from './interrupter.js';
-import { asyncHooks, cleanScope } from './nodeAsyncScope.js';
 
 /** The positions in the shared memory. `step` is 0 between steps, and -1 during a termination. */
 const cell = { step: 0, limitMs: 1, isAwake: 2 } as const;
@@ -68,6 +69,7 @@ for (;;) {
 }`;
 
 const clock = systemClock();
+let asyncHooks: typeof import('node:async_hooks') | undefined;
 let interrupter: Interrupter | undefined;
 
 /** Returns the platform's interrupter, or undefined if it has none, as in a browser. */
@@ -118,7 +120,7 @@ class WatchdogInterrupter implements Interrupter {
         return true;
       }
       const call: Call = (slot.call = { work, isFinished: false });
-      cleanScope()!.runInAsyncScope(
+      cleanScope().runInAsyncScope(
         callAndUnwind,
         undefined,
         session.post.bind(session, 'Runtime.evaluate', request),
@@ -175,7 +177,7 @@ class WallTimeInterrupter implements Interrupter {
     const timeout = Math.min(blockedFactor * limitMs, 2 ** 31);
     this.#context['work'] = work;
     try {
-      cleanScope()!.runInAsyncScope(callAndUnwind, undefined, () =>
+      cleanScope().runInAsyncScope(callAndUnwind, undefined, () =>
         this.#script.runInContext(this.#context, { timeout }),
       );
       return true;
@@ -203,13 +205,14 @@ interface ProcessInternals {
 
 /** Calls `run`, and leaves any async context or domain that an interrupted step has entered. */
 function callAndUnwind(run: () => void): void {
-  const asyncId = asyncHooks!.executionAsyncId();
+  asyncHooks ??= process.getBuiltinModule('node:async_hooks');
+  const asyncId = asyncHooks.executionAsyncId();
   const { domain } = process as ProcessInternals;
   try {
     run();
   } finally {
     exitDomainsUpTo(domain);
-    if (asyncHooks!.executionAsyncId() !== asyncId) clearAsyncStack();
+    if (asyncHooks.executionAsyncId() !== asyncId) clearAsyncStack();
   }
 }
 

@@ -2,9 +2,10 @@
  * The time limit of the machines' code outside log entries: `migrate` in reads and in the check of
  * an upgrade. Such a call changes no replicated state, so each server may time it out by itself.
  */
+
+import { inCleanScope } from '../../../actors/time/nodeAsyncScope.js';
 import { prepareRecovery } from '../interruptions.js';
 import type { Interrupter } from './interrupter.js';
-import { inCleanScope } from './nodeAsyncScope.js';
 
 /** Thrown by {@link withinTimeLimit}. */
 export class MigrationTimeout extends Error {

@@ -10,11 +10,11 @@
  */
 import type { UpcomingCalls, UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
+import { inCleanScope } from '../../../actors/time/nodeAsyncScope.js';
 import { prepareRecovery } from '../interruptions.js';
 import type { Replica } from '../replica.js';
 import type { LogHost } from '../results/slowSteps.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
-import { inCleanScope } from '../sandbox/nodeAsyncScope.js';
 import { beginBatch } from '../sandbox/sandbox.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { endOfSpeculation, type Step, type StepRunner, upgradeEvent } from '../stepRunner.js';
