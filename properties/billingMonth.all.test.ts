@@ -15,8 +15,8 @@ import { type Replicated, replicate } from '../services/replicated/replicate.js'
 import type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
 import { startWorker } from '../services/replicated/server/client/nodeWorker.js';
 import { shardOf } from '../services/replicated/sharding/shardsOfRequest.js';
-import { groupNames, MachineCluster } from './testSupport/deploySearch/machineCluster.js';
 import { Dice } from './testSupport/runs/dice.js';
+import { groupNames, MachineCluster } from './testSupport/searches/cluster/machineCluster.js';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 const customers = ['ann', 'bob', 'eve'];
@@ -133,8 +133,7 @@ class Month {
       await this.#pass(hourMs / 2);
       await this.#balances();
     }
-    if (day % 5 === 0)
-      cluster.move(shardOf('account', dice.pick(customers)), dice.pick(groupNames));
+    if (day % 5 === 0) cluster.moveAway(shardOf('account', dice.pick(customers)));
     if (day % 10 === 9) await cluster.restart(dice.pick(cluster.processes), 1_000);
     await cluster.until(law, () => cluster.unfinishedMove);
     await this.#settle();
@@ -219,9 +218,7 @@ class Month {
   }
 
   async #pass(ms: number): Promise<void> {
-    await this.#cluster.sleep(200);
-    this.#cluster.skip(ms);
-    await this.#cluster.sleep(1_100);
+    await this.#cluster.idle(ms);
   }
 
   #balances(): Promise<number[]> {
@@ -253,16 +250,16 @@ it('the ledger of the billing example balances for 30 days, and no call fails', 
   onTestFinished(() => void vi.unstubAllGlobals());
   let month: Month | undefined;
   const machines = await loadMachines(bank, () => month!.isMailDown);
-  const options = { seed: 1, servers: 3, abstractLog: false, isSplit: false };
+  const options = { seed: 1, layout: { groups: groupNames, servers: 3 } };
   const cluster = new MachineCluster({ ...options, codeOf: () => machines });
-  const violation = await cluster.run(law, async () => {
+  const { violations } = await cluster.run(async () => {
     const client = await cluster.connectWithoutCode(1);
     const worker = startWorker(machines, await cluster.connectWithoutCode(1), { log() {} });
     month = new Month(cluster, client, bank, new Dice(options.seed));
     for (let day = 1; day <= 30; day++) await month.playDay(day);
     await worker.stop();
   });
-  expect(violation).toBeUndefined();
+  expect(violations).toEqual([]);
   expect(Math.floor(cluster.clock.monotonicMs() / dayMs)).toBe(30);
   expect([...month!.reached].sort()).toEqual([
     'invoice cancelled',

@@ -470,7 +470,7 @@ describe('tests must pass on a busy machine, so they', () => {
       // checks that machines cannot read the clock
       'services/replicated/legacy/nondeterminismGuards.test.ts',
       'services/replicated/sandbox/sandbox.test.ts',
-      'properties/testSupport/actorSearch/nodeValuePrograms.ts',
+      'properties/testSupport/searches/cluster/workloads/nodeValues.ts',
     );
     expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

@@ -9,7 +9,7 @@ import { assign, createMachine } from 'xstate';
 import { nodeProgressNote } from '../../actors/store/nodeProgressNote.js';
 import { overrideLimits } from '../../properties/testSupport/actorSearch/limitOverrides.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { holdsSecret } from '../../properties/testSupport/patternSearch/nodeSecrets.js';
+import { holdsSecret } from '../../properties/testSupport/searches/cluster/workloads/nodeSecrets.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
 import { reply } from '../../services/replicated/messages/reply.js';

@@ -1,14 +1,17 @@
 /** Replays the saved runs in the subfolders. A subfolder has the name of its search. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { allSearches, type ScheduleSearch } from '../testSupport/mutants/allSearches.js';
+import { type AsyncSearch, allSearches } from '../testSupport/mutants/allSearches.js';
 
 const folder = new URL('.', import.meta.url);
 const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
 
-it.each(files.filter((file) => /\/.*\.json$/u.test(file)))('all invariants hold in %s', (file) => {
-  const search = allSearches[file.split('/')[0]!]!.create() as ScheduleSearch;
-  const saved = JSON.parse(readFileSync(new URL(file, folder), 'utf8'));
-  const { seed, ...schedule } = { deviations: [], ...saved };
-  expect(search.play({ schedule, seed }).violations).toEqual([]);
-});
+it.each(files.filter((file) => /\/.*\.json$/u.test(file)))(
+  'all invariants hold in %s',
+  async (file) => {
+    const search = allSearches[file.split('/')[0]!]!.create() as AsyncSearch;
+    const saved = JSON.parse(readFileSync(new URL(file, folder), 'utf8'));
+    const { seed, ...schedule } = { deviations: [], ...saved };
+    expect((await search.play({ schedule, seed })).violations).toEqual([]);
+  },
+);

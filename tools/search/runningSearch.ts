@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { violationLines } from '../../cli/simulator/simulationReport.js';
 import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
 import type { Case } from '../../properties/search/campaign.js';
-import { minimize } from '../../properties/search/minimize.js';
 import type {
+  AsyncSearch,
   ScheduleSearch,
   SeedSearch,
   Workload,
@@ -14,6 +14,7 @@ import {
   GuidedCases,
   situationFeatures,
 } from '../../properties/testSupport/raftSearch/guidedCases.js';
+import { minimizeAsync } from '../../properties/testSupport/searches/minimizeAsync.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
@@ -27,7 +28,7 @@ export interface RunningSearchOptions {
   readonly failuresFolder?: string;
 }
 
-/** What determines a run: a schedule with a seed, or only a seed if the search awaits promises. */
+/** What determines a run: a schedule with a seed, or only a seed. */
 export type SearchCase = Case<unknown> | number;
 
 /** Returns the search that is furthest behind its share of the time. */
@@ -47,7 +48,7 @@ export class RunningSearch {
   /** The branches that the runs executed. The caller adds to it. */
   readonly branchCounts: BranchCounts = {};
   readonly #options: RunningSearchOptions;
-  readonly #search: ScheduleSearch | SeedSearch;
+  readonly #search: ScheduleSearch | AsyncSearch | SeedSearch;
   readonly #cases: GuidedCases<unknown> | undefined;
 
   constructor(options: RunningSearchOptions) {
@@ -67,7 +68,11 @@ export class RunningSearch {
     if (failure === undefined) return;
     this.counts.failures++;
     if (typeof failure === 'object')
-      return this.#saveFailure(this.#search as ScheduleSearch, testCase as Case<unknown>, failure);
+      return this.#saveFailure(
+        this.#search as ScheduleSearch | AsyncSearch,
+        testCase as Case<unknown>,
+        failure,
+      );
     console.log(`${this.name}: ${failure}\nThe first run of this command replays it:`);
     console.log(`  npm run search -- --only ${this.name} --seed ${testCase as number}`);
   }
@@ -80,8 +85,8 @@ export class RunningSearch {
   async play(testCase: SearchCase): Promise<Violation | string | undefined> {
     this.counts.runs++;
     if (typeof testCase === 'number') return (this.#search as SeedSearch)(testCase).catch(String);
-    const search = this.#search as ScheduleSearch;
-    const { violations, faults, sometimes, history, events } = playCatching(search, testCase);
+    const search = this.#search as ScheduleSearch | AsyncSearch;
+    const { violations, faults, sometimes, history, events } = await playCatching(search, testCase);
     for (const { fired } of Object.values(faults)) this.counts.faults += fired;
     this.counts.operations += this.name === 'store' ? events : history.length;
     for (const [situation, count] of Object.entries(sometimes))
@@ -96,17 +101,21 @@ export class RunningSearch {
   }
 
   /** Plays a saved case. Returns whether all invariants held. */
-  replay(text: string): boolean {
+  async replay(text: string): Promise<boolean> {
     if (typeof this.#search === 'function') throw new RangeError(`${this.name} has no saved cases`);
     const { seed, ...schedule } = { deviations: [], ...JSON.parse(text) };
-    const [violation] = playCatching(this.#search, { schedule, seed }).violations;
+    const [violation] = (await playCatching(this.#search, { schedule, seed })).violations;
     console.log(violation ? violationLines(violation).join('\n') : 'All invariants held.');
     return violation === undefined;
   }
 
-  #saveFailure(search: ScheduleSearch, { schedule, seed }: Case<unknown>, found: Violation): void {
-    const findViolation = (candidate: typeof schedule) =>
-      playCatching(search, { schedule: candidate, seed }).violations.find(
+  async #saveFailure(
+    search: ScheduleSearch | AsyncSearch,
+    { schedule, seed }: Case<unknown>,
+    found: Violation,
+  ): Promise<void> {
+    const findViolation = async (candidate: typeof schedule) =>
+      (await playCatching(search, { schedule: candidate, seed })).violations.find(
         ({ law }) => law === found.law,
       );
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
@@ -123,13 +132,16 @@ export class RunningSearch {
     // Shrinking can take minutes, and the case must survive if the search is killed meanwhile.
     save(schedule);
     console.log(`To replay it:\n  npm run search -- --only ${this.name} --replay ${file}`);
-    save(minimize(schedule, findViolation, this.#options.shrinkRunsMax));
+    save(await minimizeAsync(schedule, findViolation, this.#options.shrinkRunsMax));
   }
 }
 
-function playCatching(search: ScheduleSearch, testCase: Case<unknown>): Run {
+async function playCatching(
+  search: ScheduleSearch | AsyncSearch,
+  testCase: Case<unknown>,
+): Promise<Run> {
   try {
-    return search.play(testCase);
+    return await search.play(testCase);
   } catch (error) {
     const at = testCase.schedule.forMs + (testCase.schedule.quietMs ?? 0);
     const law = { law: 'Whole Runs', sentence: 'A run finishes without throwing.' };

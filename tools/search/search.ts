@@ -162,7 +162,7 @@ const command: Command = new Command('npm run search --')
   .option('--minutes <number>', 'the processor time for all searches', durationValue('min'), 10)
   .option(
     '--only <names>',
-    `only some of ${Object.keys(allSearches).join(',')}, or workloads such as clients/web`,
+    `only some of ${Object.keys(allSearches).join(',')}, or workloads such as cluster/web`,
   )
   .option('--coverage', 'with --only: measure the coverage of these searches again')
   .option('--no-coverage', 'do not measure the coverage, which slows the runs down')

@@ -6,6 +6,10 @@ export interface SimulatedInterrupterOptions {
   readonly slowness?: number;
   /** If set, the server loses its processor for 300 ms at every this many readings of the clock. */
   readonly stallEvery?: number;
+  /** Returns the time that a step takes besides what it burns, in ms. */
+  readonly stepMs?: () => number;
+  /** Receives the time that a step has just taken, in ms. */
+  readonly onWork?: (ms: number) => void;
 }
 
 /** Stands for an interruption. Unlike a real one it can be caught, so it is thrown repeatedly. */
@@ -50,6 +54,7 @@ export class SimulatedInterrupter implements Interrupter {
   beginStep(limitMs: number): void {
     this.stepCount++;
     this.#remainingMs = limitMs;
+    this.#pass(this.#options.stepMs?.() ?? 0);
   }
 
   endStep(): void {
@@ -63,8 +68,13 @@ export class SimulatedInterrupter implements Interrupter {
 
   use(ms: number): void {
     const usedMs = ms * (this.#options.slowness ?? 1);
-    this.#nowMs += Math.max(0, Math.min(usedMs, this.#remainingMs));
+    this.#pass(Math.max(0, Math.min(usedMs, this.#remainingMs)));
     this.#remainingMs -= usedMs;
     this.endStep();
+  }
+
+  #pass(ms: number): void {
+    this.#nowMs += ms;
+    if (ms > 0) this.#options.onWork?.(ms);
   }
 }

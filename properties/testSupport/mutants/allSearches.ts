@@ -20,7 +20,6 @@ import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
 import { shardCampaign } from '../../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../actorSearch/actorSearch.js';
-import { clientScenarios, playClients } from '../actorSearch/clientSearch.js';
 import { peerEditions } from '../actorSearch/messagingMachines.js';
 import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch.js';
 import { busyFailovers } from '../causes/busyFailover.js';
@@ -28,14 +27,9 @@ import { withCalmRuns } from '../causes/calmRuns.js';
 import { checkCauses } from '../causes/causeLaws.js';
 import { componentWorkloads } from '../componentSearch/allComponents.js';
 import { componentsName } from '../componentSearch/componentWorkload.js';
-import { playDeploys } from '../deploySearch/deploySearch.js';
-import { playHandOvers } from '../deploySearch/handOvers.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
-import { playLinks } from '../patternSearch/linkPrograms.js';
-import { playShardedErasure } from '../patternSearch/shardedErasure.js';
-import { playTrees } from '../patternSearch/treePrograms.js';
 import { playWithCallbacks } from '../raftSearch/callbackCalls.js';
 import { withCallbacks } from '../raftSearch/callbackSchedules.js';
 import { withCatchUps } from '../raftSearch/catchUps.js';
@@ -46,6 +40,8 @@ import { playSessions } from '../raftSearch/sessionSearch.js';
 import { Dice } from '../runs/dice.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
+import { clusterSearch } from '../searches/cluster/clusterSearch.js';
+import { type WorkloadName, workloadTable } from '../searches/cluster/workloads/workloadTable.js';
 import { playApplyLag } from '../serverSearch/applyLagSearch.js';
 import { playLogCrashes } from '../serverSearch/logCrashes.js';
 import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
@@ -74,6 +70,12 @@ export interface ScheduleSearch {
   readonly programs?: SeedSearch;
 }
 
+/** A search of schedules whose runs await promises. */
+export interface AsyncSearch extends Omit<ScheduleSearch, 'play'> {
+  readonly isAsync: true;
+  play(testCase: any): Promise<Run>;
+}
+
 /** A search that awaits promises. A seed determines a run. Returns a description of a failure. */
 export type SeedSearch = (seed: number) => Promise<string | undefined>;
 
@@ -83,7 +85,7 @@ export interface ListedSearch {
   /** Whether every run is drawn afresh. Otherwise some are mutations of earlier ones. */
   readonly isUnguided?: true;
   /** Returns the search with all its workloads in one sequence of seeds, for the listed mutants. */
-  create(): ScheduleSearch | SeedSearch;
+  create(): ScheduleSearch | AsyncSearch | SeedSearch;
   /** The workloads by name, if there are several. They get equal parts of the search's time. */
   readonly workloads?: Readonly<Record<string, ListedSearch['create']>>;
 }
@@ -155,11 +157,6 @@ function kvSearch(groups: number): ScheduleSearch {
   };
 }
 
-const chooseActorPrograms: ProgramChoice = (seed) =>
-  [[playHandOvers, playShardedErasure], [playLinks], [playLinks], [playLinks], [playTrees]][
-    seed % 11
-  ] ?? [playDeploys];
-
 function actorSearch(): ScheduleSearch {
   const dense = withBusyMoves(peerSchedules({ isDense: true }));
   const withWorkers = fc
@@ -168,7 +165,6 @@ function actorSearch(): ScheduleSearch {
   return {
     schedules: withSignals(withWorkers),
     play: playPeers,
-    programs: playChosen(chooseActorPrograms),
   };
 }
 
@@ -254,7 +250,6 @@ function withCauses(search: ScheduleSearch): ScheduleSearch {
 }
 
 const createShardSearch = (): ScheduleSearch => withCauses(shardSearch());
-const createActorSearch = (): ScheduleSearch => withCauses(actorSearch());
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: () => withCauses(raftSearch()) },
@@ -280,19 +275,14 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
       workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
     ),
   },
-  actors: {
-    share: 6,
-    create: createActorSearch,
-    workloads: { schedules: createActorSearch, ...workloadsOf(chooseActorPrograms) },
-  },
-  clients: {
-    share: 8,
-    create: () => playClients,
+  actors: { share: 1, create: () => withCauses(actorSearch()) },
+  cluster: {
+    share: 13,
+    // A workload gets too few runs for mutations to pay.
+    isUnguided: true,
+    create: () => clusterSearch(),
     workloads: Object.fromEntries(
-      clientScenarios.map((scenario) => [
-        scenario.name.replace(/Scenario$/u, ''),
-        () => (seed: number) => playClients(seed, scenario),
-      ]),
+      Object.keys(workloadTable).map((name) => [name, () => clusterSearch(name as WorkloadName)]),
     ),
   },
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },

@@ -1,6 +1,7 @@
 /** Mutants of deploys: work in flight that reaches the wrong code, is lost, or waits for ever. */
-import { deployLaws } from '../deploySearch/deployLaws.js';
-import { linkLaws } from '../patternSearch/linkPrograms.js';
+
+import { linkLaws } from '../searches/cluster/workloads/children.js';
+import { deployLaws } from '../searches/cluster/workloads/deploys/deployLaws.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 
@@ -178,6 +179,7 @@ export const deployMutants: readonly Mutant[] = [
     'A leader keeps running steps after one was interrupted.',
     [handOver],
     ['interruptions.ts', '++this.count === 1', '++this.count === 0'],
+    'interruptions',
   ),
   mutant(
     'interrupted-leaders-alternate',
@@ -185,4 +187,4 @@ export const deployMutants: readonly Mutant[] = [
     [handOver],
     ['interruptions.ts', 'it?.wantsToLead &&', 'it &&'],
   ),
-].map((it) => ({ ...it, searchSpace: 'actors programs' }));
+].map((it) => ({ ...it, searchSpace: 'cluster' }));

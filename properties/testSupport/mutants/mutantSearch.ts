@@ -6,9 +6,8 @@ import * as fc from 'fast-check';
 import type { Violation } from '../../../sim/law.js';
 import type { Case, Found } from '../../search/assertLaws.js';
 import { drawn } from '../../search/campaign.js';
-import { minimize } from '../../search/minimize.js';
-import { clientScenarios, playClients } from '../actorSearch/clientSearch.js';
-import { allSearches, type SeedSearch } from './allSearches.js';
+import { minimizeAsync } from '../searches/minimizeAsync.js';
+import { allSearches } from './allSearches.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { type SearchSpace, singleClusterSpace } from './searchSpace.js';
 
@@ -41,8 +40,10 @@ export interface MutantSearchResult {
 const exceptionLawName = 'Whole Runs';
 const pinnedSeedCount = 40;
 
-/** A search space, or a search that awaits promises, whose cases differ only in their seeds. */
-type AnySpace = SearchSpace | (Omit<SearchSpace, 'play'> & { readonly playSeed: SeedSearch });
+/** A search space, or a search that awaits promises. */
+type AnySpace =
+  | SearchSpace
+  | (Omit<SearchSpace, 'play'> & { findViolation(testCase: Case): Promise<Violation | undefined> });
 
 const namedSpaces = new Map<string, AnySpace>();
 
@@ -54,24 +55,31 @@ export function spaceOf({ searchSpace = singleClusterSpace }: Mutant): AnySpace 
 }
 
 function createSpace(name: string): AnySpace {
-  const created = allSearches[name.replace(/ programs$/u, '')]?.create() ?? scenarioSearch(name);
+  const created = allSearches[name.replace(/ programs$/u, '')]?.create();
   const search =
     name.endsWith(' programs') && typeof created === 'object' ? created.programs : created;
   if (search === undefined) throw new RangeError(`there is no search ${name}`);
   const limits = { msMin: 45_000, runsMin: 20_000 };
   if (typeof search !== 'function') {
     const { schedules } = search;
+    if ('isAsync' in search) {
+      const findViolation = async (testCase: Case) => (await search.play(testCase)).violations[0];
+      // Its runs are long, and each has only a few of the workloads.
+      return { ...limits, msMin: 180_000, shrinkRunsMax: 10, schedules, findViolation };
+    }
     return { ...limits, shrinkRunsMax: 20, schedules, play: (testCase) => search.play(testCase) };
   }
   const schedules = fc.constant({ servers: 0, forMs: 0, windows: [], load: [], deviations: [] });
-  return { ...limits, shrinkRunsMax: 0, schedules, playSeed: search };
+  const findViolation = async ({ seed }: Case) => {
+    const detail = await search(seed);
+    // Such a search describes a failure as "Name of the Invariant: details".
+    return detail === undefined ? undefined : violationOf(detail.split(/[:\n]/u)[0]!, detail);
+  };
+  return { ...limits, shrinkRunsMax: 0, schedules, findViolation };
 }
 
-/** Returns the search `clients`, with only the seeds that play the scenario of this name. */
-function scenarioSearch(name: string): SeedSearch | undefined {
-  const { length } = clientScenarios;
-  const index = clientScenarios.findIndex((scenario) => scenario.name === name);
-  return index < 0 ? undefined : (seed) => playClients(seed - (seed % length) + index);
+function violationOf(law: string, detail: string): Violation {
+  return { law, sentence: '', detail, at: 0, server: '' };
 }
 
 /** Like `violationWith`, but also for a search that awaits promises. */
@@ -81,12 +89,9 @@ export async function awaitViolation(
 ): Promise<Violation | undefined> {
   const space = spaceOf(mutant);
   if ('play' in space) return violationWith(mutant, testCase);
-  const detail = await space
-    .playSeed(testCase.seed)
-    .catch((error) => `${exceptionLawName}: ${error}`);
-  if (detail === undefined) return undefined;
-  // Such a search describes a failure as "Name of the Invariant: details".
-  return { law: detail.split(/[:\n]/u)[0]!, sentence: '', detail, at: 0, server: '' };
+  return space
+    .findViolation(testCase)
+    .catch((error) => violationOf(exceptionLawName, String(error)));
 }
 
 /** Searches at random with each seed, and falls back to the mutant's hand-written schedule. */
@@ -99,7 +104,10 @@ export async function searchMutant(
   const isFound = catches.some((detection) => detection !== undefined);
   if (isFound) return { catches, pinned: undefined };
   const pinned = playPinned(mutant);
-  return { catches, pinned: pinned && shrinkFailure(mutant, pinned, options.shrinkRunsMax) };
+  return {
+    catches,
+    pinned: pinned && (await shrinkFailure(mutant, pinned, options.shrinkRunsMax)),
+  };
 }
 
 /** Plays a case with the mutant active, and returns its first violation or exception. */
@@ -135,20 +143,20 @@ async function searchWithSeed(
     const violation = await awaitViolation(mutant, testCase);
     if (violation === undefined) continue;
     const elapsedMs = nowMs() - startMs;
-    const smallest = shrinkFailure(mutant, { violation, case: testCase }, shrinkRunsMax);
+    const smallest = await shrinkFailure(mutant, { violation, case: testCase }, shrinkRunsMax);
     return { ...smallest, runs: runNumber + 1, ms: elapsedMs };
   }
   return undefined;
 }
 
-function shrinkFailure(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
+async function shrinkFailure(mutant: Mutant, found: Found, shrinkRunsMax: number): Promise<Found> {
   // Do not shrink a case that throws an exception, because a smaller case might never terminate.
   if (shrinkRunsMax === 0 || found.violation.law === exceptionLawName) return found;
   const { schedule, seed } = found.case;
   const findViolation = (candidate: Case['schedule']) =>
-    violationWith(mutant, { schedule: candidate, seed });
-  const smallest = minimize(schedule, findViolation, shrinkRunsMax);
-  return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
+    awaitViolation(mutant, { schedule: candidate, seed });
+  const smallest = await minimizeAsync(schedule, findViolation, shrinkRunsMax);
+  return { violation: (await findViolation(smallest))!, case: { schedule: smallest, seed } };
 }
 
 /** Plays the hand-written schedule with successive seeds, until an invariant is violated. */

@@ -3,7 +3,7 @@
 import { actorLawNames } from '../actorSearch/actorLaws.js';
 import { hazardLawName } from '../actorSearch/hazards.js';
 import { repairLawName } from '../actorSearch/repairs.js';
-import { progressLaws } from '../patternSearch/progressPrograms.js';
+import { progressLaws } from '../searches/cluster/workloads/progress.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -13,15 +13,23 @@ const actorSpace: SearchSpace = { ...layerSpace('actors'), msMin: 30_000 };
 const { events, messages, timers, activities, progress } = actorLawNames;
 const transferFile = 'sharding/shardTransfer.ts';
 
-/** Builds a mutant from one text replacement. `file` is relative to `services/replicated`. */
+/** Builds a mutant from one text replacement. The paths are relative to `services/replicated`. */
 export function mutant(
   id: string,
   bug: string,
   breaks: readonly string[],
   [file, find, replace]: readonly [file: string, find: string, replace: string],
+  test?: string,
 ): Mutant {
   const text = replaceIn(`services/replicated/${file}`, find, replace);
-  return { id, bug, breaks, text, searchSpace: actorSpace };
+  return {
+    id,
+    bug,
+    breaks,
+    text,
+    searchSpace: actorSpace,
+    unitTest: test && `services/replicated/${test}.test.ts`,
+  };
 }
 
 /** The bugs that need several groups, or steps that time out. */
@@ -111,7 +119,7 @@ const peerMutants: readonly Mutant[] = [
 ];
 
 /** The bugs that the search `clients` finds. */
-const interfaceMutants: readonly Mutant[] = [
+const clusterMutants: readonly Mutant[] = [
   mutant(
     'former-leader-expires-ids',
     'A deposed leader goes on proposing that ids expire.',
@@ -316,22 +324,24 @@ const interfaceMutants: readonly Mutant[] = [
   mutant(
     'timer-limit-exceeded',
     'An instance may have one timer too many.',
-    ['Limits Refuse Without Effect'],
+    [],
     [
       'evaluation/instanceDraft.ts',
       "assertCount('timers', timers.length,",
       "assertCount('timers', timers.length - 1,",
     ],
+    'evaluation/actorSystem',
   ),
   mutant(
     'unsafe-chart-accepted',
     '`replicate` accepts side effects without the option `effects`.',
-    ['Unsafe Charts Are Refused'],
+    [],
     [
       'replicate.ts',
       'validateMachine(name, machine, effects)',
       "validateMachine(name, machine, 'leader')",
     ],
+    'validation/validateMachine',
   ),
   mutant(
     'retry-applies-rejected-event',
@@ -342,8 +352,9 @@ const interfaceMutants: readonly Mutant[] = [
   mutant(
     'clients-use-reserve',
     'Clients may use the memory that is reserved for work in progress.',
-    ['Full Memory Stops Growth'],
+    [],
     ['speculation/memoryGuard.ts', '(isFromClient ? 0 : 1)', '1'],
+    'speculation/memoryLoans',
   ),
   mutant(
     'full-refuses-outcome',
@@ -354,8 +365,9 @@ const interfaceMutants: readonly Mutant[] = [
   mutant(
     'full-fills-inbox',
     'Another group fills the inbox of a paused instance although the memory is full.',
-    ['Full Memory Bounds Inboxes'],
+    [],
     ['speculation/evaluator.ts', 'event === inboxEvent', 'false'],
+    'speculation/sealer',
   ),
   mutant(
     'no-finishers',
@@ -430,52 +442,59 @@ const interfaceMutants: readonly Mutant[] = [
   mutant(
     'offer-counts-as-loss',
     'An offer to a dead worker counts as an interruption.',
-    ['Only Begun Attempts Count'],
+    [],
     ['activities/workerDispatcher.ts', '!claim.isOffer && !isHandedOver', '!isHandedOver'],
+    'activities/workerDispatcher',
   ),
   mutant(
     'offer-waits-for-lease',
     'A dead worker keeps its offers for its whole lease.',
-    ['Only Begun Attempts Count'],
+    [],
     ['activities/workerLeases.ts', 'lease.isSilent = true;', ''],
+    'activities/workerDispatcher',
   ),
   mutant(
     'probation-never-ends',
     'After two kills, a worker runs one attempt at a time.',
-    ['Healthy Workers Run Side by Side'],
+    [],
     ['activities/workerProbation.ts', 'probation.isOver = true;', ''],
+    'activities/workerDispatcher',
   ),
   mutant(
     'last-attempts-share-worker',
     'A poisonous activity uses up the last attempt of another.',
-    ['Only a Poisonous Activity Fails'],
+    [],
     [
       'activities/workerDispatcher.ts',
       'return !this.#isLastAttempt(pending, losses);',
       'return true;',
     ],
+    'activities/workerDispatcher',
   ),
   mutant(
     'no-slot-reserved',
     'An activity that hangs takes all slots of a worker.',
-    ['Activities Share Slots'],
+    [],
     ['activities/workerSlots.ts', 'this.#load + reserve <', 'this.#load <'],
+    'activities/workerSlots',
   ),
   mutant(
     'takeover-reads-as-cancel',
     'A signal reports a cancellation although the activity goes on.',
-    ['Aborts Give Their Reason'],
+    [],
     ['activities/abortReason.ts', 'other.uid === uid', 'false'],
+    'activities/workerFeed',
   ),
   mutant(
     'handover-counts-as-loss',
     'A transfer of leadership counts as an interruption of an activity.',
-    ['Only Lost Attempts Count'],
+    [],
     [
       'activities/activityClaims.ts',
       'activity.claim !== undefined && !isHandedOver',
       'activity.claim !== undefined',
     ],
+    'activities/interruptions',
   ),
   mutant(
     'read-invents-values',
@@ -526,8 +545,9 @@ const interfaceMutants: readonly Mutant[] = [
   mutant(
     'damaged-snapshot-accepted',
     'A server restores instances that do not match the digest of their snapshot.',
-    ['Invalid Input Changes Nothing'],
+    [],
     ['state/instancesSnapshot.ts', 'actualDigest !== digest', 'false'],
+    'state/instancesSnapshot',
   ),
   mutant(
     'requeued-item-goes-last',
@@ -547,78 +567,16 @@ const interfaceMutants: readonly Mutant[] = [
     ['No Update Is Lost'],
     ['recipes/map.ts', 'version === currentVersion', 'version <= currentVersion'],
   ),
-];
-
-/** The mutants that need one scenario of `clients`. Their time is not spent on the others. */
-const idsByScenario: Readonly<Record<string, readonly string[]>> = {
-  accountScenario: [
-    'page-skips-instances',
-    'duplicate-gets-new-index',
-    'unhandled-message-dropped',
-    'dry-run-repairs',
-    'history-keeps-payloads',
-  ],
-  activityScenario: [
-    'retry-without-delay',
-    'retry-beyond-attempts',
-    'takeover-reads-as-cancel',
-    'handover-counts-as-loss',
-  ],
-  chartScenario: ['observable-values-dropped', 'zero-delay-is-late'],
-  deployScenario: [
-    'read-invents-values',
-    'unhandled-timer-fits',
-    'fired-timer-fires-again',
-    'invocation-keeps-old-id',
-  ],
-  erasureScenario: ['erasure-ends-early'],
-  idScenario: ['ids-expire-early', 'ids-shortened-silently', 'former-leader-expires-ids'],
-  inputScenario: ['damaged-snapshot-accepted'],
-  leaseScenario: [
-    'lease-without-margin',
-    'requeued-item-goes-last',
-    'failed-tick-not-repeated',
-    'map-ignores-version',
-  ],
-  ledgerScenario: [
-    'unknown-event-not-done',
-    'sent-events-reversed',
-    'listener-event-dropped',
-    'failure-drops-activities',
-    'final-instance-removed-early',
-  ],
-  limitScenario: ['clients-use-reserve', 'full-fills-inbox'],
-  memoryScenario: [
-    'full-refuses-outcome',
-    'no-finishers',
-    'full-starts-activities',
-    'histories-keep-memory',
-  ],
-  operatorScenario: ['inbox-reversed'],
-  patchScenario: ['patches-not-chained'],
-  replyScenario: [
-    'id-forgets-reply',
-    'reply-not-logged',
-    'call-ignores-create',
-    'machine-ignores-create',
-  ],
-  stepLimitScenario: ['timer-limit-exceeded', 'unsafe-chart-accepted'],
-  timeoutScenario: ['retry-applies-rejected-event'],
-  valueScenario: ['buffer-loses-class', 'changed-item-shared', 'step-time-is-rounded'],
-  webScenario: ['web-requests-overtake', 'web-view-defaults-to-all'],
-  workerScenario: [
-    'offer-counts-as-loss',
-    'offer-waits-for-lease',
-    'probation-never-ends',
-    'last-attempts-share-worker',
-    'no-slot-reserved',
-  ],
-};
-
-const scenarioOf = ({ id }: Mutant): string | undefined =>
-  Object.keys(idsByScenario).find((name) => idsByScenario[name]!.includes(id));
-
-const streamMutants: readonly Mutant[] = [
+  mutant(
+    'erasure-hits-neighbours',
+    'An erasure removes the replies of all instances in its shard.',
+    ['Erasure Loses Nothing'],
+    [
+      'state/ids/receiptRecord.ts',
+      'bytes[detailsStart + n] !== prefix[n]',
+      'n < 6 && bytes[detailsStart + n] !== prefix[n]',
+    ],
+  ),
   mutant(
     'event-drops-checkpoint',
     'The event of an activity is stored without its checkpoint.',
@@ -630,10 +588,8 @@ const streamMutants: readonly Mutant[] = [
     'A checkpoint is not converted if its attempt has outlived a deploy.',
     [progressLaws.exact],
     ['applying/activityCommands.ts', 'release === undefined', 'release !== 0'],
+    'activities/progress',
   ),
-];
-
-const tenantMutants: readonly Mutant[] = [
   mutant(
     'key-forgets-workers',
     'A new leader does not count the attempts of workers towards their keys.',
@@ -680,20 +636,5 @@ export const replicatedMutants: readonly Mutant[] = [
     ),
     searchSpace: 'recipes',
   },
-  ...interfaceMutants.map((it) => ({ ...it, searchSpace: scenarioOf(it) ?? 'clients' })),
-  {
-    ...mutant(
-      'erasure-hits-neighbours',
-      'An erasure removes the replies of all instances in its shard.',
-      ['Erasure Loses Nothing'],
-      [
-        'state/ids/receiptRecord.ts',
-        'bytes[detailsStart + n] !== prefix[n]',
-        'n < 6 && bytes[detailsStart + n] !== prefix[n]',
-      ],
-    ),
-    searchSpace: 'erasureScenario',
-  },
-  ...streamMutants.map((it) => ({ ...it, searchSpace: 'streamScenario' })),
-  ...tenantMutants.map((it) => ({ ...it, searchSpace: 'tenantScenario' })),
+  ...clusterMutants.map((it) => (it.breaks.length > 0 ? { ...it, searchSpace: 'cluster' } : it)),
 ];

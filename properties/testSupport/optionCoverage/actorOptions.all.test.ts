@@ -30,17 +30,16 @@ import type { WebExecuteOptions } from '../../../services/replicated/web/client/
 import type { WebLimits } from '../../../services/replicated/web/server/httpEndpoint.js';
 import type { WebClientOptions } from '../../../services/replicated/web/webClient.js';
 import type { WebHandlerOptions } from '../../../services/replicated/web/webHandler.js';
-import { drawAccountPlan } from '../actorSearch/accountPrograms.js';
-import { drawActivityPlan } from '../actorSearch/activityPrograms.js';
-import { drawDeployPlan } from '../actorSearch/deployPrograms.js';
-import { drawIdPlan } from '../actorSearch/idPrograms.js';
-import { drawLeasePlan } from '../actorSearch/leasePrograms.js';
-import { drawValuePlan } from '../actorSearch/nodeValuePrograms.js';
-import { drawWebPlan } from '../actorSearch/webPrograms.js';
-import { drawEditions } from '../deploySearch/editions.js';
-import { drawConcurrency } from '../patternSearch/progressPrograms.js';
-import { drawReplyPlan } from '../patternSearch/replyPrograms.js';
 import { Dice } from '../runs/dice.js';
+import { drawAccountPlan } from '../searches/cluster/workloads/accounts.js';
+import { drawActivityPlan } from '../searches/cluster/workloads/activities.js';
+import { drawDeployPlan } from '../searches/cluster/workloads/deploys/chartEdits.js';
+import { drawEditions } from '../searches/cluster/workloads/deploys/editions.js';
+import { drawIdPlan } from '../searches/cluster/workloads/ids.js';
+import { drawLeasePlan } from '../searches/cluster/workloads/leases.js';
+import { drawConcurrency } from '../searches/cluster/workloads/progress.js';
+import { drawReplyPlan } from '../searches/cluster/workloads/replies.js';
+import { drawWebPlan } from '../searches/cluster/workloads/web.js';
 import { type CoverageTable, falseClaims, notDrawn, varies } from './optionCoverage.js';
 
 function drawnBy<Plan>(draw: (dice: Dice) => Plan | undefined) {
@@ -55,7 +54,6 @@ const worker = drawnBy((dice) => drawActivityPlan(dice).workers[0]);
 const deploy = drawnBy(drawDeployPlan);
 const editions = drawnBy(drawEditions);
 const lease = drawnBy(drawLeasePlan);
-const value = drawnBy(drawValuePlan);
 const web = drawnBy(drawWebPlan);
 
 const setBy = (file: string) => notDrawn(`Every run of ${file} uses it.`);
@@ -71,8 +69,8 @@ const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   history: account((it) => it.history === false),
   entries: account(({ history }) => history && history.entries === 1),
   payloads: account(({ history }) => history && !history.payloads),
-  onActionError: setBy('accountPrograms.ts'),
-  effects: setBy('chartPrograms.ts'),
+  onActionError: setBy('accounts.ts'),
+  effects: setBy('charts.ts'),
   finalKeptMs: deploy((it) => it.finalKeptMs),
   idKeptMs: drawnBy(drawIdPlan)((it) => it.retentionsMs[0]),
   stepTimeoutMs: deploy((it) => it.stepTimeoutMs),
@@ -80,8 +78,8 @@ const replicate: CoverageTable<ReplicateOptions<any> & HistoryOptions> = {
   migrate: deploy((it) => it.edits.includes('nestedState')),
   before: deploy((it) => it.way === 'upgrade'),
   autoUpgrade: deploy((it) => it.way === 'autoUpgrade'),
-  traps: value((it) => it.traps),
-  compareEveryMs: value((it) => it.compareEveryMs),
+  traps: setBy('nodeValues.ts'),
+  compareEveryMs: setBy('nodeValues.ts'),
   rewriteHistoryBeforeMs: notDrawn('It gives the guarantees up. Test: applying/replay.'),
 };
 
@@ -99,17 +97,17 @@ const activities: CoverageTable<Activities> = {
   when: retry((it) => it.when === undefined),
   timeoutMs: activity((it) => it.timeoutMs),
   concurrency: activity((it) => it.concurrency),
-  interruptionsMax: activity((it) => it.interruptionsMax),
+  interruptionsMax: setBy('activities.ts'),
   workerOnly: activity((it) => it.workerOnly),
-  key: setBy('tenantScenario'),
+  key: setBy('tenantWorkload'),
   limit: drawnBy(drawConcurrency)((it) => it.limit),
   total: drawnBy(drawConcurrency)((it) => it.total),
-  checkpoint: setBy('streamScenario'),
+  checkpoint: setBy('streamWorkload'),
 };
 
 const children: CoverageTable<LinkDefinition> = {
-  machine: setBy('linkPrograms.ts'),
-  key: notDrawn('linkPrograms.ts picks a function, a string or the default for each child.'),
+  machine: setBy('children.ts'),
+  key: notDrawn('children.ts picks a function, a string or the default for each child.'),
 };
 
 const workers: CoverageTable<ActivityWorkerOptions> = {
@@ -138,8 +136,8 @@ const calls: CoverageTable<Calls & Record<'dryRun' | 'where', unknown>> = {
   cursor: round((it) => it.limit === 1),
   dryRun: round((it) => it.dryRun),
   where: round((it) => it.operations.includes('bulk')),
-  machine: setBy('accountPrograms.ts'),
-  condition: setBy('operatorPrograms.ts'),
+  machine: setBy('accounts.ts'),
+  condition: setBy('accounts.ts'),
 };
 
 const query = (name: string) => round((it) => it.query === name);
@@ -150,41 +148,41 @@ const commands: CoverageTable<ActorAdmin & Record<'check' | 'upgrade', unknown>>
   list: query('list'),
   describe: query('describe'),
   history: query('history'),
-  dump: query('dump'),
-  deploy: setBy('deployPrograms.ts'),
+  dump: setBy('deploys/desks.ts'),
+  deploy: setBy('deploys/chartEdits.ts'),
   start: operation('start'),
   send: operation('send'),
   retry: operation('retry'),
   pause: operation('pause'),
   resume: operation('resume'),
   forget: operation('forget'),
-  erase: setBy('erasurePrograms.ts'),
-  check: setBy('deployPrograms.ts'),
+  erase: setBy('erasure.ts'),
+  check: setBy('deploys/chartEdits.ts'),
   upgrade: deploy((it) => it.way === 'upgrade'),
 };
 
 const erasures: CoverageTable<
   Extract<EraseRequest, { keys: unknown }> & Extract<EraseRequest, { cursor: unknown }>
 > = {
-  machine: setBy('erasurePrograms.ts'),
-  keys: setBy('erasurePrograms.ts'),
-  cursor: notDrawn('erasurePrograms.ts passes each one back, and draws a wait that causes them.'),
+  machine: setBy('erasure.ts'),
+  keys: setBy('erasure.ts'),
+  cursor: notDrawn('erasure.ts passes each one back, and draws a wait that causes them.'),
 };
 
 const webCalls: CoverageTable<WebExecuteOptions & EventOptions> = {
-  id: setBy('writeAndWatch in webPrograms.ts'),
-  create: setBy('obeyRules in webPrograms.ts'),
-  snapshot: setBy('obeyRules in webPrograms.ts'),
-  signal: setBy('obeyRules in webPrograms.ts'),
-  timeoutMs: setBy('obeyRules in webPrograms.ts'),
+  id: setBy('writeAndWatch in web.ts'),
+  create: setBy('obeyRules in web.ts'),
+  snapshot: setBy('obeyRules in web.ts'),
+  signal: setBy('obeyRules in web.ts'),
+  timeoutMs: setBy('obeyRules in web.ts'),
 };
 
 const slowReaders = notDrawn('Simulated pages send and read at once. Test: webServers.all.e2e.');
 
 const browsers: CoverageTable<WebHandlerOptions<any, any> & WebLimits & WebClientOptions> = {
   identify: web((it) => it.user),
-  authorize: setBy('webPrograms.ts'),
-  onError: setBy('webPrograms.ts'),
+  authorize: setBy('web.ts'),
+  onError: setBy('web.ts'),
   view: web((it) => it.rules.includes('view')),
   emitted: web((it) => it.rules.includes('emitted')),
   explain: web((it) => it.rules.includes('explain')),

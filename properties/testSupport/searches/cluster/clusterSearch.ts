@@ -1,0 +1,142 @@
+/**
+ * The search `cluster`: several workloads run at once on one simulated cluster of `serve
+ * --machines`, under all faults and with all invariants on, as in FoundationDB. The processes,
+ * clients, workers and web handlers are the shipped ones.
+ *
+ * A schedule lists the workloads and faults of a run, so a failure shrinks to those that it needs.
+ * A quarter of the runs have no faults. In the others, only a fault near it excuses an election, a
+ * failed call or a repeated activity.
+ *
+ * Parts:
+ * - `workloads/workloadTable.ts`: the workloads, and what each needs and tolerates.
+ * - `world.ts`: what a workload is, and what it can use.
+ * - `faults.ts`, `invariants.ts`: the faults, and the invariants that belong to no workload.
+ * - `clusterRun.ts`: plays a schedule. `machineCluster.ts`: the simulated processes.
+ *
+ * Limits: a process hosts either machines or keys, so the store runs on the same simulator and host
+ * in the searches `kv1` and `kv3`. No group is lost, and the members do not change.
+ */
+
+import fc from 'fast-check';
+import type { GroupLoadItem } from '../../../../sim/groups/groupsSchedule.js';
+import type { Run } from '../../../../sim/run.js';
+import type { Case } from '../../../search/campaign.js';
+import { drawBudgets } from '../../actorSearch/limitOverrides.js';
+import { Dice } from '../../runs/dice.js';
+import { ClusterRun, type ClusterSchedule, type Step } from './clusterRun.js';
+import { drawDurationMs, drawWindows, type HostedFault } from './faults.js';
+import { groupNames, type Layout } from './machineCluster.js';
+import {
+  type Hardship,
+  type WorkloadName,
+  type WorkloadRow,
+  workloadTable,
+} from './workloads/workloadTable.js';
+import { faultPhaseMs } from './world.js';
+
+const names = Object.keys(workloadTable) as WorkloadName[];
+const weighted = names.flatMap((name) =>
+  Array.from({ length: workloadTable[name].weight ?? 1 }, () => name),
+);
+
+function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
+  const groups = groupNames.slice(0, row.groups ?? dice.between(1, 2));
+  const isSplit = groups.length > 1 && row.servers === undefined && !dice.oneIn(3);
+  const abstractLog = row.needsRaft !== true && !dice.oneIn(4);
+  // Two servers are cheaper, and under the abstract log either can take over.
+  const replicas = abstractLog || isCalm ? 2 : 3;
+  const sizes = isSplit || isCalm ? [1, 1, replicas] : [replicas];
+  return {
+    groups,
+    sites: isSplit ? groups.map((name) => [name]) : [groups],
+    servers: dice.pick(row.servers ?? sizes),
+    abstractLog,
+    connectionSignals: dice.oneIn(2),
+    settings: dice.oneIn(3)
+      ? {}
+      : { snapshotAfterEntries: dice.pick([40, 150]), trailingEntriesMax: 5 },
+  };
+}
+
+function drawCompanions(
+  dice: Dice,
+  first: WorkloadName,
+  layout: Layout,
+  hardships: readonly Hardship[],
+): WorkloadName[] {
+  const { isAlone, deploys } = workloadTable[first];
+  const fitting = names.filter((name) => {
+    const row = workloadTable[name];
+    if (name === first || isAlone || row.isAlone || row.deploys || row.disturbs) return false;
+    return (
+      (row.groups ?? layout.groups.length) === layout.groups.length &&
+      !(row.needsRaft && layout.abstractLog) &&
+      [...hardships, ...(deploys ? (['rollback'] as const) : [])].every((it) =>
+        row.tolerates?.includes(it),
+      )
+    );
+  });
+  const count = Math.min(fitting.length, dice.pick([0, 1, 1, 2, 2, 3]));
+  return dice.subset(count, count, fitting);
+}
+
+/** Draws a workload, then a cluster and faults that suit it, and then the others that fit. */
+export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): ClusterSchedule {
+  const row = workloadTable[first];
+  const isCalm = row.isCalm ?? dice.oneIn(4);
+  const layout = drawLayout(dice, row, isCalm);
+  const hardships = (row.tolerates ?? []).filter(
+    (it) => !isCalm && it !== 'rollback' && dice.oneIn(3),
+  );
+  const betweenGroups =
+    layout.groups.length > 1 ? (['move', 'move', 'move', 'cutOff'] as const) : [];
+  const faults: HostedFault[] = [
+    ...dice.list(0, isCalm ? 0 : 2 * layout.groups.length, () =>
+      dice.pick(['lostResponses', 'slowSteps', ...betweenGroups]),
+    ),
+    ...hardships.filter((it) => it === 'deploy' || it === 'fullMemory'),
+  ];
+  const item = (at: number, fields: object): GroupLoadItem<Step> => ({
+    at,
+    client: 0,
+    command: { ...fields, seed: dice.between(0, 2 ** 30) } as Step,
+  });
+  const load = [
+    ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
+      n === 2 && dice.oneIn(4)
+        ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
+        : item(n && dice.pick([0, 0, 300]), { workload }),
+    ),
+    ...faults.map((fault) =>
+      item(dice.between(0, dice.pick([800, faultPhaseMs])), { fault, ms: drawDurationMs(dice) }),
+    ),
+  ];
+  const windows = isCalm ? [] : drawWindows(dice, layout, hardships.includes('wrongClocks'));
+  const oldPeers = { featureLevel: dice.between(5, 7), untilMs: dice.between(1_000, 6_000) };
+  return {
+    ...layout,
+    ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
+    budgets: drawBudgets(dice),
+    forMs: faultPhaseMs,
+    windows: windows.sort((a, b) => a.at - b.at),
+    load: load.sort((a, b) => a.at - b.at),
+    deviations: [],
+  };
+}
+
+/** Returns the search. With `first`, each run has that workload. */
+export function clusterSearch(first?: WorkloadName): {
+  readonly isAsync: true;
+  readonly schedules: fc.Arbitrary<ClusterSchedule>;
+  play(testCase: Case<Step>): Promise<Run>;
+} {
+  // The searches of all workloads get the same seeds, and should not meet the same faults.
+  const offset = first === undefined ? 0 : names.indexOf(first);
+  return {
+    isAsync: true,
+    schedules: fc
+      .noBias(fc.nat(2 ** 30))
+      .map((seed) => drawClusterSchedule(new Dice(seed + offset), first)),
+    play: (testCase) => new ClusterRun(testCase).play(),
+  };
+}

@@ -1,0 +1,87 @@
+/** The workloads of the search `cluster`. Each meets every fault, except as its row says. */
+import type { Dice } from '../../../runs/dice.js';
+import type { Workload } from '../world.js';
+import { accountWorkload } from './accounts.js';
+import { activityWorkload } from './activities.js';
+import { callWorkload, overloadWorkload } from './calls.js';
+import { chartWorkload } from './charts.js';
+import { childWorkload } from './children.js';
+import { chartEditWorkload } from './deploys/chartEdits.js';
+import { deskWorkload } from './deploys/desks.js';
+import { refactoringWorkload } from './deploys/refactorings.js';
+import { erasureWorkload } from './erasure.js';
+import { handOverWorkload } from './handOvers.js';
+import { idWorkload } from './ids.js';
+import { leaseWorkload } from './leases.js';
+import { ledgerWorkload } from './ledgers.js';
+import { valueWorkload } from './nodeValues.js';
+import { orderWorkload } from './orders.js';
+import { patchWorkload } from './patches.js';
+import { streamWorkload, tenantWorkload } from './progress.js';
+import { recipeWorkload } from './recipes.js';
+import { replyWorkload } from './replies.js';
+import { timeoutWorkload } from './timeouts.js';
+import { timerWorkload } from './timers.js';
+import { treeWorkload } from './trees.js';
+import { watchWorkload } from './watches.js';
+import { webWorkload } from './web.js';
+
+/** The faults that change correct results, so that an oracle must allow for them. */
+export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'oldPeers';
+
+export interface WorkloadRow {
+  /** A workload that is alone in its run may set limits that would change the others' results. */
+  readonly draw: (dice: Dice, isAlone: boolean) => Workload;
+  /** How often a run is drawn around this workload, relative to the others. Default: 1. */
+  readonly weight?: number;
+  readonly tolerates?: readonly Hardship[];
+  /** The number of groups, and the possible numbers of processes, if they matter. */
+  readonly groups?: 1 | 2;
+  readonly servers?: readonly number[];
+  /** Whether it needs the files or the timing of Raft, instead of the abstract log. */
+  readonly needsRaft?: true;
+  /** Whether it installs editions of its own. For the other workloads, that is a `rollback`. */
+  readonly deploys?: true;
+  /** Whether it is a fault for the other workloads. */
+  readonly disturbs?: true;
+  /** Whether its oracle predicts the memory or the instances of the whole cluster. */
+  readonly isAlone?: true;
+  /** Whether its oracle predicts times or restarts, so that it injects all its faults itself. */
+  readonly isCalm?: true;
+}
+
+const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
+const scripted = { groups: 1, deploys: true, disturbs: true, isAlone: true, isCalm: true } as const;
+
+const rows = {
+  calls: { draw: callWorkload, tolerates: [...usual, 'rollback', 'oldPeers'] },
+  overload: { draw: overloadWorkload, tolerates: usual, disturbs: true, needsRaft: true },
+  ledgers: { draw: ledgerWorkload, tolerates: ['deploy', 'oldPeers'] },
+  accounts: { draw: accountWorkload, tolerates: ['wrongClocks'], weight: 2 },
+  replies: { draw: replyWorkload, tolerates: ['deploy', 'wrongClocks'] },
+  values: { draw: valueWorkload, tolerates: ['oldPeers'] },
+  timers: { draw: timerWorkload, tolerates: [...usual, 'rollback', 'oldPeers'] },
+  timeouts: { draw: timeoutWorkload, tolerates: ['deploy', 'wrongClocks'], disturbs: true },
+  children: { draw: childWorkload, tolerates: ['deploy', 'fullMemory'], weight: 2 },
+  activities: { draw: activityWorkload, tolerates: ['fullMemory'] },
+  streams: { draw: streamWorkload, tolerates: usual },
+  tenants: { draw: tenantWorkload, tolerates: ['deploy'], groups: 1, weight: 2 },
+  watches: { draw: watchWorkload, tolerates: ['fullMemory', 'wrongClocks'], groups: 1 },
+  patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
+  web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
+  recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },
+  erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
+  desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
+  ids: { draw: idWorkload, groups: 1, isAlone: true },
+  orders: { draw: orderWorkload, groups: 1, isAlone: true },
+  trees: { draw: treeWorkload, groups: 2, isAlone: true },
+  charts: { draw: chartWorkload, ...scripted, servers: [1, 2], needsRaft: true, weight: 2 },
+  chartEdits: { draw: chartEditWorkload, ...scripted, servers: [1, 3], needsRaft: true, weight: 2 },
+  refactorings: { draw: refactoringWorkload, ...scripted, servers: [1] },
+  leases: { draw: leaseWorkload, ...scripted, servers: [1], needsRaft: true },
+  handOvers: { draw: handOverWorkload, ...scripted, groups: 2, servers: [3] },
+} satisfies Record<string, WorkloadRow>;
+
+export type WorkloadName = keyof typeof rows;
+
+export const workloadTable: Readonly<Record<WorkloadName, WorkloadRow>> = rows;
