@@ -37,3 +37,23 @@ it.each([true, false])('blames only a stall on a busy thread pool (busy: %s)', (
   const cause = isBusy ? 'threadPool' : undefined;
   expect(onConditionChange.mock.calls).toEqual([[{ disk: 'stalled', cause }], [{ disk: 'ok' }]]);
 });
+
+it.each([
+  [0, 0, 100],
+  [50, 0, 200],
+  [900, 0, 500],
+  [0, 1_000_000, 200],
+])('after syncs of %i ms, a write of %i bytes stalls at %i ms', (syncMs, length, stallsAtMs) => {
+  const clock = new ManualClock();
+  const writes = new DiskWrites({
+    store: { append() {} },
+    time: { clock, delayMeter: { syncMs } },
+    stallMs: 100,
+    post() {},
+    onConditionChange() {},
+  } as never);
+  const entries = [textEntry(1, 9, 'x'.repeat(length))];
+  writes.write({ ...write, isVote: false, lastIndex: 1, entries }, undefined);
+  const conditions = [stallsAtMs - 1, 1].map((ms) => (clock.advance(ms), writes.condition));
+  expect(conditions).toEqual(['ok', 'stalled']);
+});

@@ -45,3 +45,21 @@ it('only a report of lag begins the throttling, and the loss of leadership ends 
   throttle.onStep(heartbeat, { ...context, leadership: undefined });
   expect(throttle.backlogMsMax).toBe(Infinity);
 });
+
+it.each([
+  [200, 199, 1_001, 'S3'],
+  [199, 0, 1_001, undefined],
+  [200, 200, 1_001, undefined],
+  [200, 0, 1_000, undefined],
+])('with lags of %i and %i ms, and S3 at %i, prefers %s', (usualMs, otherMs, match, successor) => {
+  const { context } = new ServerHarness({}).asServing();
+  const throttle = new ApplyLagThrottle({ id: 'S1', workMs: 0 });
+  for (const [from, conflictTerm] of Object.entries({ S2: usualMs, S3: otherMs }))
+    throttle.onStep({ ...appended({ term: 2, match }), from, conflictTerm }, context);
+  const progress = {
+    S2: { matchIndex: 2_000, contactMs: 0 },
+    S3: { matchIndex: match, contactMs: 0 },
+  };
+  const later = { ...context, commitIndex: 2_000, leadership: { progress } };
+  expect(throttle.betterSuccessor(later as never, 0)).toBe(successor);
+});

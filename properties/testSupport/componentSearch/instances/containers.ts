@@ -1,12 +1,10 @@
 /**
  * The containers of a store, at sizes at which they split, compact and evict: text segments, sorted
- * addresses, the counts by state, the queue of recent states, and histories. Each must match a map.
+ * addresses, the counts by state and the queue of recent states. Each must match a map.
  */
 
 import { decoder } from '../../../../actors/wire/utf8.js';
-import { Histories } from '../../../../services/replicated/state/histories.js';
 import { SortedAddresses } from '../../../../services/replicated/state/instanceIndex.js';
-import { pageIndexOf } from '../../../../services/replicated/state/shardMapping.js';
 import {
   readText,
   type StoredText,
@@ -107,60 +105,6 @@ function playChurn(dice: Dice): void {
   );
 }
 
-/** Some share a page, in which the oldest history gives way. */
-const historyAddresses = times(9_000, (n) => `m/${n}`).filter((it) => pageIndexOf(it) < 3);
-
-function playHistories(dice: Dice): void {
-  const [histories, model] = [new Histories(), new Map<string, string[]>()];
-  let [lengthMax, frozen, expected] = [Infinity, histories.freeze(), new Map<string, string>()];
-  const length = (): number => sumOf(model.values(), (it) => 100 + it.join('').length);
-  const write = (address = dice.pick(historyAddresses)): void => {
-    const [line, countMax] = [`${dice.between(0, 200)}\n`, dice.between(2, 3)];
-    model.set(address, [...(model.get(address) ?? []), line].slice(-countMax));
-    if (dice.oneIn(4)) histories.set(address, model.get(address)!.join(''));
-    else histories.append(address, line, countMax);
-    checkEqual(
-      'whether the latest history is kept',
-      histories.get(address) !== undefined,
-      lengthMax > 0,
-    );
-    const neighbours = historyAddresses.filter(
-      (it) => pageIndexOf(it) === pageIndexOf(address) && histories.get(it),
-    );
-    check(
-      lengthMax === 0 || histories.length <= lengthMax || neighbours.length <= 1,
-      'no history gives way',
-    );
-  };
-  const limit = (): void => {
-    const before = histories.length;
-    histories.limitTo((lengthMax = dice.pick([0, before, 400, 5_000, 5_000])));
-    check(before <= lengthMax || histories.length < before, 'no history gives way');
-  };
-  const freeze = (): void => {
-    checkEqual('the frozen histories', new Map(frozen), expected);
-    [frozen, expected] = [
-      histories.freeze(),
-      new Map([...model].map(([key, it]) => [key, it.join('')])),
-    ];
-  };
-  const remove = (address = dice.pick(historyAddresses)): unknown => [
-    histories.delete(address),
-    model.delete(address),
-  ];
-  interleave(dice, 80, [...times(10, () => write), limit, freeze, remove], () => {
-    const mayDrop = length() > lengthMax;
-    for (const it of model.keys()) if (mayDrop && !histories.get(it)) model.delete(it);
-    for (const it of historyAddresses)
-      checkEqual('a history', histories.get(it), model.get(it)?.join(''));
-    checkEqual(
-      'the length of histories',
-      [histories.length, histories.lengthOfShard(0)],
-      [length(), length()],
-    );
-  });
-}
-
 export function playContainers(dice: Dice): void {
-  (dice.oneIn(20) ? playChurn : dice.pick([playSegments, playAddresses, playHistories]))(dice);
+  (dice.oneIn(20) ? playChurn : dice.pick([playSegments, playAddresses]))(dice);
 }

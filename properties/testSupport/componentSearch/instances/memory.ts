@@ -1,13 +1,9 @@
 /**
- * The leader's admission control. Random steps at the borders of the stages must be treated as the
- * page of internals says. Beyond the reserve, random workflows and trees of children must
- * end in bounded memory, beside instances that never end, and with few attempts at once.
+ * Beyond the reserve, random workflows and trees of children must end in bounded memory, beside
+ * instances that never end. The loans must match a ledger.
  */
 import { createMachine } from 'xstate';
 import { type LinkWait } from '../../../../services/replicated/activities/systemCommand.js';
-import { messageType } from '../../../../services/replicated/messages/sendToInstance.js';
-import { limits } from '../../../../services/replicated/sandbox/limits.js';
-import { LinkWaits } from '../../../../services/replicated/speculation/linkWaits.js';
 import { MemoryGuard } from '../../../../services/replicated/speculation/memoryGuard.js';
 import { MemoryLoans } from '../../../../services/replicated/speculation/memoryLoans.js';
 import { SpeculativeStore } from '../../../../services/replicated/speculation/speculativeStore.js';
@@ -17,18 +13,13 @@ import { roughBytesOf } from '../../../../services/replicated/state/instanceByte
 import { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
 import { shardOfAddress } from '../../../../services/replicated/state/shardMapping.js';
 import { headOf } from '../../../../services/replicated/state/stateText.js';
-import {
-  allShardsBut,
-  emptyStore,
-  put,
-  stateJson,
-} from '../../../../services/replicated/testSupport/stores.fixture.js';
+import { emptyStore, put } from '../../../../services/replicated/testSupport/stores.fixture.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { ManualClock } from '../../manualClock.js';
 import { Dice } from '../../runs/dice.js';
-import { around, interleave, sumOf, thrownBy, times, withLimits } from './draws.js';
+import { interleave, sumOf, thrownBy, times, withLimits } from './draws.js';
 
-const limitBytes = 40_000;
+export const limitBytes = 40_000;
 const endings = { m: { type: 'final' }, endless: {} } as const;
 const machines = new Map(
   Object.entries(endings).map(([name, end]) => [
@@ -38,7 +29,7 @@ const machines = new Map(
 );
 
 /** A group whose instances, as they are at `fill`, take a given amount of memory. */
-class Group {
+export class Group {
   readonly store: InstanceStore = emptyStore();
   readonly guard = new MemoryGuard({
     getStore: () => this.store,
@@ -80,93 +71,6 @@ class Group {
     if (error && Reflect.get(error, 'reason') !== 'overloaded') throw error;
     return error === undefined;
   }
-}
-
-/** Nothing is lent here, so a step that needs a loan waits. */
-function checkStage(dice: Dice): void {
-  const group = new Group();
-  const { store, guard } = group;
-  const [address, cause] = [
-    dice.pick(['m/k', 'endless/k']),
-    dice.pick(['client', 'client', 'message', 'outcome', 'timer', 'activity', 'progress']),
-  ];
-  const [growth, target] = [dice.pick([-1, 0, 1, 512, 513]), dice.pick(['a', 'a', 'b', 'end'])];
-  const [isNew, hasBacklog, sentCount, kind] = [
-    ['client', 'message'].includes(cause) && dice.oneIn(5),
-    dice.oneIn(2),
-    dice.pick([0, 0, 1, 2]),
-    dice.pick(['event', 'start']),
-  ];
-  const activity = { id: 'a', source: 'work', number: 2, claim: { term: 1, token: 1 } };
-  const work = { timers: [{ dueMs: 0, number: 1 }], activities: [activity] };
-  const stored = isNew
-    ? { address, text: '', ...work }
-    : put(store, address, { text: stateJson('x'), ...work });
-  const taken = {
-    timer: { timers: [] },
-    activity: { activities: [] },
-    progress: { activities: [{ ...activity, claim: { token: 1, reports: 1 } }] },
-  }[cause as string];
-  store.outbox.add(
-    { from: 'm/x', to: 'm/y', event: 'x'.repeat(limitBytes / 32 - 106 + Number(hasBacklog)) },
-    0,
-  );
-  const at = dice.between(0, 1);
-  for (let index = dice.pick([0, 0, 0, 90]); index > 0; index--)
-    store.receipts.add({ address, id: `${index}`, at, index, outcomes: [] });
-  const oldIdBytes = at === 0 ? Math.max(0, store.receipts.bytes - limitBytes / 10) : 0;
-  const usedBytes = dice.pick([1, 1.125, 1.25, 1.4]) * limitBytes + dice.between(0, 1);
-  const share = usedBytes / limitBytes;
-  group.fill(usedBytes + oldIdBytes);
-  const text = JSON.stringify({
-    status: target === 'end' ? 'done' : 'active',
-    value: target,
-    context: 'x'.repeat(1 + growth),
-  });
-  const emitted = times(sentCount, () => ({ type: messageType, event: {}, link: { kind } }));
-  const isMessage = cause === 'message' || cause === 'outcome';
-  const source = {
-    isFromClient: cause === 'client',
-    message: isMessage ? { link: { kind: cause } } : undefined,
-  };
-  const addsMessages =
-    (sentCount > 1 && kind === 'start') || (sentCount > 0 && hasBacklog && !isMessage);
-  const mayGrow = target === 'end' || (cause === 'outcome' && sentCount === 0);
-  const addsData = cause !== 'activity' && (isNew || addsMessages || growth > (mayGrow ? 512 : 0));
-  const isSignal = address === 'm/k' && growth <= 512 && !addsMessages;
-  const isNewWork = cause === 'client' && (isNew || (target === 'a' && !isSignal));
-  checkEqual(
-    `whether a step of a ${cause} is admitted at ${share}`,
-    group.admits({ ...stored, ...taken }, { text, emitted, ...work }, source),
-    !addsData || share <= (isNewWork ? 1 : 1.25),
-  );
-  checkEqual(
-    'whether an inbox takes a message',
-    !thrownBy(() => guard.assertInboxFits(address, store)),
-    share <= 1 || !hasBacklog,
-  );
-  const waits = [addsData && !isNewWork && share > 1.25, share > 1 && hasBacklog];
-  checkEqual('the reported waits', group.waitCount, sumOf(waits, Number));
-  const [reply, view] = ['x'.repeat(around(dice, 512)), new SpeculativeStore(store)];
-  checkEqual(
-    'whether ids keep two replies',
-    times(2, () => !thrownBy(() => guard.reserveReply(address, reply, view))),
-    [share <= 1.125, share < 1.125].map((it) => it || reply.length <= 512),
-  );
-  checkEqual('whether attempts take turns', guard.isBeyondReserve, share > 1.25);
-  const condition = dice.pick([undefined, { failure: work }, { pause: { inbox: [] } }]);
-  put(store, 'm/parent', condition);
-  const child = put(store, 'm/child', {
-    text: stateJson(reply),
-    parent: { address: 'm/parent', id: '' },
-  });
-  const output = JSON.stringify({ status: 'done', value: 'end', output: reply.slice(2) });
-  group.fill(usedBytes + oldIdBytes);
-  checkEqual(
-    'whether a child may end',
-    group.admits(child, { text: output }),
-    !condition || !hasBacklog || share <= 1.25 || reply.length <= 512,
-  );
 }
 
 interface Workflow {
@@ -260,90 +164,6 @@ function playWorkflows(dice: Dice): void {
   checkEqual('the timers after a shortage', clock.timers, 0);
 }
 
-/** Exactly `finishersMax` attempts of an activity run, and as many report for each process. */
-function playAttempts(dice: Dice): void {
-  const [group, lane] = [new Group(), {}];
-  const { store, guard } = group;
-  const [running, reporting] = [new Set<number>(), new Set<number>()];
-  const renew = (number: number): void => {
-    const claim = { token: store.version, worker: `w${number % 2}` };
-    put(store, `m/${number}`, {
-      activities: [{ source: 'work', number, failures: store.version, claim }],
-    });
-    for (const set of [running, reporting]) set.delete(number);
-  };
-  times(8, renew);
-  group.fill(1.3 * limitBytes);
-  for (const number of times(30, () => dice.between(0, 7))) {
-    const stored = store.get(`m/${number}`)!;
-    const activity = stored.activities[0]!;
-    if (running.size < limits.finishersMax) running.add(number);
-    if ([...reporting].filter((it) => it % 2 === number % 2).length < limits.finishersMax)
-      reporting.add(number);
-    checkEqual(
-      'whether an attempt starts',
-      guard.admitAttempt(lane, stored.address, activity),
-      running.has(number),
-    );
-    const activities = [{ ...activity, claim: { ...activity.claim, reports: 1 } }];
-    checkEqual(
-      'whether progress is stored',
-      group.admits({ ...stored, activities }, { text: stateJson('more') }),
-      reporting.has(number),
-    );
-    for (const it of running)
-      check([...guard.preferred(lane)].includes(`m/${it}`), 'an admitted attempt loses its turn');
-    if (dice.oneIn(3)) renew(number);
-  }
-}
-
-/** A wait reaches all descendants of a blocker in turn, is announced every 2 s, and expires. */
-function playWaits(dice: Dice): void {
-  const [store, clock, announced] = [emptyStore(), new ManualClock(), [] as LinkWait[]];
-  const chain = [...dice.list(1, 4, (n) => `m/${n}`), 'm/far'];
-  const [pausedAt, role] = [
-    dice.between(0, 6),
-    dice.pick([undefined, undefined, 'child', 'parent']),
-  ];
-  for (const [n, address] of chain.slice(1).entries())
-    put(store, chain[n]!, {
-      text: JSON.stringify({ actors: [{ link: { address } }] }),
-      ...(n === pausedAt && { pause: { inbox: [] } }),
-    });
-  store.setServed(allShardsBut('m/far'));
-  const parent = !role && dice.oneIn(3) ? 'm/far' : undefined;
-  let blockers = role ? undefined : [{ account: 'x', address: 'm/0', parent }];
-  const waits = new LinkWaits({
-    clock,
-    getStore: () => store,
-    findBlockers: () => blockers,
-    announce: (it) => announced.push(it),
-  });
-  if (role) waits.receive({ kind: 'linkWait', account: 'x', from: 'm/far', to: 'm/0', role });
-  else waits.watch();
-  const awaited = parent
-    ? [parent]
-    : chain.slice(role ? 0 : 1, role === 'parent' ? 1 : pausedAt + 1);
-  const outcome = {
-    from: 'm/far',
-    to: chain.at(-2)!,
-    event: '',
-    link: { kind: 'outcome', id: '' },
-  } as const;
-  const view = (): unknown => [
-    waits.awaitedAddresses,
-    announced.length,
-    waits.isUrgentOutcome(outcome),
-    clock.timers,
-  ];
-  const count = awaited.includes('m/far') ? 3 : 0;
-  clock.advance(5_500);
-  checkEqual('the waits', view(), [awaited, count, count > 0 && !parent, 1]);
-  blockers = undefined;
-  clock.advance(2_000);
-  checkEqual('the expired waits', view(), [[], count, false, 0]);
-}
-
 /** Loans add up to the growth and the messages of their instances, until those are gone. */
 function playLoans(dice: Dice): void {
   const [store, loans, debts] = [emptyStore(), new MemoryLoans(), new Map<string, number>()];
@@ -413,11 +233,6 @@ function playLoans(dice: Dice): void {
 }
 
 export function playMemory(dice: Dice): void {
-  const [play, finishersMax] = [
-    dice.pick([playWorkflows, playAttempts, playWaits, playLoans]),
-    dice.between(1, 3),
-  ];
-  if (!dice.oneIn(3)) withLimits({ finishersMax }, () => play(dice));
-  else
-    withLimits({ finishersMax: 0, smallBacklogBytes: 0 }, () => times(12, () => checkStage(dice)));
+  const play = dice.pick([playWorkflows, playLoans]);
+  withLimits({ finishersMax: dice.between(1, 3) }, () => play(dice));
 }

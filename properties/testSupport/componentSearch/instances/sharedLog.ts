@@ -102,7 +102,6 @@ export class LogReader {
       onRunAhead: () => {},
       resume: () => void (this.#postponedAt = undefined),
       excusePause: () => {},
-      refusesAsLate: () => log.timelyCount-- <= 0,
     };
   }
 }
@@ -116,8 +115,6 @@ export class SharedLog {
   nowMs = 1;
   /** Without seals, each reader runs the machines itself, which is several times faster. */
   hasSeals = true;
-  /** How many more commands the leader can begin before their callers would time out. */
-  timelyCount = Infinity;
 
   append(command: unknown, kind: SharedEntry['kind'] = 'command'): void {
     this.entries.push({

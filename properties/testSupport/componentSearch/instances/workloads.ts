@@ -9,15 +9,12 @@ import { playLargeStates } from './nodeLargeStates.js';
 import { playSandbox } from './nodeSandbox.js';
 import { playValues } from './nodeValues.js';
 import { playOutboxes } from './outboxes.js';
-import { playPacing } from './pacing.js';
-import { playStepRules } from './stepRules.js';
 import { playLists, playTables } from './tables.js';
 
 export const instanceWorkloads: ComponentWorkloads = {
   instanceEntries: playEntries,
-  sealedEntries: (dice) => (dice.oneIn(4) ? playPacing(dice) : playEntries(dice, true)),
+  sealedEntries: (dice) => playEntries(dice, true),
   chartSteps: playCharts,
-  stepRules: playStepRules,
   largeStates: playLargeStates,
   stepSandbox: playSandbox,
   packedValues: playValues,

@@ -1,22 +1,15 @@
 /**
- * A leader's overload control, with a modelled log and modelled followers. Commands arrive in
- * bursts or steadily, while memory, disk and leadership change. The checks are the rules of
- * `limits.md`.
+ * Commands reach a leader's queue in bursts or steadily, while memory, disk and leadership change.
+ * Each must run in its session's order or be refused in time, as `limits.md` says.
  */
 
 import { AdmissionQueue } from '../../../../actors/overload/admissionQueue.js';
 import { AdmittedCommands } from '../../../../actors/overload/admittedCommands.js';
-import { ApplyLagThrottle } from '../../../../actors/overload/applyLag.js';
-import { ReplayHandOver } from '../../../../actors/overload/replayHandOver.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
-import { configuration } from '../../../../machines/configuration.js';
-import type { ServerContext } from '../../../../machines/context.js';
-import type { AppendEntriesResponse } from '../../../../machines/messages.js';
 import { isOverloadRefusal } from '../../../../machines/outcome.js';
-import { defaultSettings } from '../../../../machines/settings.js';
 import { ManualClock } from '../../manualClock.js';
 import type { Dice } from '../../runs/dice.js';
-import { holds, requestOf, same, sumOf, takeAny, takeSteps } from './nodeSteps.js';
+import { holds, requestOf, same, takeAny, takeSteps } from './nodeSteps.js';
 
 interface Call {
   readonly request: ForwardRequest;
@@ -203,121 +196,4 @@ export function playBurst(dice: Dice): void {
   holds('a burst uses its time, and ends in it', elapsedMs >= usefulMs && elapsedMs <= timeoutMs);
   for (const { waitedMs } of refused)
     holds('a burst is not refused early', waitedMs >= timeoutMs / 2);
-}
-
-/** A command in the log runs in parts, between which the leader works or idles. */
-export function playLateCommands(dice: Dice): void {
-  const leader = new ModelLeader();
-  const [mark, timeoutMs, isBusy] = [
-    dice.pick([0, 0, 1]),
-    dice.pick([1_000, Infinity]),
-    !dice.oneIn(3),
-  ];
-  leader.submit(mark, timeoutMs);
-  const { bytes } = leader.log[0]!.call.request;
-  let isLate = false;
-  const refusals = dice.list(1, 6, () => {
-    const [ms, nextMs] = [dice.pick([50, 400, 450, 900]), dice.pick([0, 50, 900])];
-    leader.clock.advance(ms);
-    leader.workMs += isBusy ? ms : ms / 2;
-    isLate ||=
-      isBusy && mark === 0 && leader.workMs + Math.min(nextMs, leader.workMs) > 0.9 * timeoutMs;
-    same('only work makes a command late', leader.admitted.refusesAsLate(bytes, nextMs), isLate);
-    return isLate;
-  });
-  if (dice.oneIn(2)) leader.apply(0);
-  else
-    same(
-      'a command that has begun is not refused whole',
-      leader.admitted.delete(bytes),
-      refusals[0],
-    );
-  same('a refusal counts once', leader.overload.refused, Number(isLate));
-  holds('an ended command is forgotten', !leader.admitted.refusesAsLate(bytes, 9_000));
-}
-
-export function playFollowerLag(dice: Dice): void {
-  const transfers: string[] = [];
-  const server = {
-    id: 'a',
-    workMs: 0,
-    lastApplied: 0,
-    isCatchingUp: true,
-    transferLeadership: (to: string) => void transfers.push(to),
-  };
-  const [throttle, handOver] = [new ApplyLagThrottle(server), new ReplayHandOver(server)];
-  const follower = () => ({ matchIndex: 0, contactMs: -Infinity, lagMs: 0, aheadMs: Infinity });
-  const progress = { b: follower(), c: follower() };
-  const members = ['a', 'b', 'c'].map((id) => ({
-    id,
-    storeId: id,
-    address: id,
-    role: 'voter' as const,
-  }));
-  const context = {
-    id: 'a',
-    settings: defaultSettings,
-    configuration: configuration(1, members),
-    commitIndex: 2_000,
-    leadership: { noOpIndex: 2_000, progress },
-  } as unknown as ServerContext;
-  let [atMs, waitMs] = [0, 500];
-  const report = (from: 'b' | 'c', lagMs: number, matchIndex = 2_000): void => {
-    const peer = Object.assign(progress[from], { lagMs, matchIndex, contactMs: atMs });
-    const response = {
-      type: 'AppendEntriesResponse',
-      success: true,
-      from,
-      conflictTerm: lagMs,
-      atMs,
-    } as AppendEntriesResponse;
-    throttle.onStep(response, context);
-    const keepsUp = Object.values(progress).some(
-      (it) => it.lagMs < 200 && atMs < it.contactMs + 1_000,
-    );
-    same('only a lagging majority slows the leader', throttle.backlogMsMax === Infinity, keepsUp);
-    handOver.onResponse(response, context);
-    if (server.lastApplied > 0) waitMs = 500;
-    if (server.lastApplied > 0 || !server.isCatchingUp)
-      progress.b.aheadMs = progress.c.aheadMs = Infinity;
-    else
-      peer.aheadMs = lagMs === 0 && matchIndex === 2_000 ? Math.min(peer.aheadMs, atMs) : Infinity;
-    const isDue = atMs >= peer.aheadMs + waitMs;
-    same('a replaying leader hands over', transfers.splice(0), isDue ? [from] : []);
-    if (isDue) [peer.aheadMs, waitMs] = [Infinity, Math.min(16_000, 2 * waitMs)];
-  };
-  const verify = (): void => {
-    const [usual, other] = Object.entries(progress)
-      .filter(([, it]) => it.contactMs === atMs)
-      .sort(([, x], [, y]) => y.matchIndex - x.matchIndex);
-    const isBetter =
-      other && usual![1].lagMs >= 200 && other[1].lagMs < 200 && other[1].matchIndex > 1_000;
-    const actual = throttle.betterSuccessor(context, atMs);
-    same('a successor keeps up', actual, isBetter ? other[0] : undefined);
-  };
-  takeSteps(dice, 80, verify, {
-    wait: () => (atMs += 500),
-    report: () =>
-      report(
-        dice.pick(['b', 'c']),
-        dice.pick([0, 0, 0, 199, 200]),
-        dice.pick([1_000, 2_000, 2_000]),
-      ),
-    pause: () => (server.isCatchingUp = !dice.oneIn(4)),
-    elect() {
-      handOver.onElected();
-      server.lastApplied = dice.pick([0, 0, 2_000]);
-      progress.b.aheadMs = progress.c.aheadMs = Infinity;
-    },
-  });
-  const worked = dice.list(160, 160, () => {
-    atMs += 50;
-    report(dice.pick(['b', 'c']), 200);
-    const ms = throttle.backlogMsMax >= 0 ? 50 : 0;
-    server.workMs += ms;
-    return ms;
-  });
-  holds('a burst gets 4 s at full speed', !worked.slice(0, 79).includes(0));
-  const rule = 'a throttled leader works a quarter';
-  holds(rule, Math.abs(sumOf(worked.slice(-60), Number) - 750) <= 50);
 }

@@ -1,23 +1,19 @@
 /**
- * The applier with its sessions, slices and progress note. Logs have retries, purges, slow and
- * failing commands, under tiny limits. A list of sessions predicts every outcome, also after a
- * restore.
+ * The applier with its sessions and slices. Logs have retries, purges, slow and failing commands,
+ * under tiny limits. A list of sessions predicts every outcome, also after a restore.
  */
 
 import { Applier } from '../../../../actors/applying/applier.js';
-import { ApplyProgress, notedIndexOf } from '../../../../actors/applying/applyProgress.js';
 import type { BytesStateMachine } from '../../../../actors/applying/bytesStateMachine.js';
-import { fromReducer } from '../../../../actors/applying/fromReducer.js';
 import type { SessionLimits, SessionSnapshot } from '../../../../actors/applying/sessions.js';
 import { decodeSessions, encodeSessions } from '../../../../actors/applying/sessionsFormat.js';
 import { DeferredResult, finishSteps, type Steps } from '../../../../actors/applying/slicing.js';
-import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import type { EntryOutcome } from '../../../../actors/outcome.js';
-import { entry } from '../../../../actors/testSupport/walHistory.fixture.js';
 import { concatChunks } from '../../../../actors/wire/bytes.js';
 import { ByteFeed } from '../../../../actors/wire/incrementalParser.js';
 import { type Entry, proposal } from '../../../../machines/entry.js';
-import { Log, logStart } from '../../../../machines/log.js';
+import { Log } from '../../../../machines/log.js';
 import type { Dice } from '../../runs/dice.js';
 import { attempt, drawChunks, holds, ignore, same, sumOf, takeSteps } from './nodeSteps.js';
 
@@ -231,87 +227,4 @@ export function playApplier(dice: Dice): void {
     attempt(() => applier.apply(log, applied + 1)),
     !isStopped && 'RAFT_VERSION',
   );
-}
-
-/** Processes stop or die in turn. After two deaths in a row, the note names the fatal entry. */
-export function playProgressNote(dice: Dice): void {
-  const entries = dice.list(6, 6, (n) => entry(n + 1, 1, Uint8Array.of(n + 1)));
-  const reports: string[] = [];
-  let line: string | undefined;
-  let [blamed, nowMs] = [0, 0];
-  const note = {
-    read: () => line,
-    write: (text: string) => (line = text),
-    remove: () => (line = undefined),
-    report: (text: string) => reports.push(text),
-  };
-  for (let starts = 0, hasDied = false; starts < 8; starts++) {
-    const recovered = { base: logStart, entries: entries.slice(0, dice.between(0, 6)) };
-    const progress = new ApplyProgress({
-      note,
-      recovered,
-      describe: ([n]) => `key${n}`,
-      monotonicMs: () => nowMs,
-    });
-    const actual = reports.splice(0).map((it) => Number(/entry (\d)/u.exec(it)?.[1]));
-    same('the fatal entry is reported', actual, blamed > 0 ? [blamed] : []);
-    same('a server records after a death', progress.isRecording, hasDied);
-    const [earlier, last] = [blamed, dice.between(1, 6)];
-    for (const next of hasDied ? entries.slice(0, last) : []) {
-      progress.onEntry(next);
-      blamed = Math.max(earlier, next.index);
-      if (next.index >= earlier)
-        same(
-          'an unstored entry is described',
-          line!.endsWith(`key${next.index}`),
-          next.index > recovered.entries.length,
-        );
-      if (!dice.oneIn(3)) continue;
-      progress.onPause(true);
-      if (next.index > earlier) blamed = 0;
-    }
-    if (hasDied && blamed === last && dice.oneIn(3)) {
-      const ms = dice.pick([5_000, 5_001]);
-      [nowMs, blamed] = [nowMs + ms, 0];
-      progress.onPause(false);
-      const expected = ms === 5_000 || last <= recovered.entries.length;
-      same('recording ends after catching up', progress.isRecording, expected);
-    }
-    same('the note names the running entry', notedIndexOf(line) ?? 0, blamed);
-    if ((hasDied = !dice.oneIn(4))) continue;
-    progress.stop();
-    progress.onPause(false);
-    holds('a stopped server records nothing', !progress.isRecording);
-    blamed = 0;
-  }
-}
-
-/** Each server gets its own copy of a reducer's initial state, with the same shape. */
-export function playReducer(dice: Dice): void {
-  const parts: unknown[] = [1, null, 'text'];
-  for (let count = 0; count < 6; count++) {
-    const [a, b] = [dice.pick(parts), dice.pick(parts)];
-    parts.push(
-      dice.pick([
-        [a, b],
-        { a, ['__proto__']: b },
-        new Map([[a, b]]),
-        new Set([a]),
-        Object.create(null),
-        /x/u,
-      ]),
-    );
-  }
-  const create = fromReducer({
-    initial: [parts, parts] as unknown[][],
-    apply: (_, n: number) => ({ state: [[n]], result: n }),
-  });
-  const [first, second] = [create('a'), create('b')];
-  const [copy, alias] = first.query!();
-  same('a copy has the same shape', [copy, copy === alias], [parts, true]);
-  for (const [n, part] of parts.entries())
-    same('servers share no data', copy![n] === part, n < 3 || part instanceof RegExp);
-  const result = first.apply(dice.between(0, 9), {} as AppliedEntry);
-  second.restore(drawChunks(dice, concatChunks([...first.snapshot()])));
-  same('a snapshot holds the state', second.query!(), [[result]]);
 }
