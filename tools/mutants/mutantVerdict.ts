@@ -87,7 +87,6 @@ const quickLimits: SearchLimits = {
   runsMax: 300,
   msMax: 600_000,
   shrinkRunsMax: 0,
-  isQuick: true,
 };
 
 /** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */

@@ -19,7 +19,6 @@ export const causeMutants: readonly Mutant[] = [
     bug: 'A follower does not resend a session’s command when its leader dies.',
     breaks: ['Disconnects Have Causes'],
     searchSpace: 'kv3',
-    needsRequest: /INCR key59/u,
     text: replaceIn('actors/routing/router.ts', '&& mayResend(request, route))', '&& false)'),
   },
   {

@@ -68,7 +68,6 @@ export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'timeout-during-pop',
     bug: 'A timeout ends a blocking pop while an attempt is in flight, so its element is lost.',
-    needsRequest: /queue/iu,
     breaks: [...replyLaws, deliveryLaw],
     text: replaceIn(
       'services/kv/redis/blocking/waiter.ts',

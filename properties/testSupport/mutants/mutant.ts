@@ -25,8 +25,6 @@ export interface Mutant {
    * mutant the name of a search in `allSearches.ts`. `'shards programs'` names its `programs`.
    */
   readonly searchSpace?: SearchSpace | string;
-  /** To save time, a quick search plays only schedules whose requests (as JSON) match this. */
-  readonly needsRequest?: RegExp;
   /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;
   /** A test file that fails with this bug. Required if `breaks` is empty. */

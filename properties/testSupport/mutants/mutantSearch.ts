@@ -18,8 +18,6 @@ export interface MutantSearchOptions {
   readonly msMax: number;
   /** Maximum number of runs for shrinking each violation. */
   readonly shrinkRunsMax: number;
-  /** Whether to skip schedules that lack the mutant's `needsRequest`, which distorts the times. */
-  readonly isQuick?: boolean;
   readonly nowMs: () => number;
 }
 
@@ -135,11 +133,9 @@ async function searchWithSeed(
 ): Promise<Detection | undefined> {
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
   const { schedules } = spaceOf(mutant);
-  const needed = options.isQuick === true ? mutant.needsRequest : undefined;
   const startMs = nowMs();
   for (let runNumber = 0; runNumber < runsMax && nowMs() - startMs < msMax; runNumber++) {
     const testCase = drawn(schedules, seed, runNumber);
-    if (needed?.test(JSON.stringify(testCase.schedule.load)) === false) continue;
     const violation = await awaitViolation(mutant, testCase);
     if (violation === undefined) continue;
     const elapsedMs = nowMs() - startMs;
