@@ -38,9 +38,8 @@ const commentsAndStrings = new RegExp(
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
   // Mutants and lab scenarios run in virtual time, and follow the stricter rules of the product.
-  const isTest = /\.(test|contract|fixture)\.[jt]s$|\/testSupport\/(?!mutants|labScenarios)/u.test(
-    path,
-  );
+  const isTest =
+    /\.(test|contract|fixture|fuzz)\.[jt]s$|\/testSupport\/(?!mutants|labScenarios)/u.test(path);
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));
@@ -228,7 +227,7 @@ describe('imports', () => {
   it('of shipped code never refer to test code', () => {
     const product = shipped.filter(({ path }) => !/^(?:tools|bench)\/|\/testSupport\//u.test(path));
     expect(
-      matchingLines(product, /from '.*(\.(test|contract|fixture)\.js|\/testSupport\/)/u),
+      matchingLines(product, /from '.*(\.(test|contract|fixture|fuzz)\.js|\/testSupport\/)/u),
     ).toEqual([]);
   });
 

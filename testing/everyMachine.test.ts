@@ -11,7 +11,7 @@ function sourcesIn(folder: string): readonly string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
     if (entry.isDirectory()) return sourcesIn(path);
-    return /(?<!\.(test|contract|fixture))\.ts$/u.test(path) ? [path] : [];
+    return /(?<!\.(test|contract|fixture|fuzz))\.ts$/u.test(path) ? [path] : [];
   });
 }
 

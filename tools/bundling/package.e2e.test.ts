@@ -24,7 +24,7 @@ function run(program: string): string {
 
 it('a source ships unless its path marks it as test code', slow, () => {
   const testCode =
-    /\.(?:test|fixture|contract)\.|\/testSupport\/|^properties\/spec\/|^(?:tools|bench)\//u;
+    /\.(?:test|fixture|contract|fuzz)\.|\/testSupport\/|^properties\/spec\/|^(?:tools|bench)\//u;
   const folders = 'actors bench cli diagram exports machines properties services sim testing ui';
   const sources = ['index.ts', ...folders.split(' ').flatMap(filesIn)].filter((file) =>
     /(?<!\.d)\.[cm]?[jt]sx?$/u.test(file),

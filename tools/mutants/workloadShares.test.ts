@@ -11,7 +11,7 @@ it('divides the time among the searches first, and then among their workloads', 
 });
 
 it('components get a quarter of the time, unless nothing else executes the branch', () => {
-  const component = ['layers/components/a', 1e9] as const;
+  const component = ['components/a', 1e9] as const;
   expect([...workloadShares(new Map([component, ['layers/moves', 1]])).values()]).toEqual([
     0.25, 0.75,
   ]);

@@ -1,5 +1,4 @@
 /** Divides a mutant's time among the workloads that execute it. */
-import { componentsName } from '../../properties/testSupport/componentSearch/componentWorkload.js';
 
 type Counts = ReadonlyMap<string, number>;
 
@@ -10,7 +9,7 @@ const componentsShare = 0.25;
 
 /** Returns shares that add up to 1. */
 export function workloadShares(executions: Counts): Counts {
-  const components = new Map([...executions].filter(([name]) => name.startsWith(componentsName)));
+  const components = new Map([...executions].filter(([name]) => searchOf(name) === 'components'));
   const others = new Map([...executions].filter(([name]) => !components.has(name)));
   if (components.size === 0 || others.size === 0) return bySearch(executions);
   return new Map([

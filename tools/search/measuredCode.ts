@@ -29,7 +29,7 @@ export const measuredFolders: readonly string[] = [
 ];
 
 /** Tests, and a module that the build replaces with a generated one. */
-const excludedCode = /\.(?:test|fixture|contract)\.ts$|\/testSupport\/|\/lua\/loadEngine\./u;
+const excludedCode = /\.(?:test|fixture|contract|fuzz)\.ts$|\/testSupport\/|\/lua\/loadEngine\./u;
 
 /** Returns the shipped source files below some folders, as sorted paths in the project. */
 export function shippedFiles(folders: readonly string[]): string[] {

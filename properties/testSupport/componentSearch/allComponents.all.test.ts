@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { type SeedSearch, selectWorkloads } from '../mutants/allSearches.js';
-import { componentsName } from './componentWorkload.js';
+import { Dice } from '../runs/dice.js';
+import { allFuzzers } from './allComponents.js';
 
-it.each(selectWorkloads([componentsName]))('$name keeps its invariants', async (workload) => {
-  const play = workload.create() as SeedSearch;
+it.each(Object.entries(allFuzzers))('%s keeps its invariants', async (_, fuzzer) => {
+  const play = async (seed: number) => fuzzer(new Dice(seed));
   for (let seed = 0; seed < 30; seed++)
     expect(await play(seed).catch(String), `seed ${seed}`).toBeUndefined();
 });

@@ -25,8 +25,7 @@ import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch
 import { busyFailovers } from '../causes/busyFailover.js';
 import { withCalmRuns } from '../causes/calmRuns.js';
 import { checkCauses } from '../causes/causeLaws.js';
-import { componentWorkloads } from '../componentSearch/allComponents.js';
-import { componentsName } from '../componentSearch/componentWorkload.js';
+import { allFuzzers, type Fuzzer, oneOf } from '../componentSearch/allComponents.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
@@ -208,6 +207,13 @@ function recipeSearch(): ScheduleSearch {
   };
 }
 
+function fuzzerSearch(fuzzer: Fuzzer): SeedSearch {
+  return async (seed) => {
+    await fuzzer(new Dice(seed));
+    return undefined;
+  };
+}
+
 async function playJob(seed: number): Promise<string | undefined> {
   const arbitrary = fc.noBias(fc.oneof(jobSchedules, withBadRecords));
   const schedule = { ...fc.sample(arbitrary, { seed, numRuns: 1 })[0]!, seed };
@@ -287,6 +293,13 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   },
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
+  components: {
+    share: 10,
+    create: () => fuzzerSearch(oneOf(Object.values(allFuzzers))),
+    workloads: Object.fromEntries(
+      Object.entries(allFuzzers).map(([name, fuzzer]) => [name, () => fuzzerSearch(fuzzer)]),
+    ),
+  },
 };
 
 /** A workload with its part of the time. Its name is `search/workload`, or that of its search. */
@@ -295,7 +308,7 @@ export interface Workload extends Omit<ListedSearch, 'workloads'> {
   readonly search: string;
 }
 
-const listedWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
+export const allWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
   ([search, { workloads, ...listed }]) =>
     workloads === undefined
       ? [{ ...listed, name: search, search }]
@@ -306,21 +319,6 @@ const listedWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap
           share: listed.share / length,
           create,
         })),
-);
-
-/** The share of all workloads of components together. */
-const componentsShare = 10;
-
-export const allWorkloads: readonly Workload[] = listedWorkloads.concat(
-  Object.entries(componentWorkloads).map(([name, play], _, { length }) => ({
-    name: `${componentsName}/${name}`,
-    search: 'layers',
-    share: componentsShare / length,
-    create: (): SeedSearch => async (seed) => {
-      await play(new Dice(seed));
-      return undefined;
-    },
-  })),
 );
 
 /** Returns the workloads that these names of searches or workloads select, for `--only`. */

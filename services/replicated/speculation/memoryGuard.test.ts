@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
-import { thrownBy } from '../../../properties/testSupport/componentSearch/instances/draws.js';
+import { thrownBy } from '../../../properties/testSupport/componentSearch/checks.js';
 import {
   Group,
   limitBytes,

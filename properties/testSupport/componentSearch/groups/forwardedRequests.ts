@@ -18,7 +18,7 @@ import {
   startRouter,
 } from '../../harnesses/routerHarness.js';
 import { type Dice } from '../../runs/dice.js';
-import { attempt, checkSame } from './support.js';
+import { attempt, checkSame } from '../checks.js';
 
 const allFaults = [
   'election',

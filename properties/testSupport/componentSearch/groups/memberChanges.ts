@@ -14,7 +14,8 @@ import { check } from '../../actorSearch/clientWorld.js';
 import { ServerHarness } from '../../charts/serverHarness.js';
 import { ManualClock } from '../../manualClock.js';
 import { type Dice } from '../../runs/dice.js';
-import { checkSame, recordOf } from './support.js';
+import { checkSame } from '../checks.js';
+import { recordOf } from '../server/nodeSteps.js';
 
 const ids = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'];
 type Handshake = 'works' | 'fails' | 'late' | 'old' | 'invalid';

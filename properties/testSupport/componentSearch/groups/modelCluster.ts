@@ -30,15 +30,9 @@ import {
 import { type ShardStatus } from '../../../../services/sharding/shards/shardStatus.js';
 import { ManualClock } from '../../manualClock.js';
 import { type Dice } from '../../runs/dice.js';
-import {
-  checkSame,
-  complete,
-  numbersBelow,
-  ownersIn,
-  rangesOf,
-  recordOf,
-  shardsIn,
-} from './support.js';
+import { checkSame, complete } from '../checks.js';
+import { recordOf } from '../server/nodeSteps.js';
+import { numbersBelow, ownersIn, rangesOf, shardsIn } from './support.js';
 
 export const slotCount = 8;
 export const groupNames = ['main', 'main/2', 'main/3', 'main/4'];

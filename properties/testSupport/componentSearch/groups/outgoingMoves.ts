@@ -11,7 +11,9 @@ import { ShardMover } from '../../../../services/sharding/shards/moves/shardMove
 import { check } from '../../actorSearch/clientWorld.js';
 import { ManualClock } from '../../manualClock.js';
 import type { Dice } from '../../runs/dice.js';
-import { checkFields, checkSame, numbersBelow, rangesOf, recordOf, shardsIn } from './support.js';
+import { checkFields, checkSame } from '../checks.js';
+import { recordOf } from '../server/nodeSteps.js';
+import { numbersBelow, rangesOf, shardsIn } from './support.js';
 
 interface Move extends Shards {
   readonly move: number;

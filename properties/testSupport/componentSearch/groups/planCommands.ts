@@ -17,8 +17,9 @@ import {
 } from '../../../../services/sharding/shards/shardConfiguration.js';
 import { check } from '../../actorSearch/clientWorld.js';
 import { type Dice } from '../../runs/dice.js';
+import { attempt, checkFields, checkSame } from '../checks.js';
 import { addressOf, groupNames, ModelCluster, slotCount, slotsOf } from './modelCluster.js';
-import { attempt, checkFields, checkSame, drawRange, rangesOf, shardsIn } from './support.js';
+import { drawRange, rangesOf, shardsIn } from './support.js';
 
 type Reply<T> = [error: string | undefined, result?: T];
 

@@ -20,9 +20,9 @@ import {
 } from '../../../../services/sharding/shards/planning/nextConfiguration.js';
 import { check } from '../../actorSearch/clientWorld.js';
 import { type Dice } from '../../runs/dice.js';
+import { attempt, checkSame } from '../checks.js';
 import { addressOf, ModelCluster, membersOf, slotCount } from './modelCluster.js';
 import { drawPlanRequest } from './planCommands.js';
-import { attempt, checkSame } from './support.js';
 
 const { unreachable, silent, paused, unexplained } = procedureTimeoutsMs;
 /** How long the procedure must bear each obstacle, in ms. The first five precede the change. */

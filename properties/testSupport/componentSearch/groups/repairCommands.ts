@@ -10,8 +10,9 @@ import { type CheckReport, checkShards } from '../../../../services/sharding/adm
 import { addressesOf } from '../../../../services/sharding/shards/shardConfiguration.js';
 import { check } from '../../actorSearch/clientWorld.js';
 import { type Dice } from '../../runs/dice.js';
+import { checkSame } from '../checks.js';
 import { addressOf, ModelCluster, type ModelGroup, slotsOf } from './modelCluster.js';
-import { checkSame, rangesOf, shardsIn } from './support.js';
+import { rangesOf, shardsIn } from './support.js';
 
 export function playRepairCommands(dice: Dice): void {
   for (const play of [checkDamage, repair, locate]) play(dice, new ModelCluster(dice, 3));

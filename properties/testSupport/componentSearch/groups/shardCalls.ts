@@ -26,7 +26,7 @@ import { LivenessProbe } from '../../../../services/sharding/transactions/livene
 import { TransactionBatcher } from '../../../../services/sharding/transactions/transactionBatcher.js';
 import { check } from '../../actorSearch/clientWorld.js';
 import { type Dice } from '../../runs/dice.js';
-import { attempt, checkSame, complete } from './support.js';
+import { attempt, checkSame, complete } from '../checks.js';
 
 interface Call {
   readonly kind: 'execute' | 'transaction' | 'batched' | 'read';

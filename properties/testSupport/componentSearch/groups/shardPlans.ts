@@ -26,16 +26,9 @@ import {
 } from '../../../../services/sharding/shards/shardConfiguration.js';
 import { check } from '../../actorSearch/clientWorld.js';
 import { type Dice } from '../../runs/dice.js';
-import {
-  checkFields,
-  checkSame,
-  drawRange,
-  numbersBelow,
-  ownersIn,
-  rangesOf,
-  recordOf,
-  shardsIn,
-} from './support.js';
+import { checkFields, checkSame } from '../checks.js';
+import { recordOf } from '../server/nodeSteps.js';
+import { drawRange, numbersBelow, ownersIn, rangesOf, shardsIn } from './support.js';
 
 type Role = 'groups' | 'leaving' | 'lost';
 const names = ['a', 'b', 'c', 'd', 'e'];

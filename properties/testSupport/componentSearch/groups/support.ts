@@ -1,45 +1,9 @@
-/** Checks and draws that the workloads of this folder share. */
+/** Ranges of shards as plain lists, for the models of fuzzers. */
 import {
   type ShardRange,
   type Shards,
 } from '../../../../services/sharding/shardable/shardRanges.js';
-import { checkEqual } from '../../actorSearch/clientWorld.js';
-import { ManualClock } from '../../manualClock.js';
 import { type Dice } from '../../runs/dice.js';
-
-/** Compares two values as JSON, so that a missing field equals an undefined one. */
-export function checkSame(what: string, actual: unknown, expected: unknown): void {
-  const [left, right] = [JSON.stringify([actual]), JSON.stringify([expected])];
-  if (left !== right) checkEqual(what, JSON.parse(left)[0], JSON.parse(right)[0]);
-}
-
-/** Compares only the fields that `expected` has. */
-export function checkFields(what: string, actual: any, expected: object): void {
-  const fields = Object.keys(expected).map((name) => [name, actual?.[name]]);
-  checkSame(what, Object.fromEntries(fields), expected);
-}
-
-/** Starts an operation that must call back once within `ms`. Returns the callback's arguments. */
-export function complete<A extends unknown[]>(
-  clock: ManualClock,
-  ms: number,
-  start: (done: (...results: A) => void) => void,
-): A {
-  const calls: A[] = [];
-  start((...results) => void calls.push(results));
-  clock.advance(ms);
-  checkSame('the number of outcomes of one operation', calls.length, 1);
-  return calls[0]!;
-}
-
-/** Returns the result of `run`, or what it throws. */
-export function attempt(run: () => unknown): any {
-  try {
-    return run();
-  } catch (error) {
-    return error;
-  }
-}
 
 export function numbersBelow(count: number): number[] {
   return Array.from({ length: count }, (_, number) => number);
@@ -65,11 +29,4 @@ export function rangesOf(shards: Iterable<number>): Shards[] {
 export function drawRange(dice: Dice, shardCount: number): Shards {
   const first = dice.between(0, shardCount - 1);
   return { first, last: Math.min(shardCount - 1, first + dice.pick([0, 0, 1, 2])) };
-}
-
-export function recordOf<T>(
-  names: readonly string[],
-  valueOf: (name: string) => T,
-): Record<string, T> {
-  return Object.fromEntries(names.map((name) => [name, valueOf(name)]));
 }

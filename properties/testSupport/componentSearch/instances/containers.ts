@@ -18,7 +18,7 @@ import {
 } from '../../../../services/replicated/testSupport/stores.fixture.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { around, interleave, sumOf, times } from './draws.js';
+import { around, interleave, sumOf, times } from '../server/nodeSteps.js';
 
 function playSegments(dice: Dice): void {
   const [segments, texts, live] = [

@@ -21,6 +21,8 @@ import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { burn, SimulatedInterrupter } from '../../actorSearch/simulatedInterrupter.js';
 import { checkBookkeeping } from '../../actorSearch/storeChecks.js';
 import { Dice } from '../../runs/dice.js';
+import { thrownBy } from '../checks.js';
+import { withLimits } from '../server/nodeSteps.js';
 import { ClerkCommands } from './clerkCommands.js';
 import {
   badKey,
@@ -30,7 +32,6 @@ import {
   type Order,
   remoteKey,
 } from './clerkModel.js';
-import { thrownBy, withLimits } from './draws.js';
 import { LogReader, type SharedEntry, SharedLog } from './sharedLog.js';
 
 /** Each run favours some events and commands, so that they meet often. */

@@ -17,7 +17,8 @@ import { emptyStore, put } from '../../../../services/replicated/testSupport/sto
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { ManualClock } from '../../manualClock.js';
 import { Dice } from '../../runs/dice.js';
-import { interleave, sumOf, thrownBy, times, withLimits } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { interleave, sumOf, times, withLimits } from '../server/nodeSteps.js';
 
 export const limitBytes = 40_000;
 const endings = { m: { type: 'final' }, endless: {} } as const;

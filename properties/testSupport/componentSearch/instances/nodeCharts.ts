@@ -20,7 +20,7 @@ import {
 } from '../../../../services/replicated/testSupport/randomCharts.fixture.js';
 import { checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { thrownBy } from './draws.js';
+import { thrownBy } from '../checks.js';
 
 interface PlainTimer {
   readonly dueMs: number;

@@ -21,7 +21,8 @@ import {
 } from '../../../../services/replicated/testSupport/stores.fixture.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { around, interleave, thrownBy, times, withLimits } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { around, interleave, times, withLimits } from '../server/nodeSteps.js';
 
 const addresses = [
   'm/a',

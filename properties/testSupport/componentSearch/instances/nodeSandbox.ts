@@ -14,7 +14,8 @@ import { enterSandbox, inSandbox } from '../../../../services/replicated/sandbox
 import { now, random, running } from '../../../../services/replicated/sandbox/stepContext.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { thrownBy, times } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { times } from '../server/nodeSteps.js';
 
 const oneOf = (dice: Dice, choices: string): string => dice.pick(choices.split('|'));
 const methods = Object.getOwnPropertyNames(Date.prototype).filter((it) => it !== 'constructor');

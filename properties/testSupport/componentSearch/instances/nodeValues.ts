@@ -38,7 +38,8 @@ import {
 import { stateJson } from '../../../../services/replicated/testSupport/stores.fixture.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { around, thrownBy, times, withLimits } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { around, times, withLimits } from '../server/nodeSteps.js';
 
 /** Returns a value, and what the semantics `rules` make of it. */
 function drawValue(dice: Dice, rules: number, depth: number): [any, any] {

@@ -21,7 +21,7 @@ import {
 } from '../../../../services/replicated/testSupport/stores.fixture.js';
 import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { Dice } from '../../runs/dice.js';
-import { around, interleave, sumOf, times, withLimits } from './draws.js';
+import { around, interleave, sumOf, times, withLimits } from '../server/nodeSteps.js';
 
 const addresses = ['m/a', 'm/b', 'm/c'];
 const byNumber = (a: NumberedMessage, b: NumberedMessage): number => a.number - b.number;

@@ -11,7 +11,8 @@ import {
   releaseOf,
 } from '../../../../services/replicated/testSupport/drafts.fixture.js';
 import { type LimitOverrides, overrideLimits } from '../../actorSearch/limitOverrides.js';
-import { thrownBy, times } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { times } from '../server/nodeSteps.js';
 
 type Action = (args: any, count: number) => unknown;
 

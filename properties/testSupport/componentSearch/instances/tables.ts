@@ -47,7 +47,8 @@ import { check, checkEqual } from '../../actorSearch/clientWorld.js';
 import { beginSnapshotCheck, checkBookkeeping, checkMove } from '../../actorSearch/storeChecks.js';
 import { ManualClock } from '../../manualClock.js';
 import { Dice } from '../../runs/dice.js';
-import { around, interleave, sumOf, thrownBy, times } from './draws.js';
+import { thrownBy } from '../checks.js';
+import { around, interleave, sumOf, times } from '../server/nodeSteps.js';
 
 const values = ['a', 'b', 'q",', { a: 'x' }, { a: 'y', b: { c: '}\\' } }];
 const everyShard = { first: 0, last: 255 };

@@ -9,7 +9,8 @@ import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport
 import { isOverloadRefusal } from '../../../../machines/outcome.js';
 import { ManualClock } from '../../manualClock.js';
 import type { Dice } from '../../runs/dice.js';
-import { holds, requestOf, same, takeAny, takeSteps } from './nodeSteps.js';
+import { holds, same } from '../checks.js';
+import { requestOf, takeAny, takeSteps } from './nodeSteps.js';
 
 interface Call {
   readonly request: ForwardRequest;

@@ -15,7 +15,8 @@ import { ByteFeed } from '../../../../actors/wire/incrementalParser.js';
 import { type Entry, proposal } from '../../../../machines/entry.js';
 import { Log } from '../../../../machines/log.js';
 import type { Dice } from '../../runs/dice.js';
-import { attempt, drawChunks, holds, ignore, same, sumOf, takeSteps } from './nodeSteps.js';
+import { codeOrResult, holds, same } from '../checks.js';
+import { drawChunks, ignore, sumOf, takeSteps } from './nodeSteps.js';
 
 /** A command is the position of its effect in this list, and the length of its result. */
 const effects = [
@@ -224,7 +225,7 @@ export function playApplier(dice: Dice): void {
   isGateOpen = true;
   same(
     'an unknown command stops a running server',
-    attempt(() => applier.apply(log, applied + 1)),
+    codeOrResult(() => applier.apply(log, applied + 1)),
     !isStopped && 'RAFT_VERSION',
   );
 }

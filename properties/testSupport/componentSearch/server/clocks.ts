@@ -12,7 +12,8 @@ import type { ServerEvent } from '../../../../machines/context.js';
 import type { Send } from '../../../../machines/effects.js';
 import { ManualClock } from '../../manualClock.js';
 import type { Dice } from '../../runs/dice.js';
-import { attempt, drawBytes, holds, ignore, same, takeSteps } from './nodeSteps.js';
+import { codeOrResult, holds, same } from '../checks.js';
+import { drawBytes, ignore, takeSteps } from './nodeSteps.js';
 
 const stallMs = 100;
 
@@ -85,7 +86,7 @@ export function playDiskWrites(dice: Dice): void {
         entries: [entry(index, 1, bytes)],
         lastIndex: index,
       } as const;
-      const actual = attempt(() => disk.write(write, 'b'));
+      const actual = codeOrResult(() => disk.write(write, 'b'));
       same('committed entries stay', actual, index > 3 ? undefined : 'RAFT_COMMITTED_LOST');
       if (index === 3) return;
       startsMs.push(hasSpace ? host.monotonicMs() : Infinity);

@@ -14,7 +14,7 @@ import {
 import { ByteReader, ByteWriter } from '../../../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../../../actors/wire/wire.js';
 import type { Dice } from '../../runs/dice.js';
-import { attempt, same } from './nodeSteps.js';
+import { codeOrResult, same } from '../checks.js';
 
 /** Each function decodes a frame, and writes it again. */
 const transcoders: ((writer: ByteWriter, bytes: Uint8Array) => void)[] = [
@@ -35,7 +35,7 @@ export function playDecoders(dice: Dice): void {
     bytes.set([1, dice.oneIn(4) ? dice.pick([0, 16, 26, 129, 130]) : dice.between(1, 9)]);
     if (dice.oneIn(2)) bytes[dice.between(0, bytes.length - 1)] = dice.pick([1, 2, 31, 32, 255]);
     const writer = new ByteWriter(1);
-    const outcome = attempt(() => dice.pick(transcoders)(writer, bytes)) ?? writer.finish();
+    const outcome = codeOrResult(() => dice.pick(transcoders)(writer, bytes)) ?? writer.finish();
     if (outcome !== 'RAFT_WIRE') same('a frame has one meaning', outcome, bytes);
   }
 }

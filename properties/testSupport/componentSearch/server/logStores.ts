@@ -18,16 +18,8 @@ import type { LogBase } from '../../../../machines/log.js';
 import { ManualClock } from '../../manualClock.js';
 import type { Dice } from '../../runs/dice.js';
 import { CountingDisk, damaged } from '../../serverSearch/logFiles.js';
-import {
-  attempt,
-  drawBytes,
-  errorWith,
-  holds,
-  ignore,
-  same,
-  takeAny,
-  takeSteps,
-} from './nodeSteps.js';
+import { codeOrResult, holds, same } from '../checks.js';
+import { drawBytes, errorWith, ignore, takeAny, takeSteps } from './nodeSteps.js';
 
 /** A disk whose operations complete in random order, and fail while `faultOf` names a code. */
 export class SteppedDisk {
@@ -266,7 +258,8 @@ function bootstrap(dice: Dice, io: SteppedDisk, store: LogStore): void {
   ];
   same(
     'limits are validated',
-    attempt(() => walStore({ disk: io.disk, segmentBytes, segmentRecordsMax })) !== 'RangeError',
+    codeOrResult(() => walStore({ disk: io.disk, segmentBytes, segmentRecordsMax })) !==
+      'RangeError',
     segmentRecordsMax === 1 && [2_048, 2 ** 31].includes(segmentBytes),
   );
   for (let hasFailed = true; hasFailed; io.close(store)) {

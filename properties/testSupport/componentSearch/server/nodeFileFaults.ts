@@ -9,7 +9,8 @@ import type { DiskFile, Done, GrowingFile, Release } from '../../../../actors/st
 import { nodeDisk } from '../../../../actors/store/nodeDisk.js';
 import { concatChunks } from '../../../../actors/wire/bytes.js';
 import type { Dice } from '../../runs/dice.js';
-import { drawBytes, errorWith, holds, ignore, same, takeSteps } from './nodeSteps.js';
+import { holds, same } from '../checks.js';
+import { drawBytes, errorWith, ignore, takeSteps } from './nodeSteps.js';
 
 const folder = '/modelled/data';
 /** A file or a folder. It is dirty if a power failure could undo a change. */

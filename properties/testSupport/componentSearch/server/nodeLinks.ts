@@ -12,8 +12,9 @@ import type { TcpOptions } from '../../../../actors/transport/tcp/nodeTcpOptions
 import { tcpTransport } from '../../../../actors/transport/tcp/nodeTcpTransport.js';
 import type { Transport } from '../../../../actors/transport/transport.js';
 import type { Message } from '../../../../machines/messages.js';
+import { holds, same } from '../checks.js';
 import { baseAt } from './logStores.js';
-import { drawBytes, drawSteps, holds, ignore, requestOf, same } from './nodeSteps.js';
+import { drawBytes, drawSteps, ignore, requestOf } from './nodeSteps.js';
 import { addressesOf, addressOf, closeAll, onVirtualNode, open, portOf } from './nodeStreams.js';
 
 const vote = (from: string, term = 1): Message => ({

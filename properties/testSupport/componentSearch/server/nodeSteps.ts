@@ -1,32 +1,12 @@
-/** What the workloads of a server's components share: random steps, random bytes and checks. */
-import { inspect, isDeepStrictEqual } from 'node:util';
+/** The random steps and inputs that fuzzers share. */
+
 import { nonZeroBytes } from '../../../../actors/testSupport/walHistory.fixture.js';
 import type { ForwardRequest } from '../../../../actors/transport/transport.js';
 import { proposal } from '../../../../machines/entry.js';
+import { type LimitOverrides, overrideLimits } from '../../actorSearch/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
 
 export const ignore = (): void => {};
-
-const show = (value: unknown): string =>
-  inspect(value, { depth: 4, maxArrayLength: 12, breakLength: Infinity }).slice(0, 600);
-
-export function holds(rule: string, isTrue: boolean, evidence: unknown = ''): void {
-  if (!isTrue) throw new Error(`Broken Rule: ${rule} ${show(evidence)}`);
-}
-
-export function same(rule: string, actual: unknown, expected: unknown): void {
-  if (!isDeepStrictEqual(actual, expected))
-    throw new Error(`Broken Rule: ${rule}: ${show(actual)}, not ${show(expected)}`);
-}
-
-/** Returns the code or name of the error that `run` throws, or else its result. */
-export function attempt<T>(run: () => T): T | string {
-  try {
-    return run();
-  } catch (error) {
-    return (error as { code?: string }).code ?? (error as Error).name;
-  }
-}
 
 export const errorWith = (code: string): Error => Object.assign(new Error(code), { code });
 
@@ -57,9 +37,6 @@ export function takeSteps(
 export const takeAny = <T>(dice: Dice, items: T[]): T | undefined =>
   items.splice(dice.between(0, Math.max(0, items.length - 1)), 1)[0];
 
-export const sumOf = <T>(items: Iterable<T>, sizeOf: (item: T) => number): number =>
-  [...items].reduce((sum, item) => sum + sizeOf(item), 0);
-
 const pattern = nonZeroBytes(251);
 
 export function drawBytes(dice: Dice, lengths: readonly number[]): Uint8Array {
@@ -77,4 +54,46 @@ export function drawChunks(dice: Dice, bytes: Uint8Array): Uint8Array[] {
 
 export function requestOf(fields: Partial<ForwardRequest>): ForwardRequest {
   return { ...proposal('command'), kind: 'command', ...fields };
+}
+
+/** Runs `count` random operations, and `verify` after each. */
+export function interleave(
+  dice: Dice,
+  count: number,
+  operations: readonly (() => unknown)[],
+  verify: () => void,
+): void {
+  for (let step = 0; step < count; step++) {
+    dice.pick(operations)();
+    verify();
+  }
+}
+
+export function withLimits(overrides: LimitOverrides, run: () => void): void {
+  const restore = overrideLimits(overrides);
+  try {
+    run();
+  } finally {
+    restore();
+  }
+}
+
+export function sumOf<T>(items: Iterable<T>, amountOf: (item: T) => number): number {
+  return [...items].reduce((sum, item) => sum + amountOf(item), 0);
+}
+
+/** Returns a limit, or one of its two neighbours. */
+export function around(dice: Dice, limit: number): number {
+  return limit + dice.between(-1, 1);
+}
+
+export function times<T>(length: number, create: (position: number) => T): T[] {
+  return Array.from({ length }, (_, position) => create(position));
+}
+
+export function recordOf<T>(
+  names: readonly string[],
+  valueOf: (name: string) => T,
+): Record<string, T> {
+  return Object.fromEntries(names.map((name) => [name, valueOf(name)]));
 }

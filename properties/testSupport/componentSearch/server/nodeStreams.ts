@@ -23,16 +23,8 @@ import { isCommandKind } from '../../../../machines/entry.js';
 import { overloadRefusal } from '../../../../machines/outcome.js';
 import type { Dice } from '../../runs/dice.js';
 import { VirtualNode } from '../../serverSearch/nodeVirtualNode.js';
-import {
-  drawBytes,
-  drawSteps,
-  holds,
-  ignore,
-  requestOf,
-  same,
-  sumOf,
-  takeAny,
-} from './nodeSteps.js';
+import { holds, same } from '../checks.js';
+import { drawBytes, drawSteps, ignore, requestOf, sumOf, takeAny } from './nodeSteps.js';
 
 export function onVirtualNode(program: (node: VirtualNode, dice: Dice) => Promise<void>) {
   return async (dice: Dice): Promise<void> => {

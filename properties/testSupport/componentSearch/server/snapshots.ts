@@ -23,8 +23,9 @@ import type { InstallSnapshotRequest, Message } from '../../../../machines/messa
 import type { ServerSnapshot } from '../../../../machines/server.js';
 import { defaultSettings } from '../../../../machines/settings.js';
 import type { Dice } from '../../runs/dice.js';
+import { holds, same } from '../checks.js';
 import { baseAt, SteppedDisk } from './logStores.js';
-import { holds, ignore, same, takeSteps } from './nodeSteps.js';
+import { ignore, takeSteps } from './nodeSteps.js';
 
 const stateAt = (index: number): Uint8Array => nonZeroBytes(index, index);
 const files: Uint8Array[] = [];
