@@ -1,6 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstate';
-import { InstantGroup } from '../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { EntryGates } from './entryGates.js';
 import { replicate } from './replicate.js';
 import { limits } from './sandbox/limits.js';
@@ -10,6 +9,7 @@ import { newestRules } from './semanticsVersions.js';
 import { createMessage } from './state/outbox.js';
 import { createActivityLog } from './testSupport/activityLog.fixture.js';
 import { InstancesLog as Log } from './testSupport/instancesLog.fixture.js';
+import { InstantGroup } from './testSupport/instantGroup.fixture.js';
 
 const counter = setup({
   types: { context: {} as { n: number; list: number[] } },

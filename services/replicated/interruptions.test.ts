@@ -4,7 +4,6 @@ import {
   burn,
   SimulatedInterrupter,
 } from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
-import { InstantGroup } from '../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
@@ -12,6 +11,7 @@ import { Interruptions, prepareRecovery } from './interruptions.js';
 import { pack } from './packing/pack.js';
 import { interrupterOption, replicate } from './replicate.js';
 import { enterSandbox, saveSandbox } from './sandbox/sandbox.js';
+import { InstantGroup } from './testSupport/instantGroup.fixture.js';
 
 const loop = { actions: assign(() => (burn(Number.POSITIVE_INFINITY), {})) };
 const job = createMachine({ on: { loop, work: {} } });

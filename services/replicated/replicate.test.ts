@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
-import { InstantGroup } from '../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { definitionOf, replicate } from './replicate.js';
 import { now } from './sandbox/stepContext.js';
 import { attachSearch } from './searchHooks.js';
+import { InstantGroup } from './testSupport/instantGroup.fixture.js';
 import { NotReplicable } from './validation/notReplicable.js';
 
 const turnstile = setup({

@@ -25,7 +25,6 @@ import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch
 import { busyFailovers } from '../causes/busyFailover.js';
 import { withCalmRuns } from '../causes/calmRuns.js';
 import { checkCauses } from '../causes/causeLaws.js';
-import { allFuzzers, type Fuzzer, oneOf } from '../componentSearch/allComponents.js';
 import { withAdministration } from '../kvSearch/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from '../kvSearch/kvSearch.js';
 import { withOutages } from '../kvSearch/outages.js';
@@ -41,6 +40,7 @@ import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
 import { clusterSearch } from '../searches/cluster/clusterSearch.js';
 import { type WorkloadName, workloadTable } from '../searches/cluster/workloads/workloadTable.js';
+import { allFuzzers, type Fuzzer, oneOf } from '../searches/components/allFuzzers.js';
 import { playApplyLag } from '../serverSearch/applyLagSearch.js';
 import { playLogCrashes } from '../serverSearch/logCrashes.js';
 import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { InstantGroup } from '../../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { activity } from '../activities/activity.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
+import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
 

@@ -2,13 +2,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
-import { VirtualTime } from '../../../properties/testSupport/componentSearch/deploys/virtualTime.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   filesWithSecret,
   secret,
   user,
 } from '../../../properties/testSupport/searches/cluster/workloads/erasure.js';
+import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import type { EraseRequest } from '../../operations/admin/actorAdmin.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';

@@ -1,11 +1,11 @@
 /** A differential test: random charts behave in an instance as they do under `createActor`. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { compareWithXState } from '../../../properties/testSupport/componentSearch/instances/nodeCharts.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { newestRules } from '../semanticsVersions.js';
 import type { ComputedDraft } from '../stepResult.js';
 import { DraftedInstance } from '../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily } from '../testSupport/randomCharts.fixture.js';
+import { compareWithXState } from './actorSystem.fuzz.js';
 
 it('random charts with children behave as under createActor', async () => {
   // XState warns of events for stopped actors.

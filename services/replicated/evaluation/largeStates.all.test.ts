@@ -1,16 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { rawJson } from '../../../actors/wire/rawJson.js';
-import {
-  changes,
-  compareWithCache,
-  lines,
-  release,
-} from '../../../properties/testSupport/componentSearch/instances/nodeLargeStates.js';
 import { encodeTree, materialize } from '../packing/sharedState.js';
 import { createInstance } from '../state/instance.js';
 import { DraftedInstance } from '../testSupport/drafts.fixture.js';
 import { stepDraft } from './instanceDraft.js';
+import { changes, compareWithCache, lines, release } from './largeStates.fuzz.js';
 import { LargeStates } from './largeStates.js';
 
 describe('a large state', () => {

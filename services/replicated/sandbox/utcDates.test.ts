@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { playSandbox } from '../../../properties/testSupport/componentSearch/instances/nodeSandbox.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
+import { playSandbox } from './sandbox.fuzz.js';
 import { parseAsUtc } from './utcDates.js';
 
 it('a step in any time zone computes as plain Node does in UTC', slow, () => {

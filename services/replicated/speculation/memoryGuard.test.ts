@@ -1,12 +1,9 @@
 import { beforeEach, expect, it } from 'vitest';
 import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
-import { thrownBy } from '../../../properties/testSupport/componentSearch/checks.js';
-import {
-  Group,
-  limitBytes,
-} from '../../../properties/testSupport/componentSearch/instances/memory.js';
+import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { put, stateJson } from '../testSupport/stores.fixture.js';
+import { Group, limitBytes } from './memoryGuard.fuzz.js';
 import { SpeculativeStore } from './speculativeStore.js';
 
 // Nothing is lent, so a step that needs a loan waits.

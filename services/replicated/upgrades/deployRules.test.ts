@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createMachine, raise, spawnChild } from 'xstate';
-import { InstantGroup } from '../../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';
@@ -8,6 +7,7 @@ import { type Replicated, replicate } from '../replicate.js';
 import { chartsInUse } from '../sharding/chartsInUse.js';
 import { recordedAt, StoredCharts } from '../state/storedCharts.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
+import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 
 const note = (text: string) => assign(({ context }: any) => ({ log: context.log + text }));
 const [fee, mail] = ['fee', 'mail'].map((type) => ({ actions: type }));

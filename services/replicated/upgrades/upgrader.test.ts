@@ -5,7 +5,6 @@ import {
   burn,
   SimulatedInterrupter,
 } from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
-import { InstantGroup } from '../../../properties/testSupport/componentSearch/deploys/instantGroup.js';
 import { activity } from '../activities/activity.js';
 import type { Instances } from '../instances.js';
 import { LegacyUpgrader } from '../legacy/legacyUpgrader.js';
@@ -20,6 +19,7 @@ import { StoredCharts } from '../state/storedCharts.js';
 import { Backpressure } from '../stepRunner.js';
 import { DraftedInstance, releaseOf } from '../testSupport/drafts.fixture.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
+import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { reasonOf } from './fitCheck.js';
 import { upgrade } from './requestUpgrade.js';
 import { chartSetOf } from './skeleton.js';

@@ -1,0 +1,440 @@
+/**
+ * Servers apply a random log of all kinds of commands, under each version of the semantics and
+ * across switches between them. Steps throw, take long or time out, and the outbox is tiny.
+ *
+ * After each entry, its result, the instances, their histories and their watchers must match
+ * `clerkModel.ts`. With seals, two servers must agree, and a replay with edited code must give the
+ * same states or stop.
+ */
+
+import { check, checkEqual } from '../../properties/testSupport/actorSearch/clientWorld.js';
+import {
+  burn,
+  SimulatedInterrupter,
+} from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { checkBookkeeping } from '../../properties/testSupport/actorSearch/storeChecks.js';
+import { Dice } from '../../properties/testSupport/runs/dice.js';
+import { thrownBy } from '../../properties/testSupport/searches/components/checks.js';
+import { withLimits } from '../../properties/testSupport/searches/components/draws.js';
+import { type InstanceUpdate } from './changes/watchable.js';
+import { Instances } from './instances.js';
+import { reasonOfText } from './legacy/rejectionTexts.js';
+import { parseState } from './packing/packedState.js';
+import { interrupterOption, replicate } from './replicate.js';
+import { encodeRelease } from './semanticsVersions.js';
+import { shardOf } from './sharding/shardsOfRequest.js';
+import { firesAtMs, type Instance } from './state/instance.js';
+import { timeoutOf } from './stepRunner.js';
+import { ClerkCommands } from './testSupport/clerkCommands.fixture.js';
+import {
+  badKey,
+  type Clerk,
+  clerkChart,
+  clerkKeptMs,
+  type Order,
+  remoteKey,
+} from './testSupport/clerkModel.fixture.js';
+import { LogReader, type SharedEntry, SharedLog } from './testSupport/sharedLog.fixture.js';
+import { allShardsBut } from './testSupport/stores.fixture.js';
+
+/** Each run favours some events and commands, so that they meet often. */
+const themes = [
+  ['hire hire end fail', 'single single single relay retry forget repair flush'],
+  ['hire hire later tell fail', 'single single retry repair flush delivered'],
+  ['note pretend ask burn tell unknown *', 'send send send batch retry repair delivered'],
+  ['tell insist visit fail end unknown', 'single single relay deliver flush repair retry forget'],
+  ['tell tell burn note', 'single deliver deliver flush repair repair retry delivered'],
+  ['later later cancel tell note fail', 'single single send tick repair retry delivered check'],
+  ['note tell fail burn work', 'attempt attempt attempt attempt retry repair'],
+];
+const keys = ['a', 'b'];
+const allRules = [1, 2, 4, 5, 6, 7];
+
+/** Returns a function that draws commands, most of which fit the present state. */
+function commandSource(
+  dice: Dice,
+  log: SharedLog,
+  server: LogReader,
+  hasLinks: boolean,
+): () => object | undefined {
+  let count = 0;
+  const rarely = (fields: object, odds = 4): object => (dice.oneIn(odds) ? fields : {});
+  const theme = dice.pick(themes.slice(hasLinks ? 0 : 2));
+  const drawName = (column: number): string =>
+    dice.pick((dice.oneIn(5) ? dice.pick(themes) : theme)[column]!.split(' '));
+  const drawKey = (other: string): string =>
+    dice.oneIn(8) ? dice.pick([other, badKey]) : dice.pick(keys);
+  const order = (depth = 0): Order => {
+    const type = drawName(0);
+    const rulesMin = { burn: 5, tell: 4, insist: 4, visit: depth ? 7 : 4, ask: depth ? 7 : 1 }[
+      type
+    ];
+    const isNesting = ['later', 'tell', 'insist', 'visit'].includes(type);
+    const isExcluded =
+      (type === 'hire' && !hasLinks) || (type === '*' && depth > 0) || (isNesting && depth > 2);
+    if (server.store.rules < (rulesMin ?? 1) || isExcluded) return order(depth);
+    const ms =
+      { burn: dice.pick([25, log.hasSeals ? 160 : 501, 501]), later: dice.pick([0, 1, 2, 4, 9]) }[
+        type
+      ] ?? log.nowMs + dice.between(0, 20);
+    return {
+      type,
+      tag: `e${++count}`,
+      ms,
+      to: drawKey(remoteKey),
+      ...(isNesting && { inner: order(depth + 1) }),
+    };
+  };
+  const target = (): object => ({ machine: 'm', key: drawKey('a'), ...rarely({ why: true }, 2) });
+  const single = (): object => ({
+    ...target(),
+    event: order(),
+    ...rarely({ releaseMin: dice.between(1, 2) }, 9),
+  });
+  const sent: object[] = [];
+  const send = (): object => {
+    if (sent.length > 0 && dice.oneIn(2)) return dice.pick(sent.slice(-4));
+    const options = dice.subset(0, 2, [
+      { start: {} },
+      { start: false },
+      { isDivisible: true },
+      { omitsState: true },
+      { releaseMin: dice.between(1, 2) },
+    ]);
+    const events = dice.oneIn(2) ? [order()] : dice.list(0, 3, () => order());
+    sent.push({
+      duty: 'send',
+      ...target(),
+      events,
+      ...options[0],
+      ...options[1],
+      ...(!dice.oneIn(4) && { id: `i${++count}` }),
+    });
+    return sent.at(-1)!;
+  };
+  const progress = (): object => {
+    if (server.store.rules < 7 || dice.oneIn(3)) return { kind: 'event', value: order(1) };
+    return {
+      kind: 'progress',
+      ...rarely({ event: order(1) }, 2),
+      ...rarely({ checkpoint: ++count }, 2),
+    };
+  };
+  const attempt = (): object => {
+    const pending = keys.flatMap((key) => server.store.get(`m/${key}`)?.activities ?? []);
+    if (pending.length === 0) return { ...target(), event: { type: 'work' } };
+    const { number, claim, actor } = dice.pick(pending);
+    if (!claim || dice.oneIn(5)) return { duty: 'claim', numbers: [number] };
+    const held = { number, token: claim.token - Number(dice.oneIn(8)) };
+    if (actor && dice.oneIn(2))
+      return {
+        duty: 'report',
+        ...held,
+        after: claim.reports ?? 0,
+        reports: dice.list(1, 3, progress),
+      };
+    const outcome = {
+      ...held,
+      ...dice.pick([
+        { output: 1 },
+        { error: { message: 'lost' } },
+        { retryInMs: 5 },
+        { unstorable: 'x' },
+      ]),
+    };
+    const duty = dice.pick(['settle', 'settle', 'settleAll', 'stable']);
+    return duty === 'settleAll' ? { duty, outcomes: [outcome, outcome] } : { duty, ...outcome };
+  };
+  const repair = (): object => {
+    const where = { state: dice.pick(['idle', 'working']), ...rarely({ context: { other: 1 } }) };
+    const [key, operation] = [
+      dice.pick(keys),
+      dice.pick(['pause', 'pause', 'resume', 'resume', 'retry', 'send', 'forget']),
+    ];
+    return {
+      duty: 'repair',
+      machine: 'm',
+      key,
+      operation,
+      event: order(),
+      ...rarely({ where }),
+      ...rarely({ id: key }, 2),
+    };
+  };
+  const inbound: object[] = [];
+  const deliver = (): object => {
+    if (server.store.rules < 4) return single();
+    inbound.push({
+      from: `m/${remoteKey}`,
+      to: `m/${dice.pick(keys)}`,
+      event: JSON.stringify(order(1)),
+      number: ++count,
+    });
+    return { duty: 'deliver', messages: inbound.slice(-3) };
+  };
+  const watermarks = keys.map((key) => [shardOf('m', key), shardOf('m', remoteKey), 2 ** 50]);
+  const sources: Readonly<Record<string, () => object | undefined>> = {
+    single,
+    send,
+    attempt,
+    repair,
+    deliver,
+    tick: () => undefined,
+    batch: () => ({
+      duty: 'batch',
+      commands: dice.list(0, 3, () => dice.pick([single, send])()),
+      ...rarely({ workMsMax: 0 }),
+    }),
+    relay: () => ({
+      duty: 'relay',
+      address: `m/${dice.pick(keys)}`,
+      delivery: { event: order(1) },
+    }),
+    delivered: () => ({ duty: 'delivered', watermarks }),
+    check: () => ({ duty: 'check', index: server.appliedIndex, digest: server.instances.digest() }),
+  };
+  return (duty = drawName(1)) => (duty in sources ? sources[duty]!() : { duty, ...target() });
+}
+
+/** Reduces a result to the form that the model predicts. */
+function essenceOf(result: any, rules: number): unknown {
+  const {
+    message,
+    error = message,
+    reason,
+    results,
+    outcomes,
+    outcome,
+    remaining = '',
+  } = result ?? {};
+  const each = (items: unknown[]): unknown[] => items.map((it) => essenceOf(it, rules));
+  if (error !== undefined)
+    return rules < 7 || !(reason ?? message) ? reasonOfText(error) : (reason ?? 'threw');
+  if (outcomes)
+    return {
+      outcomes: each(outcomes),
+      created: 'created' in result,
+      duplicate: 'duplicate' in result,
+    };
+  if (results) return each(results);
+  return outcome
+    ? `${outcome}${remaining}`
+    : (result?.replyJson ?? result?.handled ?? result?.reports);
+}
+
+function checkClerk(stored: Instance, clerk: Clerk, seen: InstanceUpdate): void {
+  const { timers, activities } = stored.failure ?? stored;
+  const { task, failure, value, notes, alarms, inbox } = clerk;
+  for (const state of [parseState(stored.text), seen.state!])
+    checkEqual(
+      `the state of ${stored.address}`,
+      [state.status, state.value, state.context],
+      [failure ? 'error' : clerk.status, value, { notes }],
+    );
+  checkEqual(
+    'the deadlines',
+    timers.map(firesAtMs),
+    alarms.map((it) => it.firesMs),
+  );
+  checkEqual('the length of the inbox', stored.pause?.inbox.length, inbox?.length);
+  if (task) task.number ??= activities[0]?.number;
+  checkEqual(
+    'the activities',
+    activities.map((it) => [
+      it.number,
+      it.claim?.token,
+      it.failures ?? 0,
+      it.interruptions ?? 0,
+      it.checkpoint?.value,
+    ]),
+    task
+      ? [[task.number, task.claim?.token, task.failures, task.interruptions, task.checkpoint]]
+      : [],
+  );
+}
+
+/** A result shows its instance as a watcher saw it at that version. */
+function checkView(
+  command: any,
+  result: any,
+  rules: number,
+  updates: readonly InstanceUpdate[],
+): void {
+  const { snapshot, version, outcomes } = result ?? {};
+  if ((!snapshot && !outcomes) || command.key === badKey) return;
+  const { state } = updates.findLast((it) => it.version <= version)!;
+  const shown = command.omitsState && rules >= 7 ? undefined : state;
+  checkEqual(
+    'the state in a result',
+    [snapshot?.value, snapshot?.context],
+    [shown?.value, shown?.context],
+  );
+}
+
+/** Removes a history, and returns its causes. */
+function takeHistory({ store, instances }: LogReader, key: string): string[] {
+  if (!store.histories.get(`m/${key}`)) return [];
+  const { inspected }: any = instances.query({ machine: 'm', key, inspect: 'history' } as never);
+  store.histories.delete(`m/${key}`);
+  return inspected.entries.map(({ cause }: any) => `${key} ${cause}`);
+}
+
+function followWithModel(server: LogReader): LogReader['onEntry'] {
+  const model = new ClerkCommands();
+  const updates = new Map(keys.map((key) => [key, [] as InstanceUpdate[]]));
+  for (const [key, list] of updates) server.instances.observe('m', key, (it) => list.push(it));
+  const channels = (): string[] =>
+    server.store.outbox.messages().map(({ from, to }) => `${from} ${to}`);
+  return (entry, apply) => {
+    if (entry.kind === 'decision') return apply();
+    const [{ command }, { rules }] = [entry, model];
+    const [expected, result]: any[] = [model.apply(entry, channels()), apply()];
+    checkEqual(`the result of entry ${entry.index}`, essenceOf(result, rules), expected);
+    const hasThrown = result instanceof Error;
+    if (hasThrown || result?.error)
+      checkEqual('whether a rejection is thrown', hasThrown, !command.why || rules < 7);
+    for (const [n, call] of (command?.commands ?? [command]).entries())
+      checkView(call, result?.results?.[n] ?? result, rules, updates.get(call?.key)!);
+    for (const key of keys) {
+      const [stored, clerk, seen] = [
+        server.store.get(`m/${key}`),
+        model.clerks.get(key),
+        updates.get(key)!.at(-1)!,
+      ];
+      checkEqual(`whether ${key} is absent`, [!stored, !seen.state], [!clerk, !clerk]);
+      if (stored) checkClerk(stored, clerk!, seen);
+    }
+    // Repeated progress takes only one entry of a history.
+    const merged = (causes: string[]): unknown => (command?.reports ? new Set(causes) : causes);
+    for (const key of keys)
+      checkEqual(
+        'the new entries of a history',
+        merged(takeHistory(server, key)),
+        merged(model.recorded.filter((it) => it.startsWith(key))),
+      );
+    const letters = [...model.outbox, ...model.parked].map(({ from, to }) => `m/${from} m/${to}`);
+    checkEqual('the waiting messages', channels().sort(), letters.sort());
+    return result;
+  };
+}
+
+/** A replay stops exactly if edited code has changed a state that the log can verify. */
+function checkReplay(
+  log: SharedLog,
+  server: LogReader,
+  digests: ReadonlyMap<number, string>,
+  isLive: boolean,
+): void {
+  const finish = isLive ? undefined : server.instances.replay();
+  const differs = new Map<number, boolean>();
+  let [isContradicted, hasDiffered] = [false, false];
+  server.onEntry = ({ index, command }, apply) => {
+    const { isBounded } = server.store;
+    apply();
+    const isDifferent = server.instances.digest() !== digests.get(index);
+    check(
+      !isDifferent || !isBounded || (hasDiffered && !command?.event),
+      'a sealed entry has another result',
+      index,
+    );
+    hasDiffered ||= isDifferent;
+    if (command && !isBounded) differs.set(index, isDifferent);
+    if (command?.duty === 'check' && !isBounded)
+      isContradicted = differs.get(command.index) ?? isContradicted;
+    check(!isContradicted || !isLive, 'a server goes on after a digest that differs');
+    if (!isBounded && !server.store.isBounded && !isLive)
+      checkEqual('a snapshot in an unverified replay', server.instances.snapshotNeed(0), 'unsafe');
+  };
+  const error = thrownBy(() => {
+    for (let round = 0; round < 500 && server.appliedIndex < log.commitIndex; round++) {
+      server.catchUp();
+      log.clock.advance(50);
+    }
+    finish?.();
+  });
+  if (error === undefined)
+    return check(
+      !isContradicted && (hasDiffered || server.appliedIndex === log.commitIndex),
+      'a replay ends wrongly',
+    );
+  if (Reflect.get(error, 'code') !== 'RAFT_DIVERGED' || !(hasDiffered || server.store.rules === 5))
+    throw error;
+}
+
+/** Stands in for the interrupter, which only a speculation has. */
+function timeOut(ms: number): void {
+  if (ms > 500) throw timeoutOf({ address: '', event: { type: 'burn' } } as never, 500);
+}
+
+function playLog(dice: Dice, hasSeals: boolean): void {
+  const [log, firstRules] = [
+    new SharedLog(),
+    dice.pick([...allRules, ...(hasSeals ? [5, 5] : [7, 7, 7, 7])]),
+  ];
+  log.hasSeals = hasSeals;
+  const hasLinks = firstRules === 7;
+  const options = {
+    history: { m: { entries: 1_000 } },
+    finalKeptMs: clerkKeptMs,
+    traps: dice.oneIn(2),
+    [interrupterOption]: () => new SimulatedInterrupter(),
+  };
+  const serversOf = (suffix: string, ids: readonly string[]): LogReader[] => {
+    const create = replicate(
+      { m: clerkChart(hasLinks, suffix, hasSeals ? burn : timeOut) },
+      options,
+    );
+    return ids.map((id) => {
+      const instances = create(id) as unknown as Instances;
+      instances.whenServing(allShardsBut(`m/${remoteKey}`));
+      return new LogReader(log, instances);
+    });
+  };
+  const servers = serversOf('', hasSeals ? ['s1', 's2'] : ['s1']) as [LogReader, ...LogReader[]];
+  const [digests, results] = [new Map<number, string>(), new Map<number, unknown>()];
+  for (const server of servers) {
+    const inner = server === servers[0] ? followWithModel(server) : server.onEntry;
+    server.onEntry = (entry: SharedEntry, apply) => {
+      const [result, digest] = [inner(entry, apply), server.instances.digest()];
+      const seen = [digest, result instanceof Error ? result.message : result];
+      checkEqual("the other server's result", results.get(entry.index) ?? seen, seen);
+      results.set(entry.index, seen);
+      digests.set(entry.index, digest);
+    };
+  }
+  const adopt = (rules: number): void =>
+    log.append({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) || 1 });
+  adopt(firstRules);
+  log.settle(dice, servers, false);
+  const nextCommand = commandSource(dice, log, servers[0], hasLinks);
+  for (let count = 0; count < (hasSeals ? 20 : 50); count++) {
+    log.nowMs += dice.oneIn(60) ? 61_000 : dice.between(0, 2);
+    const command = nextCommand();
+    log.append(command, command && dice.oneIn(15) ? 'dropped' : 'command');
+    if (dice.oneIn(hasSeals ? 20 : 60)) adopt(dice.pick(allRules));
+    if (dice.oneIn(hasSeals ? 2 : 5)) continue;
+    log.settle(dice, servers, true);
+    if (dice.oneIn(25)) servers[1]?.instances.restore(servers[0].instances.snapshot());
+  }
+  log.settle(dice, servers, false);
+  checkEqual('a fault in the bookkeeping', checkBookkeeping(servers[0].store), undefined);
+  if (hasSeals && (firstRules < 6 || dice.oneIn(4)))
+    checkReplay(log, serversOf('!', ['s3'])[0]!, digests, dice.oneIn(2));
+}
+
+export function playEntries(dice: Dice, hasSeals = false): void {
+  const overrides = {
+    firedPerCommandMax: dice.pick([0, 0, 1, 4]),
+    firedPerTickMax: dice.pick([1, 9]),
+    chainLengthMax: dice.pick([0, 1, 2, 32, 32, 32]),
+    entriesPerScanMax: dice.pick([2, 4_096, 4_096]),
+    timerHoldMs: 4,
+    timerHoldMsMax: 4,
+    ...(dice.oneIn(2) && {
+      outboxLengthMax: 1,
+      reservedLengthPerShard: 0,
+      outboxLengthForRepliesMax: dice.pick([1, 1e9, 1e9]),
+    }),
+  };
+  withLimits(overrides, () => playLog(dice, hasSeals));
+}
