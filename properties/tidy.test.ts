@@ -231,6 +231,12 @@ describe('imports', () => {
     ).toEqual([]);
   });
 
+  it('of the search `components` include every fuzzer', () => {
+    const listed = localImports(sources.find(({ path }) => path.endsWith('/allFuzzers.ts'))!);
+    const fuzzers = sources.map(({ path }) => path).filter((path) => path.endsWith('.fuzz.ts'));
+    expect(fuzzers.filter((path) => !listed.includes(path))).toEqual([]);
+  });
+
   it('have no cycles between files, not even through types or `import()`', () => {
     const stemOf = (path: string) => path.replace(/\.\w+$/u, '');
     const targetsOf = ({ path, text }: File) =>

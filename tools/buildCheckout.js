@@ -126,7 +126,7 @@ function isOutputModified() {
 }
 
 function isSource(name) {
-  return /\.(tsx?|js|css|json)$/u.test(name) && !/\.(test|contract|fixture)\.ts$/u.test(name);
+  return /\.(tsx?|js|css|json)$/u.test(name) && !/\.(test|contract)\.ts$/u.test(name);
 }
 
 /**

@@ -3,7 +3,7 @@
  * across switches between them. Steps throw, take long or time out, and the outbox is tiny.
  *
  * After each entry, its result, the instances, their histories and their watchers must match
- * `clerkModel.ts`. With seals, two servers must agree, and a replay with edited code must give the
+ * `ClerkModel`. With seals, two servers must agree, and a replay with edited code must give the
  * same states or stop.
  */
 

@@ -1,4 +1,4 @@
-/** Applies logged commands to the model of `clerkModel.ts`, and predicts their results. */
+/** Applies logged commands to a `ClerkModel`, and predicts their results. */
 
 import { limits } from '../sandbox/limits.js';
 import { messageLimits } from '../state/outbox.js';
