@@ -4,6 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { proposal } from '../machines/entry.js';
 import { appended } from '../properties/testSupport/charts/script.js';
 import { ActorHarness } from '../properties/testSupport/harnesses/actorHarness.js';
+import { AdmissionControl } from './admissionControl.js';
 
 /** Lets time pass, in which a follower responds but stores nothing. */
 function stall(s1: ActorHarness, ms: number) {
@@ -53,3 +54,21 @@ it.each([
     expect(s1.actor.isReplicationBehind).toBe(isBehind);
   },
 );
+
+it('replication is behind above the budget, unless nothing commits at all', () => {
+  const control = new AdmissionControl('s1', 99);
+  const isBehind = (budgetBytes: number) =>
+    control.isReplicationBehind({} as never, {} as never, budgetBytes);
+  control.onProposed(10);
+  expect([10, 9].map(isBehind)).toEqual([false, true]);
+  control.isCommitStalled = true;
+  expect(isBehind(9)).toBe(false);
+});
+
+it.each([
+  ['RAFT_OVERLOADED', {}],
+  ['RAFT_NOT_LEADER', { transfer: { to: 's2' } }],
+])('the refusal %s names a full disk', (refusal, leadership) => {
+  const rejection = new AdmissionControl('s1', 99).check(leadership as never, 'the disk is full');
+  expect(rejection).toEqual({ refusal, reason: expect.stringContaining('the disk is full') });
+});

@@ -103,3 +103,9 @@ it.each([
   time.onPeerTime('s2', trueTimeMs - behindMs);
   expect(clock.wallMs()).toBe(trueTimeMs + aheadMs);
 });
+
+it('a server keeps its own time if every clock is behind the log', () => {
+  const { clock, time } = start(0, trueTimeMs + dayMs);
+  time.onPeerTime('s2', trueTimeMs - dayMs);
+  expect(clock.wallMs()).toBe(trueTimeMs);
+});

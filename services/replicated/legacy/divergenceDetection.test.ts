@@ -166,3 +166,21 @@ it('a log that has had no instance needs no digest at its switch to level 5', ()
   leader.clock.advance(1);
   expect(leader.proposed).toEqual([]);
 });
+
+it('a replay that differs takes no snapshot, and stops at its end or the first seal', () => {
+  const store = emptyStore(4);
+  let hasSeals = false;
+  const checks = new DigestChecks({
+    getStore: () => store,
+    hasSeals: () => hasSeals,
+    wallMs: () => 0,
+  });
+  checks.onCommand(1);
+  checks.onDigest({ kind: 'check', index: 1, digest: 'other' }, 1, 'replayed');
+  checks.beforeEntry();
+  expect(checks.isVerified(false)).toBe(false);
+  const diverged = expect.objectContaining({ code: 'RAFT_DIVERGED' });
+  expect(() => checks.assertReplayMatches()).toThrow(diverged);
+  hasSeals = true;
+  expect(() => checks.beforeEntry()).toThrow(diverged);
+});

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { allShardsBut, emptyStore } from '../testSupport/stores.fixture.js';
+import { allShardsBut, emptyStore, put } from '../testSupport/stores.fixture.js';
 import { LinkWaits } from './linkWaits.js';
 
 const waitFor = (to: string) =>
@@ -18,7 +18,7 @@ function setUp() {
     findBlockers: () => blockers,
   });
   waits.watch();
-  return { waits, clock, announce, blockers };
+  return { store, waits, clock, announce, blockers };
 }
 
 it('a wait of another group counts at once, and for six seconds', () => {
@@ -46,4 +46,19 @@ it('a group follows at most 4,096 waits, and its own first', () => {
   blockers.push({ account: 'b', address: 'm/k', parent: 'm/far' });
   clock.advance(100);
   expect([waits.awaitedAddresses.length, waits.accountsAwaiting('m/far')]).toEqual([4_096, ['b']]);
+});
+
+it.each([
+  ['running', ['m/0', 'm/1', 'm/far'], {}, true],
+  ['paused', ['m/0', 'm/1'], { pause: { inbox: [] } }, false],
+])('through a %s child, a wait reaches %j', (_, awaited, fields, isUrgent) => {
+  const { store, waits, clock } = setUp();
+  const awaiting = (address: string) => JSON.stringify({ actors: [{ link: { address } }] });
+  put(store, 'm/0', { text: awaiting('m/1') });
+  put(store, 'm/1', { text: awaiting('m/far'), ...fields });
+  waits.receive(waitFor('m/0'));
+  clock.advance(1_000);
+  const link = { kind: 'outcome', id: '' } as const;
+  expect(waits.awaitedAddresses).toEqual(awaited);
+  expect(waits.isUrgentOutcome({ from: 'm/far', to: 'm/1', event: '', link })).toBe(isUrgent);
 });

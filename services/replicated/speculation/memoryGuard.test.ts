@@ -125,3 +125,17 @@ it.each([
   group.fill(1.26 * limitBytes);
   expect(group.guard.isBeyondReserve).toBe(isBeyondReserve);
 });
+
+it('beyond the reserve, only a finisher reports progress', () => {
+  const [group, restore] = [new Group(), overrideLimits({ finishersMax: 1 })];
+  const instances = [2, 3].map((number) =>
+    put(group.store, `m/${number}`, { activities: [{ ...activity, number }] }),
+  );
+  group.fill(1.3 * limitBytes);
+  const verdicts = instances.map((stored) => {
+    const activities = [{ ...stored.activities[0], claim: { token: 1, reports: 1 } }];
+    return group.admits({ ...stored, activities }, { text: stateJson('more') });
+  });
+  restore();
+  expect(verdicts).toEqual([true, false]);
+});

@@ -120,3 +120,9 @@ it('a process that stops during a survey removes no group', () => {
   });
   expect(counts).toEqual([1, 0]);
 });
+
+it('stops a group that was given up while it owned shards', () => {
+  const group = hosted('main/2', lost);
+  const shardStatus = () => ({ ...group.shardStatus(), owned: [{ first: 0, last: 0 }] });
+  expect(stopped([{ ...group, shardStatus }], lost)).toEqual(['main/2']);
+});

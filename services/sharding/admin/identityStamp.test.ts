@@ -32,3 +32,7 @@ it('a relocated group refuses the stamp of its earlier epoch, and accepts no sta
   expect(both.map((it) => withoutStamp(it))).toEqual([request, request]);
   expect([stampMismatch(), request].map(isStampMismatch)).toEqual([true, false]);
 });
+
+it('a request for a group without a planned id has no stamp', () => {
+  expect(stampFor(unplanned, 'a')).toBeUndefined();
+});

@@ -6,7 +6,7 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** Three processes, each with a server of every group. */
-function cluster(leaders: string[], interrupted?: string) {
+function cluster(leaders: string[], versionsOfS2?: object) {
   const clock = new ManualClock();
   const ids = ['s1', 's2', 's3'];
   /** For each server that is down, the time of its failure in ms. */
@@ -24,10 +24,10 @@ function cluster(leaders: string[], interrupted?: string) {
         leaderId: () => leaders[index],
         status: () => ({
           ...statusOf(ids, silentMs),
-          ...(interrupted && { versions: {} as never }),
+          ...(versionsOfS2 && { versions: { chartSets: ['a'] } as never }),
         }),
         applyLagMsOf: (follower) => applyLagsMs.get(follower) ?? 0,
-        pollVersions: (done) => done(new Map([[interrupted!, { wantsToLead: false } as never]])),
+        pollVersions: (done) => done(new Map([['s2', versionsOfS2 as never]])),
         events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
         transfer: (to) => void (leaders[index] = to),
       };
@@ -70,10 +70,14 @@ describe('leaders of several groups', () => {
     expect(runBalancers().toSorted()).toEqual(['s1', 's2', 's3']);
   });
 
-  it('avoid a process that has interrupted a step', () => {
-    const { runBalancers, elect } = cluster(['s1', 's1', 's1'], 's2');
+  it.each([
+    ['avoid a process that has interrupted a step', { wantsToLead: false }, 's1'],
+    ['avoid a process with other charts', { chartSets: ['b'] }, 's1'],
+    ['use a process that also has their charts', { chartSets: ['b', 'a'] }, 's2'],
+  ])('%s', (_, versionsOfS2, secondLeader) => {
+    const { runBalancers, elect } = cluster(['s1', 's1', 's1'], versionsOfS2);
     elect('leaderSilent');
-    expect(runBalancers().toSorted()).toEqual(['s1', 's1', 's3']);
+    expect(runBalancers().toSorted()).toEqual(['s1', secondLeader, 's3']);
   });
 
   it('wait for a server that has the whole log, but is still replaying it', () => {

@@ -8,6 +8,10 @@ import { playApplier } from '../../../../actors/applying/applier.fuzz.js';
 import { playDiskWrites } from '../../../../actors/durability/diskWrites.fuzz.js';
 import { playMemberChanges } from '../../../../actors/membership/changeMembers.fuzz.js';
 import { playAdmission, playBurst } from '../../../../actors/overload/admissionQueue.fuzz.js';
+import {
+  playBackupPause,
+  playBackupReads,
+} from '../../../../actors/routing/backupRequests.fuzz.js';
 import { playForwardedRequests } from '../../../../actors/routing/router.fuzz.js';
 import { playSnapshots } from '../../../../actors/snapshots/snapshots.fuzz.js';
 import { playFileFaults } from '../../../../actors/store/nodeDisk.fuzz.js';
@@ -47,9 +51,11 @@ import { playWebRequests } from '../../../../services/replicated/web/webHandler.
 import { playRepairCommands } from '../../../../services/sharding/admin/repairRequests.fuzz.js';
 import { playPlanCommands } from '../../../../services/sharding/admin/shardsAdmin.fuzz.js';
 import { playPlanProcedure } from '../../../../services/sharding/admin/shardsProcedure.fuzz.js';
+import { playRecovery } from '../../../../services/sharding/shards/identity/peerMonitor.fuzz.js';
 import { playOutgoingMoves } from '../../../../services/sharding/shards/moves/shardMover.fuzz.js';
 import { playShardPlans } from '../../../../services/sharding/shards/planning/shardPlanner.fuzz.js';
 import { playShardCalls } from '../../../../services/sharding/shards/routing/machineRouter.fuzz.js';
+import { playShardedGroup } from '../../../../services/sharding/shards/sharded.fuzz.js';
 import type { Dice } from '../../runs/dice.js';
 
 /** Plays one run, which `dice` determines. Throws or rejects at the first violation. */
@@ -66,6 +72,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   adaptInstance: playSingleEdits,
   admissionQueue: oneOf([playAdmission, playBurst]),
   applier: playApplier,
+  backupRequests: oneOf([playBackupReads, playBackupPause]),
   changeMembers: playMemberChanges,
   containers: playContainers,
   convertPayloads: playPayloadChains,
@@ -83,6 +90,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   outboxSender: playOutboxes,
   pack: playValues,
   peerLinks: oneOf([playPeers, playListener, playMessages]),
+  peerMonitor: playRecovery,
   proxyLogic: playProxyClients,
   receipts: playIds,
   recipes: playRecipeOwners,
@@ -92,6 +100,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   sandbox: playSandbox,
   shardMover: playOutgoingMoves,
   shardPlanner: playShardPlans,
+  sharded: playShardedGroup,
   shardsAdmin: playPlanCommands,
   shardsProcedure: playPlanProcedure,
   snapshots: playSnapshots,
