@@ -62,7 +62,7 @@ it('two commands share only the files that have slow tests or sample their cases
   expect(shared.filter((file) => !importsSampling.test(textOf(file)))).toEqual([]);
   const others = new Set([...quickFiles, ...allFiles]);
   expect(releaseFiles.filter((file) => others.has(file))).toEqual([]);
-  expect(releaseFiles).toContain('properties/removal.all.test.ts');
+  expect(releaseFiles).toContain('properties/testSupport/mutants/removal.all.test.ts');
   expect(allFiles).toContain('fixtures/folders.all.e2e.test.ts');
   expect(allFiles).toContain('cli/cluster/upgrade.all.e2e.test.ts');
 });
@@ -112,7 +112,7 @@ it('test:all runs each file of which npm test leaves out a part', () => {
   );
   const helpers = /\/testSupport\/(?:sampling|scenarioRows|testSelection.*)\.ts$/u;
   const slowFiles = [...allFiles, ...releaseFiles];
-  expect(users).toContain('properties/raft.test.ts');
+  expect(users).toContain('properties/search/raft.test.ts');
   expect(users.filter((file) => !helpers.test(file) && !slowFiles.includes(file))).toEqual([]);
 });
 

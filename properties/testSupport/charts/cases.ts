@@ -1,6 +1,6 @@
 /**
  * Protocol test cases: a sentence about a server, and a script that checks it. They are independent
- * of the test runner, so that `properties/removal.all.test.ts` can run them against mutated
+ * of the test runner, so that `removal.all.test.ts` can run them against mutated
  * machines.
  */
 import { describe, expect, it } from 'vitest';

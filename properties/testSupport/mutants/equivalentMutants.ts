@@ -1,6 +1,6 @@
 /**
  * Lists the redundant transitions and guards of the role statecharts.
- * `properties/removal.all.test.ts` removes each part of a statechart in turn. It checks that the
+ * `removal.all.test.ts` removes each part of a statechart in turn. It checks that the
  * listed parts, and no others, can be removed without failing a test (they are equivalent mutants).
  */
 import type { Role } from '../../../machines/server.js';

@@ -101,7 +101,7 @@ export const membershipMutants: readonly Mutant[] = [
       `event.term > context.currentTerm && election.isUpToDate(context, event) &&
           election.mayCampaign(context)`,
     ),
-    unitTest: 'properties/goldenScripts.test.ts',
+    unitTest: 'properties/scripts/goldenScripts.test.ts',
   },
   {
     id: 'B48',

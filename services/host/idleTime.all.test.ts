@@ -4,22 +4,25 @@
  */
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, waitFor } from 'xstate';
-import { sessionLimits } from '../actors/applying/sessions.js';
-import { activity } from '../services/replicated/activities/activity.js';
-import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
-import { acquire, tryAcquire } from '../services/replicated/recipes/acquire.js';
-import { queue } from '../services/replicated/recipes/queue.js';
-import { queueOf } from '../services/replicated/recipes/queueClient.js';
-import { lock } from '../services/replicated/recipes/semaphore.js';
-import { replicate } from '../services/replicated/replicate.js';
-import type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
-import { openClient } from '../services/replicated/server/client/nodeOpenClient.js';
-import { startWorker } from '../services/replicated/server/client/nodeWorker.js';
-import { journal, openRules, write } from '../services/replicated/testSupport/journal.fixture.js';
-import { observe, VirtualWeb } from '../services/replicated/testSupport/virtualWeb.fixture.js';
-import { createTestCluster } from '../testing/createTestCluster.js';
-import { GroupProcess, type RedisConnection } from './testSupport/serverSearch/nodeGroupProcess.js';
-import { VirtualNode } from './testSupport/serverSearch/nodeVirtualNode.js';
+import { sessionLimits } from '../../actors/applying/sessions.js';
+import {
+  GroupProcess,
+  type RedisConnection,
+} from '../../properties/testSupport/serverSearch/nodeGroupProcess.js';
+import { VirtualNode } from '../../properties/testSupport/serverSearch/nodeVirtualNode.js';
+import { createTestCluster } from '../../testing/createTestCluster.js';
+import { activity } from '../replicated/activities/activity.js';
+import { sendToInstance } from '../replicated/messages/sendToInstance.js';
+import { acquire, tryAcquire } from '../replicated/recipes/acquire.js';
+import { queue } from '../replicated/recipes/queue.js';
+import { queueOf } from '../replicated/recipes/queueClient.js';
+import { lock } from '../replicated/recipes/semaphore.js';
+import { replicate } from '../replicated/replicate.js';
+import type { MachinesClient } from '../replicated/server/client/machinesClient.js';
+import { openClient } from '../replicated/server/client/nodeOpenClient.js';
+import { startWorker } from '../replicated/server/client/nodeWorker.js';
+import { journal, openRules, write } from '../replicated/testSupport/journal.fixture.js';
+import { observe, VirtualWeb } from '../replicated/testSupport/virtualWeb.fixture.js';
 
 const readIntervalMs = 5 * 60_000;
 const idleMs = sessionLimits.sessionExpiryMs + readIntervalMs;

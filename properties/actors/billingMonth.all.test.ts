@@ -7,16 +7,16 @@ import { fileURLToPath } from 'node:url';
 import { createJiti } from 'jiti';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as xstate from 'xstate';
-import { activity } from '../services/replicated/activities/activity.js';
-import { actorAdmin } from '../services/replicated/admin/createActorAdmin.js';
-import { instance } from '../services/replicated/messages/instanceLogic.js';
-import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
-import { type Replicated, replicate } from '../services/replicated/replicate.js';
-import type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
-import { startWorker } from '../services/replicated/server/client/nodeWorker.js';
-import { shardOf } from '../services/replicated/sharding/shardsOfRequest.js';
-import { Dice } from './testSupport/runs/dice.js';
-import { groupNames, MachineCluster } from './testSupport/searches/cluster/machineCluster.js';
+import { activity } from '../../services/replicated/activities/activity.js';
+import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
+import { instance } from '../../services/replicated/messages/instanceLogic.js';
+import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
+import { type Replicated, replicate } from '../../services/replicated/replicate.js';
+import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
+import { startWorker } from '../../services/replicated/server/client/nodeWorker.js';
+import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
+import { Dice } from '../testSupport/runs/dice.js';
+import { groupNames, MachineCluster } from '../testSupport/searches/cluster/machineCluster.js';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 const customers = ['ann', 'bob', 'eve'];
@@ -99,7 +99,7 @@ async function loadMachines(bank: Bank, isMailDown: () => boolean): Promise<Repl
     virtualModules: { raftchart, xstate },
     fsCache: false,
   });
-  const path = fileURLToPath(new URL('../examples/billing/machines.ts', import.meta.url));
+  const path = fileURLToPath(new URL('../../examples/billing/machines.ts', import.meta.url));
   return (await jiti.import<{ machines: Replicated<any> }>(path)).machines;
 }
 

@@ -3,11 +3,11 @@
  * with `ROWS=R17,K11`.
  */
 import { describe, expect, it } from 'vitest';
-import { clientLaws } from './laws/clients/clientLaws.js';
-import { raftLaws } from './laws/raft/raftLaws.js';
-import { playScenario } from './testSupport/labScenarios/lab/runScenario.js';
-import { scenarios } from './testSupport/labScenarios/raft/scenarios.js';
-import { playedRows } from './testSupport/scenarioRows.js';
+import { clientLaws } from '../laws/clients/clientLaws.js';
+import { raftLaws } from '../laws/raft/raftLaws.js';
+import { playScenario } from '../testSupport/labScenarios/lab/runScenario.js';
+import { scenarios } from '../testSupport/labScenarios/raft/scenarios.js';
+import { playedRows } from '../testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */

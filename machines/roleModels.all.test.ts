@@ -4,17 +4,21 @@
  * model. Both must then agree on role, term, vote, log, commit index and response.
  */
 import { describe, expect, it } from 'vitest';
-import { noSnapshot, type ServerEvent, type ServerInput } from '../machines/context.js';
-import type { Effect } from '../machines/effects.js';
-import type { ServerId } from '../machines/entry.js';
-import { logStart } from '../machines/log.js';
-import { type Role, roleOf } from '../machines/server.js';
-import { defaultSettings } from '../machines/settings.js';
-import { abstractServer } from './testSupport/charts/abstractServer.js';
-import { Figure2 } from './testSupport/charts/figure2.js';
-import { type ChartState, type RoleChart, roleChart } from './testSupport/charts/roleChart.js';
-import { roleEvents } from './testSupport/charts/roleEvents.js';
-import { logOfTerms, members, threeServers } from './testSupport/charts/script.js';
+import { abstractServer } from '../properties/testSupport/charts/abstractServer.js';
+import { Figure2 } from '../properties/testSupport/charts/figure2.js';
+import {
+  type ChartState,
+  type RoleChart,
+  roleChart,
+} from '../properties/testSupport/charts/roleChart.js';
+import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';
+import { logOfTerms, members, threeServers } from '../properties/testSupport/charts/script.js';
+import { noSnapshot, type ServerEvent, type ServerInput } from './context.js';
+import type { Effect } from './effects.js';
+import type { ServerId } from './entry.js';
+import { logStart } from './log.js';
+import { type Role, roleOf } from './server.js';
+import { defaultSettings } from './settings.js';
 
 const logTerms = [1, 1, 2];
 const currentTerm = 2;

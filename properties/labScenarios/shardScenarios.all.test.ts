@@ -3,11 +3,11 @@
  * rows with `ROWS=S6,5A3`.
  */
 import { describe, expect, it } from 'vitest';
-import { clientLaws } from './laws/clients/clientLaws.js';
-import { raftLaws } from './laws/raft/raftLaws.js';
-import { playShardScenario } from './testSupport/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from './testSupport/labScenarios/shards/shardScenarios.js';
-import { playedRows } from './testSupport/scenarioRows.js';
+import { clientLaws } from '../laws/clients/clientLaws.js';
+import { raftLaws } from '../laws/raft/raftLaws.js';
+import { playShardScenario } from '../testSupport/labScenarios/shards/shardScenario.js';
+import { shardScenarios } from '../testSupport/labScenarios/shards/shardScenarios.js';
+import { playedRows } from '../testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FaultWindow } from '../sim/faults/fault.js';
-import { Simulation, type SimulationOptions } from '../sim/simulation.js';
-import type { TraceEvent } from '../sim/trace.js';
-import { runningSum } from './search/assertLaws.js';
-import { schedules } from './search/schedules.js';
-import { triesAll } from './testSupport/sampling.js';
+import { runningSum } from '../properties/search/assertLaws.js';
+import { schedules } from '../properties/search/schedules.js';
+import { triesAll } from '../properties/testSupport/sampling.js';
+import type { FaultWindow } from './faults/fault.js';
+import { Simulation, type SimulationOptions } from './simulation.js';
+import type { TraceEvent } from './trace.js';
 
 const cases = fc.record({
   schedule: schedules({ forMs: 500, windowsMax: 6, loadMax: 12 }),

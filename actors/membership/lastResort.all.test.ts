@@ -3,19 +3,19 @@
  * time. The seed decides who survives the entry, who lags, and what a crash leaves on a disk.
  */
 import { describe, expect, it } from 'vitest';
-import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
-import { bootstrapStore, randomStoreId } from '../actors/bootstrap.js';
-import { surveyFolder } from '../actors/membership/inspectDataFolder.js';
-import { skipEntry, validateSkip } from '../actors/membership/skipEntry.js';
-import type { Random } from '../actors/random.js';
-import { ServerActor } from '../actors/serverActor.js';
-import { walStore } from '../actors/store/wal/walStore.js';
-import { type MemoryNetwork, memoryNetwork } from '../actors/transport/memoryTransport.js';
-import { type ProposedEntry, proposal } from '../machines/entry.js';
-import { SectorDisk } from '../sim/disks/disk.js';
-import { serverRandom } from '../sim/random.js';
-import { exactClock } from '../sim/time/exactClock.js';
-import { VirtualClock } from '../sim/time/virtualClock.js';
+import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { SectorDisk } from '../../sim/disks/disk.js';
+import { serverRandom } from '../../sim/random.js';
+import { exactClock } from '../../sim/time/exactClock.js';
+import { VirtualClock } from '../../sim/time/virtualClock.js';
+import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import { bootstrapStore, randomStoreId } from '../bootstrap.js';
+import type { Random } from '../random.js';
+import { ServerActor } from '../serverActor.js';
+import { walStore } from '../store/wal/walStore.js';
+import { type MemoryNetwork, memoryNetwork } from '../transport/memoryTransport.js';
+import { surveyFolder } from './inspectDataFolder.js';
+import { skipEntry, validateSkip } from './skipEntry.js';
 
 const addresses = { s1: 's1', s2: 's2', s3: 's3' };
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];

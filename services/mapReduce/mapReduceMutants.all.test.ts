@@ -1,12 +1,8 @@
 /** Checks that the MapReduce invariant detects each mutant of the job machine. */
 import { describe, expect, it } from 'vitest';
-import type { Job } from '../services/mapReduce/job/job.js';
-import { mapReduceMutants } from '../services/mapReduce/testSupport/mapReduceMutants.fixture.js';
-import {
-  checkJob,
-  type JobSchedule,
-  simulateJob,
-} from '../services/mapReduce/testSupport/simulatedJob.fixture.js';
+import type { Job } from './job/job.js';
+import { mapReduceMutants } from './testSupport/mapReduceMutants.fixture.js';
+import { checkJob, type JobSchedule, simulateJob } from './testSupport/simulatedJob.fixture.js';
 
 /** Short jobs whose workers crash, stall and send duplicate reports. */
 const withWorkerFaults: readonly JobSchedule[] = [1, 2].map((seed) => ({

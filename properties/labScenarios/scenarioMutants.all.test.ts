@@ -3,22 +3,22 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { Applier } from '../actors/applying/applier.js';
-import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
-import { SessionTable } from '../actors/applying/sessions.js';
-import { WalBatches } from '../actors/store/wal/walBatches.js';
-import type { EventOf, RuleResult, ServerContext } from '../machines/context.js';
-import type { Entry } from '../machines/entry.js';
-import { rule } from '../machines/rule.js';
-import * as following from '../machines/rules/following.js';
-import * as leading from '../machines/rules/leading.js';
-import * as reading from '../machines/rules/reads.js';
-import type { Scenario } from './labScenarios/lab/scenario.js';
-import { type KvCommand, kvMachine } from './testSupport/labScenarios/lab/kvMachine.js';
-import type { LabCluster } from './testSupport/labScenarios/lab/labCluster.js';
-import { playScenario } from './testSupport/labScenarios/lab/runScenario.js';
-import { scenarios } from './testSupport/labScenarios/raft/scenarios.js';
-import { type Mutant, provide, withMutant } from './testSupport/mutants/mutant.js';
+import { Applier } from '../../actors/applying/applier.js';
+import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
+import { SessionTable } from '../../actors/applying/sessions.js';
+import { WalBatches } from '../../actors/store/wal/walBatches.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
+import type { Entry } from '../../machines/entry.js';
+import { rule } from '../../machines/rule.js';
+import * as following from '../../machines/rules/following.js';
+import * as leading from '../../machines/rules/leading.js';
+import * as reading from '../../machines/rules/reads.js';
+import { type KvCommand, kvMachine } from '../testSupport/labScenarios/lab/kvMachine.js';
+import type { LabCluster } from '../testSupport/labScenarios/lab/labCluster.js';
+import { playScenario } from '../testSupport/labScenarios/lab/runScenario.js';
+import { scenarios } from '../testSupport/labScenarios/raft/scenarios.js';
+import { type Mutant, provide, withMutant } from '../testSupport/mutants/mutant.js';
+import type { Scenario } from './lab/scenario.js';
 
 interface ScenarioMutant extends Pick<Mutant, 'machine' | 'part'> {
   readonly rows: readonly string[];

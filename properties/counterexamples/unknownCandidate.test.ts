@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Simulation } from '../sim/simulation.js';
-import { runningSum } from './search/play.js';
+import { Simulation } from '../../sim/simulation.js';
+import { runningSum } from '../search/play.js';
 import {
   campaignsFirst,
   crashServer,
@@ -9,7 +9,7 @@ import {
   isolateServer,
   threeServerSchedule,
   untilEndMs,
-} from './search/scheduleBuilders.js';
+} from '../search/scheduleBuilders.js';
 
 it('a deposed leader with an uncommitted configuration votes for a server added since', () => {
   const windows = [

@@ -3,15 +3,15 @@
  * violation, and at the same depth it finds none in the unmodified machine.
  */
 import { describe, expect, it } from 'vitest';
-import type { EventOf, RuleResult, ServerContext } from '../machines/context.js';
-import { rule } from '../machines/rule.js';
-import * as election from '../machines/rules/election.js';
-import type { server } from '../machines/server.js';
-import { type ExploreOptions, explore } from '../sim/explore/explore.js';
-import { benign } from '../sim/schedule.js';
-import { allMutants } from './testSupport/mutants/allMutants.js';
-import { provide } from './testSupport/mutants/mutant.js';
-import { busySchedule, start } from './testSupport/runs/busyRun.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
+import { rule } from '../../machines/rule.js';
+import * as election from '../../machines/rules/election.js';
+import type { server } from '../../machines/server.js';
+import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
+import { provide } from '../../properties/testSupport/mutants/mutant.js';
+import { busySchedule, start } from '../../properties/testSupport/runs/busyRun.js';
+import { benign } from '../schedule.js';
+import { type ExploreOptions, explore } from './explore.js';
 
 function machineOf(id: string): typeof server {
   return allMutants.find((mutant) => mutant.id === id)!.machine!;

@@ -4,13 +4,9 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  checkJob,
-  type SimulatedEnd,
-  simulateJob,
-} from '../services/mapReduce/testSupport/simulatedJob.fixture.js';
-import type { Fault } from '../sim/faults/fault.js';
-import { jobSchedules, withBadRecords } from './testSupport/runs/jobSchedules.js';
+import { jobSchedules, withBadRecords } from '../../properties/testSupport/runs/jobSchedules.js';
+import type { Fault } from '../../sim/faults/fault.js';
+import { checkJob, type SimulatedEnd, simulateJob } from './testSupport/simulatedJob.fixture.js';
 
 const mapTasks = 6;
 const reduceTasks = 3;

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { requiredSituations } from './laws/requiredSituations.js';
-import { assertLaws, assertTried, type Case, play } from './search/assertLaws.js';
-import { faultKinds, schedules } from './search/schedules.js';
-import { sampleOf, slow, triesAll } from './testSupport/sampling.js';
+import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { requiredSituations } from '../laws/requiredSituations.js';
+import { sampleOf, slow, triesAll } from '../testSupport/sampling.js';
+import { assertLaws, assertTried, type Case, play } from './assertLaws.js';
+import { faultKinds, schedules } from './schedules.js';
 
-const counterexamples = new URL('./counterexamples/', import.meta.url);
+const counterexamples = new URL('../counterexamples/', import.meta.url);
 
 describe('the Raft invariants', () => {
   it('hold under random faults, and are all exercised', () => {

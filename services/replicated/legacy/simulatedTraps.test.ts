@@ -3,10 +3,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
-import type { Instances } from '../services/replicated/instances.js';
-import { replicate } from '../services/replicated/replicate.js';
-import { benign } from '../sim/schedule.js';
-import { simulate } from '../sim/simulation.js';
+import { benign } from '../../../sim/schedule.js';
+import { simulate } from '../../../sim/simulation.js';
+import type { Instances } from '../instances.js';
+import { replicate } from '../replicate.js';
 
 const clockReader = setup({ types: { context: {} as { at: number } } }).createMachine({
   context: { at: 0 },

@@ -1,20 +1,20 @@
 /** Shows that each check of the shard scenario table can fail, by playing rows with a bug. */
 import { describe, expect, it } from 'vitest';
-import { Keyspace } from '../services/kv/store/keyspace.js';
-import { HostedMachine } from '../services/replicated/evaluation/hostedMachine.js';
-import type { MoveCommand } from '../services/sharding/shards/controlCommands.js';
+import { Keyspace } from '../../services/kv/store/keyspace.js';
+import { HostedMachine } from '../../services/replicated/evaluation/hostedMachine.js';
+import type { MoveCommand } from '../../services/sharding/shards/controlCommands.js';
 import {
   GroupShards,
   type PackedGroupShards,
-} from '../services/sharding/shards/groupShardMetadata.js';
-import { IncomingMoves } from '../services/sharding/shards/moves/incomingMoves.js';
-import { Rebalancer } from '../services/sharding/shards/moves/rebalancer.js';
-import type { ShardsEvent } from '../services/sharding/shards/planning/nextConfiguration.js';
-import { ShardTable } from '../services/sharding/shards/shardTable.js';
-import { playShardScenario } from './testSupport/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from './testSupport/labScenarios/shards/shardScenarios.js';
-import { type Mutant, withMutant } from './testSupport/mutants/mutant.js';
-import { triesAll } from './testSupport/sampling.js';
+} from '../../services/sharding/shards/groupShardMetadata.js';
+import { IncomingMoves } from '../../services/sharding/shards/moves/incomingMoves.js';
+import { Rebalancer } from '../../services/sharding/shards/moves/rebalancer.js';
+import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
+import { ShardTable } from '../../services/sharding/shards/shardTable.js';
+import { playShardScenario } from '../testSupport/labScenarios/shards/shardScenario.js';
+import { shardScenarios } from '../testSupport/labScenarios/shards/shardScenarios.js';
+import { type Mutant, withMutant } from '../testSupport/mutants/mutant.js';
+import { triesAll } from '../testSupport/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
   /** A sample has the first row, and `npm run test:release` plays all. */

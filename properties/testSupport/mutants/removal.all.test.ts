@@ -4,40 +4,40 @@
  * removal goes unnoticed is untested or redundant.
  */
 import { describe, expect, it } from 'vitest';
-import { backTracking } from '../machines/backTracking.test.js';
-import { candidate } from '../machines/candidate.js';
-import { checkQuorum } from '../machines/checkQuorum.test.js';
-import { commitment } from '../machines/commitment.test.js';
-import { initialContext } from '../machines/context.js';
-import { diskConditions } from '../machines/diskConditions.test.js';
-import { durability } from '../machines/durability.test.js';
-import { election } from '../machines/election.test.js';
-import { follower } from '../machines/follower.js';
-import { following } from '../machines/following.test.js';
-import { grace } from '../machines/grace.test.js';
-import { installSnapshots } from '../machines/installSnapshot.test.js';
-import { leader } from '../machines/leader.js';
-import { leases } from '../machines/leases.test.js';
-import { membership } from '../machines/membership.test.js';
-import { changes } from '../machines/membershipChanges.test.js';
-import { preCandidate } from '../machines/preCandidate.js';
-import { preVotes } from '../machines/preVote.test.js';
-import { raft, updateTerm } from '../machines/raft.js';
-import { reads } from '../machines/reads.test.js';
-import { replication } from '../machines/replication.test.js';
-import { sendingSnapshots } from '../machines/sendingSnapshots.test.js';
-import { type Role, server } from '../machines/server.js';
-import { slowServers } from '../machines/slowServers.test.js';
-import { snapshotChunks } from '../machines/snapshotChunks.test.js';
-import { snapshots } from '../machines/snapshots.test.js';
-import { stickiness } from '../machines/stickiness.test.js';
-import { terms } from '../machines/terms.test.js';
-import { ticks } from '../machines/ticks.test.js';
-import { timers } from '../machines/timers.test.js';
-import { transfers } from '../machines/transfer.test.js';
-import { takingOver } from '../machines/transferTarget.test.js';
-import { votes } from '../machines/votes.test.js';
-import type { Cases } from './testSupport/charts/cases.js';
+import { backTracking } from '../../../machines/backTracking.test.js';
+import { candidate } from '../../../machines/candidate.js';
+import { checkQuorum } from '../../../machines/checkQuorum.test.js';
+import { commitment } from '../../../machines/commitment.test.js';
+import { initialContext } from '../../../machines/context.js';
+import { diskConditions } from '../../../machines/diskConditions.test.js';
+import { durability } from '../../../machines/durability.test.js';
+import { election } from '../../../machines/election.test.js';
+import { follower } from '../../../machines/follower.js';
+import { following } from '../../../machines/following.test.js';
+import { grace } from '../../../machines/grace.test.js';
+import { installSnapshots } from '../../../machines/installSnapshot.test.js';
+import { leader } from '../../../machines/leader.js';
+import { leases } from '../../../machines/leases.test.js';
+import { membership } from '../../../machines/membership.test.js';
+import { changes } from '../../../machines/membershipChanges.test.js';
+import { preCandidate } from '../../../machines/preCandidate.js';
+import { preVotes } from '../../../machines/preVote.test.js';
+import { raft, updateTerm } from '../../../machines/raft.js';
+import { reads } from '../../../machines/reads.test.js';
+import { replication } from '../../../machines/replication.test.js';
+import { sendingSnapshots } from '../../../machines/sendingSnapshots.test.js';
+import { type Role, server } from '../../../machines/server.js';
+import { slowServers } from '../../../machines/slowServers.test.js';
+import { snapshotChunks } from '../../../machines/snapshotChunks.test.js';
+import { snapshots } from '../../../machines/snapshots.test.js';
+import { stickiness } from '../../../machines/stickiness.test.js';
+import { terms } from '../../../machines/terms.test.js';
+import { ticks } from '../../../machines/ticks.test.js';
+import { timers } from '../../../machines/timers.test.js';
+import { transfers } from '../../../machines/transfer.test.js';
+import { takingOver } from '../../../machines/transferTarget.test.js';
+import { votes } from '../../../machines/votes.test.js';
+import type { Cases } from '../charts/cases.js';
 import {
   type ChartMutant,
   type StateConfig,
@@ -45,14 +45,10 @@ import {
   transitionListOf,
   withoutOneField,
   withoutOnePart,
-} from './testSupport/charts/chartMutants.js';
-import {
-  ServerHarness,
-  type ServerSetup,
-  type StartServer,
-} from './testSupport/charts/serverHarness.js';
-import { redundantParts } from './testSupport/mutants/equivalentMutants.js';
-import { sampleOf, triesAll } from './testSupport/sampling.js';
+} from '../charts/chartMutants.js';
+import { ServerHarness, type ServerSetup, type StartServer } from '../charts/serverHarness.js';
+import { sampleOf, triesAll } from '../sampling.js';
+import { redundantParts } from './equivalentMutants.js';
 
 const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };
 

@@ -3,23 +3,23 @@
  * situation that never occurs without faults, or expose a known bug.
  */
 import { describe, expect, it } from 'vitest';
-import * as reading from '../machines/rules/reads.js';
-import { SectorDisk } from '../sim/disks/disk.js';
-import type { FaultKind } from '../sim/faults/fault.js';
-import type { Schedule } from '../sim/schedule.js';
-import { allLaws } from './laws/allLaws.js';
-import { requiredOfLongCampaigns, requiredSituations } from './laws/requiredSituations.js';
-import { type Campaign, campaign } from './search/campaign.js';
-import { play } from './search/play.js';
-import { faultAt } from './search/scheduleBuilders.js';
-import { faultKinds, type Schedules, schedules } from './search/schedules.js';
-import { type Mutant, provide, withMutant } from './testSupport/mutants/mutant.js';
+import * as reading from '../../machines/rules/reads.js';
+import { SectorDisk } from '../../sim/disks/disk.js';
+import type { FaultKind } from '../../sim/faults/fault.js';
+import type { Schedule } from '../../sim/schedule.js';
+import { allLaws } from '../laws/allLaws.js';
+import { requiredOfLongCampaigns, requiredSituations } from '../laws/requiredSituations.js';
+import { type Mutant, provide, withMutant } from '../testSupport/mutants/mutant.js';
 import {
   commandsEvery,
   faultFree,
   mutantSchedules,
-} from './testSupport/mutants/mutantSchedules.js';
-import { sampleOf, triesAll } from './testSupport/sampling.js';
+} from '../testSupport/mutants/mutantSchedules.js';
+import { sampleOf, triesAll } from '../testSupport/sampling.js';
+import { type Campaign, campaign } from './campaign.js';
+import { play } from './play.js';
+import { faultAt } from './scheduleBuilders.js';
+import { faultKinds, type Schedules, schedules } from './schedules.js';
 
 /** The kinds that cause no such situation in a short campaign, each with the reason. */
 const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { createMachine, sendTo, spawnChild } from 'xstate';
-import { chartOf } from '../diagram/chart.js';
-import { codeOf } from '../diagram/hiddenCode.js';
-import { lintMachine } from '../diagram/lint/lintMachine.js';
 import { instance } from '../services/replicated/messages/instanceLogic.js';
 import { reply } from '../services/replicated/messages/reply.js';
+import { chartOf } from './chart.js';
+import { codeOf } from './hiddenCode.js';
+import { lintMachine } from './lint/lintMachine.js';
 
 const ship = instance('shipment');
 
