@@ -65,7 +65,7 @@ export function oneOf(fuzzers: readonly Fuzzer[]): Fuzzer {
   return (dice) => dice.pick(fuzzers)(dice);
 }
 
-/** Each fuzzer has the name of its file. */
+/** Each name begins with that of the fuzzer's file. */
 export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   activityRunner: playScheduledAttempts,
   actorSystem: playCharts,
@@ -82,7 +82,8 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   editChains: playEditChains,
   eraseInstances: playErasureRounds,
   instanceStore: oneOf([playTables, playLists]),
-  instances: (dice) => playEntries(dice, dice.oneIn(3)),
+  instances: playEntries,
+  instancesWithSeals: (dice) => playEntries(dice, true),
   largeStates: playLargeStates,
   machineRouter: playShardCalls,
   memoryGuard: playMemory,
