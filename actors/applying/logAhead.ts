@@ -57,9 +57,10 @@ export interface LogAhead<C> {
   /**
    * Appends a decision, even if the server is overloaded or paused, since only the decision lets it
    * catch up. Does nothing unless the server leads, is not handing over, and has appended its
-   * previous decision.
+   * previous decision. With `isDecoded`, the command equals its decoded form and never changes, so
+   * this server need not decode it.
    */
-  decide(command: C): void;
+  decide(command: C, isDecoded?: boolean): void;
   /**
    * Registers a listener for a leader that has applied every committed entry and has further ones.
    * It gets the next index. During the call, the log includes the entries that are about to be
@@ -135,7 +136,11 @@ export class DecodedCommands<C> {
         const bytes = log.decisionAt(index);
         return bytes && this.#peek(bytes, index < this.#nextIndex + cachedEntriesMax);
       },
-      decide: (command) => log.decide(encode(command)),
+      decide: (command, isDecoded) => {
+        const bytes = encode(command);
+        if (isDecoded === true) this.#commands.set(bytes, command);
+        log.decide(bytes);
+      },
     };
   }
 

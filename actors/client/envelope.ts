@@ -21,8 +21,10 @@ export function withEnvelope<O extends object>(options: O | undefined, envelope:
 }
 
 export function withoutEnvelope<O extends object>(options: O): O {
-  const { [envelopeKey]: _, ...rest } = options as { [envelopeKey]?: Envelope };
-  return rest as O;
+  // The loop skips symbols, and is several times faster than a rest pattern.
+  const rest = {} as O;
+  for (const name in options) rest[name] = options[name];
+  return rest;
 }
 
 /** Calls `send`, with the envelope of the options if they have one. */

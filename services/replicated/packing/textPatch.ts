@@ -20,6 +20,8 @@ export interface TextEdit {
 
 /** A shorter range would take more space than its text. */
 const rangeLengthMin = 8;
+/** A shorter difference is cheaper to send than to search. */
+const searchedLengthMin = 64;
 /** The lengths of the samples. Only a long one tells the similar items of a list apart. */
 const sampleLengths = [256, 64, 16];
 const samplePositions = [0.5, 0.15, 0.85];
@@ -61,7 +63,9 @@ class PatchBuilder {
     if (tail > 0 && splitsPair(after, after.length - tail)) tail--;
     const [oldEnd, newEnd] = [before.length - tail, after.length - tail];
     this.#addRange(offset, after.slice(0, head));
-    this.#addMiddle(before.slice(head, oldEnd), offset + head, after.slice(head, newEnd));
+    const middle = after.slice(head, newEnd);
+    if (middle.length < searchedLengthMin) this.#addLiteral(middle);
+    else this.#addMiddle(before.slice(head, oldEnd), offset + head, middle);
     this.#addRange(offset + oldEnd, after.slice(newEnd));
   }
 

@@ -75,7 +75,7 @@ export function missingResult(): Backpressure {
 /** The leader's outcome of a step, which equals what the other servers decode from `logged`. */
 export interface RecordedStep extends StepOutcome {
   readonly logged: LoggedStep;
-  /** The size of `logged` in the log. */
+  /** The size of `logged` in the log, or an upper bound for a short one. */
   readonly bytes: number;
 }
 
@@ -91,6 +91,8 @@ export function chargeStep(store: { work: number }, logged: LoggedStep): void {
 }
 
 const nonAscii = /[^ -~]/u;
+/** A result that is certainly no larger than this is not encoded to measure it. */
+const estimatedBytesMax = 512;
 const checkCount = 2 ** 11;
 const messageLengthMax = 16 * 1024;
 
@@ -109,6 +111,9 @@ export function recordStep(step: Step, { hasThrown, value }: StepOutcome): Recor
   try {
     const other = hasThrown ? { error: encodeError(value) } : { value };
     logged = draft === undefined ? [tagOf(step), emptyList, other] : encodeDraft(step, draft);
+    bytes = logged.length > 2 ? Infinity : bytesMaxOf(logged[1]);
+    if (bytes <= estimatedBytesMax)
+      return { hasThrown, value: decodeStep(step, logged, draft).value, logged, bytes };
     const json = JSON.stringify(logged);
     bytes = nonAscii.test(json) ? encoder.encode(json).length : json.length;
     if (bytes > limits.resultBytesMax)
@@ -124,6 +129,13 @@ export function recordStep(step: Step, { hasThrown, value }: StepOutcome): Recor
   const decoded = decodeStep(step, logged, draft).value;
   if (hasThrown) (decoded as Error).stack = textOf(value, 'stack') ?? '';
   return { hasThrown, value: decoded, logged, bytes };
+}
+
+/** A patch's texts are parts of JSON, so a character takes at most three bytes. */
+function bytesMaxOf(patch: TextPatch): number {
+  let bytes = 10;
+  for (const part of patch) bytes += typeof part === 'string' ? 3 * part.length + 3 : 8;
+  return bytes;
 }
 
 function encodeDraft(step: Step, draft: Draft): LoggedStep {

@@ -48,7 +48,7 @@ export class Sealer {
     const key = entryKeyOf(host.getStore(), entry, calls);
     const record = this.evaluator.recordOf(index, key) ?? createRecord(entry, calls, key);
     if (!record.isComplete) this.evaluator.evaluate(record);
-    if (record.isComplete) log.decide(toStored(this.evaluator.createSeal()));
+    if (record.isComplete) this.#appendSeal();
   };
 
   /** Call it whenever the next committed entry lacks a seal. */
@@ -74,9 +74,15 @@ export class Sealer {
       if (!this.#haveFollowersBeenWarned(entry, warning)) return;
       this.evaluator.evaluate(record);
     }
-    if (record.isComplete) log.decide(toStored(this.evaluator.createSeal()));
+    if (record.isComplete) this.#appendSeal();
     else this.requestSeal();
   };
+
+  #appendSeal(): void {
+    const seal = this.evaluator.createSeal();
+    // Recorded steps are plain JSON, but charts may have undefined fields.
+    this.#host.log.decide(toStored(seal), seal.activation === undefined);
+  }
 
   /** While slow steps are expected, each speculation needs a committed warning of its own. */
   #haveFollowersBeenWarned(entry: UpcomingEntry, warning: EntryStatus['warning']): boolean {

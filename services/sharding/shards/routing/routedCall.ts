@@ -115,8 +115,9 @@ export class RoutedCall {
 
   /** Whether the call may be sent. Ends a call that is over, since timers can be late. */
   checkOpen(nowMs: number): boolean {
-    if (this.options?.signal?.aborted === true || nowMs >= (this.deadlineMs ?? Infinity))
-      this.#giveUp();
+    const { signal, timeoutMs = this.#idleTimeout?.ms ?? Infinity } = this.options ?? {};
+    const isLate = nowMs >= this.startMs + timeoutMs && nowMs >= (this.deadlineMs ?? Infinity);
+    if (signal?.aborted === true || isLate) this.#giveUp();
     return this.#done !== undefined;
   }
 
