@@ -64,14 +64,3 @@ it('reports an error of a batch that it has resumed', () => {
   loop.resume();
   expect(onError.mock.calls).toEqual([[expect.any(SyntaxError)]]);
 });
-
-it.each(['ends', 'hangs'])('a follower applies entries once, soon after a write that %s', (how) => {
-  const { loop, applier, clock } = start();
-  loop.runAfterWrite();
-  if (how === 'ends') loop.endWriteWait();
-  expect(applier.apply).not.toHaveBeenCalled();
-  clock.advance(how === 'ends' ? 0 : 10);
-  expect(applier.apply).toHaveBeenCalledOnce();
-  clock.advance(100);
-  expect(applier.apply).toHaveBeenCalledOnce();
-});

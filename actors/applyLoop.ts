@@ -8,7 +8,7 @@ import { invariant } from '../machines/invariant.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import { asError } from './raftError.js';
-import type { Cancel, Clock } from './time/clock.js';
+import type { Clock } from './time/clock.js';
 import { RequestClock } from './time/requestClock.js';
 
 export interface ApplyLoopOptions {
@@ -27,9 +27,6 @@ export interface ApplyLoopOptions {
   readonly onError: (error: Error) => void;
 }
 
-/** How long a follower leaves committed entries unapplied while it writes, in ms. */
-const writeWaitMs = 5;
-
 export class ApplyLoop {
   /** Records the running entry on disk, if the store allows that. Set at startup. */
   progress: ApplyProgress | undefined;
@@ -39,7 +36,6 @@ export class ApplyLoop {
   #isDeferred = false;
   #isRunAheadDeferred = false;
   #isStopped = false;
-  #cancelWriteWait: Cancel | undefined;
   #workMs = 0;
   #workStartMs: number | undefined;
 
@@ -119,18 +115,6 @@ export class ApplyLoop {
     else clock.defer(runNext);
   }
 
-  /** Like `run`, but lets a follower acknowledge its write first, since the leader awaits that. */
-  runAfterWrite(): void {
-    this.#cancelWriteWait ??= this.#options.clock.schedule(writeWaitMs, () => this.endWriteWait());
-  }
-
-  endWriteWait(): void {
-    if (this.#cancelWriteWait === undefined) return;
-    this.#cancelWriteWait();
-    this.#cancelWriteWait = undefined;
-    this.#options.clock.defer(() => this.resume());
-  }
-
   /** Like `run`, for callers outside a step of the statechart. An exception goes to `onError`. */
   resume(): void {
     try {
@@ -170,7 +154,6 @@ export class ApplyLoop {
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancelWriteWait?.();
     this.#options.applier.stop();
     this.progress?.stop();
   }

@@ -669,7 +669,6 @@ export class ServerActor {
     store.listen({
       persisted: (writeNumber) => {
         if (!this.#isStopped) this.#disk.onPersisted(writeNumber);
-        this.#applyLoop.endWriteWait();
       },
       failed: (error) => this.#fail(error),
       room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
@@ -759,7 +758,7 @@ export class ServerActor {
   #finishStep(context: ServerContext, effects: readonly Effect[]): void {
     if (!this.#isStopped) this.#members.onStep(context);
     for (const effect of effects) {
-      if (!this.#isStopped && !isSuperseded(effect, effects)) this.#performEffect(effect, effects);
+      if (!this.#isStopped && !isSuperseded(effect, effects)) this.#performEffect(effect);
     }
   }
 
@@ -807,7 +806,7 @@ export class ServerActor {
 
   // ---- effects
 
-  #performEffect(effect: Effect, effects: readonly Effect[]): void {
+  #performEffect(effect: Effect): void {
     switch (effect.type) {
       case 'send':
         return this.#disk.send(effect);
@@ -819,9 +818,6 @@ export class ServerActor {
         return this.#time.timers.clear(effect.timer);
       case 'apply':
         this.#options.store.committed?.(effect.commitIndex);
-        // The entries of a state machine that looks ahead are batches, which take a while.
-        if (this.#lookAhead.isActive && effects.some(isWrite) && !this.isLeader)
-          return this.#applyLoop.runAfterWrite();
         return this.#applyLoop.run();
       case 'confirmReads':
         this.#reads.queue.confirm(effect.batch, effect.readIndex);
@@ -944,5 +940,3 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,
   );
 }
-
-const isWrite = ({ type }: Effect): boolean => type === 'persist';
