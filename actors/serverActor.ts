@@ -393,7 +393,9 @@ export class ServerActor {
       role: isRunning ? roleOf(this.snapshot!) : 'stopped',
       lastApplied: this.#applier.lastApplied,
       logTimeMs: this.#applier.logTimeMs,
-      ...(Math.abs(clock.aheadMs) > jumpMinMs ? { clockAheadMs: Math.round(clock.aheadMs) } : {}),
+      ...(Math.abs(clock.aheadMs()) > jumpMinMs
+        ? { clockAheadMs: Math.round(clock.aheadMs()) }
+        : {}),
       sessions: this.#applier.sessions,
       disk: this.#disk.condition,
       release: ownRelease,

@@ -11,7 +11,7 @@ import { type RuleTable, ruleTable, type TransitionListener } from './ruleTable.
 import { hasKnownFields, inertScope, innermostNode, withContext } from './xstateInternals.js';
 
 export interface RuleStepper<S, F> {
-  readonly snapshot: S;
+  snapshot: S;
   step(event: EventObject): readonly F[];
   resume(from: S): void;
 }
@@ -48,22 +48,21 @@ export function createRuleStepper<S extends AnyMachineSnapshot, F>(
       onTransition?.(transition);
       const outcome = rule(context, guardArgs.event);
       for (const effect of outcome.effects) effects.push(effect as F);
-      snapshot = withContext(snapshot, merge(context, outcome.patch as never));
+      stepper.snapshot = snapshot = withContext(snapshot, merge(context, outcome.patch as never));
       break;
     }
     return true;
   };
+  // A getter would make V8 keep this object as a dictionary.
   const stepper: RuleStepper<S, F> = {
-    get snapshot() {
-      return snapshot;
-    },
+    snapshot,
     step(event) {
       effects = [];
       if (!tryFastStep(event)) stepper.resume(machine.transition(snapshot, event, scope) as S);
       return effects;
     },
     resume(from) {
-      snapshot = from;
+      stepper.snapshot = snapshot = from;
       table = tableOf(from);
     },
   };

@@ -37,7 +37,7 @@ describe('a server whose clock is wrong from the start', () => {
     expect(clock.wallMs()).toBe(trueTimeMs + 60_000);
     receiveEntry(trueTimeMs + 60_000);
     expect(skews).toEqual([aheadMs]);
-    expect(clock.aheadMs).toBe(aheadMs);
+    expect(clock.aheadMs()).toBe(aheadMs);
   });
 
   it('ignores entries that may be old or that repeat an earlier timestamp', () => {

@@ -58,7 +58,7 @@ export class ClusterTime {
     const nowMs = clock.monotonicMs();
     this.#peerOffsetsMs.set(id, wallMs - nowMs);
     if (this.#followsLogTime) return;
-    const ownOffsetMs = clock.wallMs() + clock.aheadMs - nowMs;
+    const ownOffsetMs = clock.wallMs() + clock.aheadMs() - nowMs;
     const times = [ownOffsetMs, ...this.#peerOffsetsMs.values()].map(
       (offsetMs) => nowMs + offsetMs,
     );
@@ -71,7 +71,7 @@ export class ClusterTime {
 
   #adoptTime(wallMs: number): void {
     this.#clock.setWallTime(wallMs);
-    const { aheadMs } = this.#clock;
+    const aheadMs = this.#clock.aheadMs();
     const wasSkewed = this.#isSkewed;
     this.#isSkewed = Math.abs(aheadMs) > jumpMinMs;
     if (this.#isSkewed && !wasSkewed) this.#onSkew(Math.round(aheadMs));

@@ -19,7 +19,7 @@ const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {
   /** How far the underlying wall clock is ahead of this clock, in ms. */
-  readonly aheadMs: number;
+  aheadMs(): number;
   /** Sets this clock to the cluster's time `wallMs`, if they differ by more than `jumpMinMs`. */
   setWallTime(wallMs: number): void;
 }
@@ -42,9 +42,7 @@ export function steadyClock(
     schedule: (ms, run) => clock.schedule(ms, run),
     defer: (run) => clock.defer(run),
     crowd: () => clock.crowd?.() ?? 0,
-    get aheadMs() {
-      return clock.wallMs() - clock.monotonicMs() - offsetMs;
-    },
+    aheadMs: () => clock.wallMs() - clock.monotonicMs() - offsetMs,
     setWallTime(wallMs) {
       const skewMs = wallMs - clock.monotonicMs() - offsetMs;
       if (Math.abs(skewMs) <= jumpMinMs) return;

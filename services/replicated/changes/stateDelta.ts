@@ -22,7 +22,7 @@ export function deltaOf(
   const { text } = after;
   if (text.length < limits.patchedLengthMin) return undefined;
   const whole = { hash: textHashOf(after), textLength: text.length };
-  if (before === undefined) return whole;
+  if (before === undefined || 2 * before.text.length < text.length) return whole;
   const isLogged = logged?.after === text && logged.before === before.text;
   const patchJson = JSON.stringify(isLogged ? logged.patch : createPatch(before.text, text));
   if (2 * patchJson.length > text.length) return whole;

@@ -51,7 +51,8 @@ function resultOf(reply: unknown): any {
 
 function readControl(command: Uint8Array): ReturnType<AdminCodec['readOrder']> {
   // The prefix spares every other command a second parse.
-  if (!controlPrefix.every((byte, offset) => command[offset] === byte)) return undefined;
+  for (let offset = 0; offset < controlPrefix.length; offset++)
+    if (command[offset] !== controlPrefix[offset]) return undefined;
   return jsonShardCodec.readOrder(jsonCodec.decode(command));
 }
 

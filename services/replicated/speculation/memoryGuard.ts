@@ -281,7 +281,8 @@ export class MemoryGuard {
   /** Returns the used share of the reserve: 0 up to the limit, and above 1 beyond the reserve. */
   #reserveUsed(store: InstanceStore, pendingBytes = 0): number {
     const memory = this.#host.getMemory();
-    const freeBytes = memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
+    const freeBytes = store.freeBytes ?? memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
+    if (store.isSpeculative) store.freeBytes = freeBytes;
     let excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
     if (excessBytes > 0 && !isHeapShort(memory!.own)) {
       const idBytes = expirableIdBytes(this.#host.getStore(), memory, this.#host.wallMs());

@@ -324,6 +324,8 @@ export class InstanceStore {
   isPlaceholder = false;
   /** In a throwaway view: the memory that its changes will add. */
   uncommittedBytes = 0;
+  /** In a throwaway view: the group's free memory without its changes, once that has been read. */
+  freeBytes: number | undefined;
   readonly histories: Histories;
   readonly receipts: Receipts;
   readonly outbox: Outbox;

@@ -19,6 +19,7 @@ import { supports } from '../../../actors/capabilities.js';
 import { encoder } from '../../../actors/wire/utf8.js';
 import type { Releases } from '../machineVersions.js';
 import type { Packed } from '../packing/pack.js';
+import { asBuffer } from '../packing/platformBuffer.js';
 import { decodeRelease, encodeRelease } from '../semanticsVersions.js';
 import { isStoredHistory } from './histories.js';
 import { IdleInstance, recentLengthMax } from './idleInstances.js';
@@ -355,7 +356,9 @@ export class LineReader {
   /** Calls `onLine` for each completed line. Throws if a line is too long or not UTF-8. */
   push(chunk: Uint8Array): void {
     let from = 0;
-    for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, from)) {
+    // The `indexOf` of a Buffer is many times faster.
+    const view = asBuffer(chunk);
+    for (let end = view.indexOf(newline); end >= 0; end = view.indexOf(newline, from)) {
       this.#onLine(this.#decoder.decode(this.#completeLine(chunk.subarray(from, end))));
       from = end + 1;
     }

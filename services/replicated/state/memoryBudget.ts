@@ -86,9 +86,11 @@ export function fitIntoBudget(
   counted: StoreUsage = store,
 ): void {
   const { limit, used, groupCount } = memory;
+  const addedBytes = store === counted ? 0 : store.heldBytes - counted.heldBytes;
+  const addedHeapBytes = store === counted ? 0 : store.heapBytes - counted.heapBytes;
   const freeBytes = Math.min(
-    historyFillFraction * limit.bytes - (used.bytes + store.heldBytes - counted.heldBytes),
-    historyFillFraction * limit.heapBytes - (used.heapBytes + store.heapBytes - counted.heapBytes),
+    historyFillFraction * limit.bytes - used.bytes - addedBytes,
+    historyFillFraction * limit.heapBytes - used.heapBytes - addedHeapBytes,
   );
   store.histories.limitTo(Math.max(0, freeBytes) / bytesPerCharacter / groupCount);
   if (store !== counted) return;
