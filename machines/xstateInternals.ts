@@ -504,8 +504,8 @@ export class HostedSystem {
   }
 
   /**
-   * Like XState's `createActor`, which is several times slower if it gets options: V8 builds a
-   * hidden class for each option of each call. So the fast path sets the fields itself.
+   * Like XState's `createActor`, which on Node 20 is several times slower if it gets options: V8
+   * builds a hidden class for each option of each call. So the fast path sets the fields itself.
    */
   createActor(logic: AnyActorLogic, options: HostedActorOptions): AnyActorRef {
     // An actor takes its system from its parent, so a root has this object as its first parent.

@@ -203,7 +203,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   /** Declares that all results are encoded as JSON at once, so their states need no parsing. */
   useJsonResults(): void {
-    this.#context.resultStateOf = this.#context.watchers.recent.stateOf = unparsedStateOf;
+    this.#context.hasJsonResults = true;
+    this.#context.watchers.recent.stateOf = unparsedStateOf;
   }
 
   #createDeployment(log: DeploymentHost['log']): Deployment {

@@ -118,6 +118,8 @@ export class TcpClient {
   #queuedWatchCount = 0;
   #stream: TcpForwardStream | undefined;
   #address: Address | undefined;
+  /** The stream that has given the latest response. */
+  #responsiveStream: TcpForwardStream | undefined;
   /** A connection to the leader that waits to replace `#stream`. It counts as draining. */
   #leader: readonly [TcpForwardStream, Address] | undefined;
   #leaderCheckDueMs = 0;
@@ -323,8 +325,10 @@ export class TcpClient {
   #onResponse(stream: TcpForwardStream, address: Address): void {
     this.#silentSinceMs.delete(stream);
     this.#suspectedStreams.delete(stream);
-    this.#addresses.markResponsive(address);
     this.#lastResponseMs = performance.now();
+    if (stream === this.#responsiveStream && stream === this.#stream) return;
+    this.#responsiveStream = stream;
+    this.#addresses.markResponsive(address);
     this.#retryCount = 0;
     this.#errorReporter.forget(formatAddress(address));
   }

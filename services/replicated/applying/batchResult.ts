@@ -1,6 +1,6 @@
-/** Builds the result of a batch as JSON from the stored states, so that no server parses them. */
-import { rawJson } from '../../../actors/wire/rawJson.js';
-import type { BatchResult } from '../state/instanceCommand.js';
+/** Builds the results of events as JSON from the stored states, so that no server parses them. */
+import { JsonText, rawJson } from '../../../actors/wire/rawJson.js';
+import type { BatchResult, InstanceResult } from '../state/instanceCommand.js';
 import type { StoreCounters } from '../state/instanceStore.js';
 import type { Draft } from '../stepResult.js';
 
@@ -26,10 +26,8 @@ export class BatchResultBuilder {
 
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
   addChange({ text, handled, replyJson }: Draft, { version, release }: StoreCounters): void {
-    const end = release > 1 ? `,"release":${release}}` : '}';
-    const reply = replyJson === undefined ? '' : `,"replyJson":${JSON.stringify(replyJson)}`;
-    const view = `,"version":${version}${snapshotJson(text)}${reply}`;
-    this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${end}`);
+    const view = `,"version":${version}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
+    this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(release)}`);
   }
 
   finish(): BatchResult {
@@ -40,6 +38,27 @@ export class BatchResultBuilder {
   #append(json: string): void {
     this.#json += this.#json === '' ? json : `,${json}`;
   }
+}
+
+/** Like `addChange`, outside a batch. The result can only be encoded as JSON. */
+export function changeResultOf(
+  { text, handled, replyJson }: Draft,
+  { version, release }: StoreCounters,
+  index: number,
+  at: number,
+): InstanceResult {
+  const view = `{"index":${index},"version":${version}${snapshotJson(text)},"at":${at}`;
+  return new JsonText(
+    `${view},"handled":${handled}${replyFieldOf(replyJson)}${endOf(release)}`,
+  ) as never;
+}
+
+function replyFieldOf(replyJson: string | undefined): string {
+  return replyJson === undefined ? '' : `,"replyJson":${JSON.stringify(replyJson)}`;
+}
+
+function endOf(release: number): string {
+  return release > 1 ? `,"release":${release}}` : '}';
 }
 
 function snapshotJson(text: string): string {

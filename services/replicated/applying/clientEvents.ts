@@ -28,10 +28,11 @@ import {
   type SendResult,
   unpackEvent,
 } from '../state/instanceCommand.js';
+import { resultStateOf, unparsedStateOf } from '../state/stateText.js';
 import type { Delivery, Draft } from '../stepResult.js';
 import { Backpressure } from '../stepRunner.js';
 import { versionOfSender } from '../upgrades/payloadVersions.js';
-import { BatchResultBuilder } from './batchResult.js';
+import { BatchResultBuilder, changeResultOf } from './batchResult.js';
 import type { CoreParts } from './timers.js';
 
 export class ClientEvents {
@@ -58,8 +59,9 @@ export class ClientEvents {
   /** Returns the reply to `send`. */
   replyOf(draft: Draft, index: number): InstanceResult {
     if (!this.needsReplies) return { index } as InstanceResult;
+    const { logTimeMs: at, store, hasJsonResults } = this.parts.context;
+    if (hasJsonResults && draft.isChanged) return changeResultOf(draft, store, index, at);
     const { version, snapshot, release } = this.viewAfter(draft);
-    const at = this.parts.context.logTimeMs;
     const result = { index, version, snapshot, at, handled: draft.handled };
     if (draft.replyJson !== undefined) Object.assign(result, { replyJson: draft.replyJson });
     return release === undefined ? result : { ...result, release };
@@ -181,7 +183,7 @@ export class ClientEvents {
     const { context } = this.parts;
     const { version, release } = context.store;
     if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
-    const snapshot = this.#stateOf(draft);
+    const snapshot = wholeStateOf(draft);
     return release > 1 ? { version, snapshot, release } : { version, snapshot };
   }
 
@@ -299,15 +301,24 @@ export class ClientEvents {
     const instance = context.store.get(address);
     if (this.omitsState(command))
       return { at: context.logTimeMs, version: (instance ?? context.store).version };
+    if (context.hasJsonResults && context.shownAsStored(address) !== undefined) {
+      const { version, text } = instance!;
+      return {
+        at: context.logTimeMs,
+        version,
+        snapshot: unparsedStateOf(text),
+        ...context.releaseTag,
+      };
+    }
     const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
     const { version, state } = isCurrent
-      ? { version: instance.version, state: this.#stateOf(draft) }
+      ? { version: instance.version, state: wholeStateOf(draft) }
       : context.updateOf(address);
     const at = context.logTimeMs;
     return { at, version, ...(state && { snapshot: state }), ...context.tagOf(instance) };
   }
+}
 
-  #stateOf({ state, text }: Draft): PackedState {
-    return 'context' in state ? (state as PackedState) : this.parts.context.resultStateOf(text);
-  }
+function wholeStateOf({ state, text }: Draft): PackedState {
+  return 'context' in state ? (state as PackedState) : resultStateOf(text);
 }

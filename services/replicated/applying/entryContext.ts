@@ -9,7 +9,6 @@ import type { TracedStep } from '../admin/stepSpans.js';
 import { InstanceViews } from '../instanceViews.js';
 import type { Packed } from '../packing/pack.js';
 import type { Instance, Message } from '../state/instance.js';
-import { resultStateOf } from '../state/stateText.js';
 import type { Draft } from '../stepResult.js';
 import { directRunner, type StepRunner } from '../stepRunner.js';
 import type { SweepPosition } from '../upgrades/upgrader.js';
@@ -33,8 +32,8 @@ export interface EntryObserver {
 }
 
 export class EntryContext extends InstanceViews {
-  /** Converts a stored state for the result of a command. */
-  resultStateOf = resultStateOf;
+  /** Whether results are only encoded as JSON, so that they can be built from stored texts. */
+  hasJsonResults = false;
   /** Supplies the results of steps. */
   runner: StepRunner = directRunner;
   /** A speculation has neither. */

@@ -24,6 +24,7 @@ export class PatchReader {
         const response = sent as InstanceChanges;
         this.#latest = base;
         if (!('changes' in response)) return this.#withSnapshot(response);
+        if (response.changes.every((it) => it.patch === undefined)) return response;
         return { ...response, changes: response.changes.map((it) => this.#withSnapshot(it)) };
       },
     };

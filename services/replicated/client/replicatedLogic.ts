@@ -411,14 +411,15 @@ class InstanceProxy {
 
   /** Retries until a timeout while the cluster lacks the feature level that the command needs. */
   async #submitWhenSupported<R>(command: object, options?: CallOptions): Promise<R> {
-    const deadline = new Deadline(this.#clock, options);
-    const endMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
-    for (let next = options; ; next = deadline.nextOptions()) {
+    const deadline = options && new Deadline(this.#clock, options);
+    let endMs = options?.timeoutMs && this.#clock.monotonicMs() + options.timeoutMs;
+    for (let next = options; ; next = deadline?.nextOptions()) {
       try {
-        return await this.#submit<R>(command, next);
+        return this.#noteTime(await this.#send<R>(command, next));
       } catch (cause) {
         const problem = level7ProblemOf(cause, command);
         if (problem === undefined && !isUnsupported(cause)) throw cause;
+        endMs ??= this.#clock.monotonicMs() + featureLevelWaitMs;
         const remainingMs = Math.max(0, endMs - this.#clock.monotonicMs());
         // An attempt that the deadline cuts short would have an unknown outcome.
         const isLast = remainingMs < 2 * backoffMs('proposal');
@@ -434,10 +435,22 @@ class InstanceProxy {
   }
 
   async #submit<R>(command: object, options?: CallOptions): Promise<R> {
-    const stored = withBufferPaths(withBarePaths(command));
-    const result = await sendRequest<InstanceResult>(this.#connection, 'execute', stored, options);
-    if (result.at !== undefined) this.#clockOffsetMs = result.at - this.#clock.wallMs();
-    return result as R;
+    return this.#noteTime(await this.#send<R>(command, options));
+  }
+
+  #send<R>(command: object, options?: CallOptions): Promise<R> {
+    return sendRequest(
+      this.#connection,
+      'execute',
+      withBufferPaths(withBarePaths(command)),
+      options,
+    );
+  }
+
+  #noteTime<R>(result: R): R {
+    const { at } = result as InstanceResult;
+    if (at !== undefined) this.#clockOffsetMs = at - this.#clock.wallMs();
+    return result;
   }
 
   async #executeOperatorCommand(

@@ -126,7 +126,8 @@ type Writable<T> = { -readonly [Field in keyof T]: T[Field] };
 
 type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
 
-let setsFields: boolean | undefined;
+/** Only Node 20, the last one without `Object.groupBy`, gains from setting an actor's fields. */
+let setsFields = 'groupBy' in Object ? false : undefined;
 
 export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;

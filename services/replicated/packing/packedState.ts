@@ -81,7 +81,11 @@ const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSn
 export function snapshotTemplateOf(machine: AnyStateMachine, value: Packed): AnyMachineSnapshot {
   let templates = templatesByMachine.get(machine);
   if (templates === undefined) templatesByMachine.set(machine, (templates = new Map()));
-  const key = typeof value === 'string' ? `"${value}` : JSON.stringify(value);
+  // A plain name is its own key, which V8 need not hash again.
+  const key =
+    typeof value === 'string' && value[0] !== '{' && value[0] !== '"'
+      ? value
+      : JSON.stringify(value);
   let template = templates.get(key);
   if (template === undefined) {
     template = machine.resolveState({ value: value as never, context: {} as never });

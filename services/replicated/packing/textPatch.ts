@@ -21,7 +21,7 @@ export interface TextEdit {
 /** A shorter range would take more space than its text. */
 const rangeLengthMin = 8;
 /** A shorter difference is cheaper to send than to search. */
-const searchedLengthMin = 64;
+const searchedLengthMin = 160;
 /** The lengths of the samples. Only a long one tells the similar items of a list apart. */
 const sampleLengths = [256, 64, 16];
 const samplePositions = [0.5, 0.15, 0.85];

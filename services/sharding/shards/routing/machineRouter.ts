@@ -115,7 +115,10 @@ export class MachineRouter<C, R, Q = never, A = never> {
       clock,
       timeoutMs,
       hasOwnDeadline: (calls) => calls.some((call) => call.hasOwnDeadline),
-      send: (group, { message }, done) => this.#send(group, message, done),
+      send: (group, { kind, message }, done) =>
+        kind === 'watch'
+          ? this.#sendWatch(group, message[0]!, done)
+          : this.#send(group, message, done),
       redirectOf,
       timedOut: (redirect) => ({ error: timeoutError(new ShardElsewhere(redirect).message) }),
       batching: this.#isOrdered ? this.#batching() : undefined,
@@ -295,6 +298,18 @@ export class MachineRouter<C, R, Q = never, A = never> {
       split: (outcome, length) =>
         'results' in outcome ? outcome.results : Array.from({ length }, () => outcome),
     };
+  }
+
+  /** A watch has no deadline, queue or batch. */
+  #sendWatch(group: string, call: RoutedCall, done: (outcome: CallOutcome) => void): void {
+    if (!call.checkOpen(call.startMs)) return done(endedCall);
+    this.#options.send(
+      group,
+      'watch',
+      call.request,
+      (it) => done(singleOutcomeOf(it)),
+      call.options,
+    );
   }
 
   /** Sends the calls that have not ended as one request, which lasts as long as any of them. */

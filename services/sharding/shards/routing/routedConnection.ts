@@ -139,7 +139,7 @@ export class RoutedConnection<C, R, Q, A> {
     const connection: GroupMethods = this.#groups.connectionTo(group);
     if (connection[kind] === undefined)
       throw new TypeError(`the connection to group ${group} has no ${kind} method`);
-    return connection[kind](request, options);
+    return await connection[kind](request, options);
   }
 }
 
