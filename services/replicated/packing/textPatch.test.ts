@@ -89,7 +89,13 @@ it.each([
 it.each([
   ['1234567a', '1234567b', ['1234567b']],
   ['12345678a', '12345678b', [0, 8, 'b']],
-  ['0123456789abcdef', '<0123456789abcdef>', ['<', 0, 16, '>']],
 ])('from %s to %s, only a common part of 8 characters or more is a range', (old, next, patch) => {
   expect(createPatch(old, next)).toEqual(patch);
+});
+
+it('a common middle becomes a range, unless the text is short', () => {
+  const patchOf = (head: string) =>
+    createPatch(`${head}0123456789abcdef`, `${head}<0123456789abcdef>`);
+  expect(patchOf('')).toEqual(['<0123456789abcdef>']);
+  expect(patchOf('-'.repeat(300))).toEqual([0, 300, '<', 300, 316, '>']);
 });

@@ -20,8 +20,6 @@ export interface TextEdit {
 
 /** A shorter range would take more space than its text. */
 const rangeLengthMin = 8;
-/** A shorter difference is cheaper to send than to search. */
-const searchedLengthMin = 160;
 /** The lengths of the samples. Only a long one tells the similar items of a list apart. */
 const sampleLengths = [256, 64, 16];
 const samplePositions = [0.5, 0.15, 0.85];
@@ -29,6 +27,8 @@ const samplePositions = [0.5, 0.15, 0.85];
 const shiftMax = 16;
 /** The characters that all lookups may read, as a multiple of the old text's length. */
 const budgetFactor = 24;
+/** A shorter text gets no lookups, which would cost more than the few bytes that they save. */
+const searchedLengthMin = 256;
 
 export function applyPatch(before: string, patch: TextPatch): string {
   const parts: string[] = [];
@@ -41,7 +41,9 @@ export function applyPatch(before: string, patch: TextPatch): string {
 }
 
 export function createPatch(before: string, after: string): TextPatch {
-  const builder = new PatchBuilder(budgetFactor * before.length);
+  const builder = new PatchBuilder(
+    after.length < searchedLengthMin ? 0 : budgetFactor * before.length,
+  );
   builder.add(before, 0, after);
   return builder.patch;
 }
@@ -63,9 +65,7 @@ class PatchBuilder {
     if (tail > 0 && splitsPair(after, after.length - tail)) tail--;
     const [oldEnd, newEnd] = [before.length - tail, after.length - tail];
     this.#addRange(offset, after.slice(0, head));
-    const middle = after.slice(head, newEnd);
-    if (middle.length < searchedLengthMin) this.#addLiteral(middle);
-    else this.#addMiddle(before.slice(head, oldEnd), offset + head, middle);
+    this.#addMiddle(before.slice(head, oldEnd), offset + head, after.slice(head, newEnd));
     this.#addRange(offset + oldEnd, after.slice(newEnd));
   }
 
