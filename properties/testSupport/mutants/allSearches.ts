@@ -53,7 +53,6 @@ import { playStaleServer } from '../serverSearch/nodeStaleSearch.js';
 import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { playOverload } from '../serverSearch/overloadSearch.js';
 import { playServers } from '../serverSearch/serverSearch.js';
-import { playTurns } from '../serverSearch/turnSearch.js';
 import { layerSearch, workloadNames } from './layerSearch.js';
 import { storeSpace } from './searchSpace.js';
 import { playClientPrograms } from './shardPrograms/clientPrograms.js';
@@ -240,8 +239,7 @@ const hostWorkloads = [[playHosts], [playDevServer], [playTls], [playMemoryClust
 const hostInterval = 9;
 
 const chooseSessionPrograms: ProgramChoice = (seed) => {
-  if (seed % overloadInterval === 1)
-    return [playOverload, playApplyLag, playStaleServer, playTurns];
+  if (seed % overloadInterval === 1) return [playOverload, playApplyLag, playStaleServer];
   const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
   return workloads.at(seed % workloads.length)!;
 };

@@ -231,14 +231,16 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Every entry fires due timers, however long they take.',
     breaks: ['Work Takes Turns'],
     text: replaceIn('services/replicated/speculation/turns.ts', 'this.#timersMs <= 0', 'false'),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'services/replicated/speculation/turns.all.test.ts',
   },
   {
     id: 'messages-keep-turn',
     bug: 'An entry delivers messages, however long they take.',
     breaks: ['Work Takes Turns'],
     text: replaceIn('services/replicated/speculation/turns.ts', 'this.#messagesMs <= 0', 'false'),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'services/replicated/speculation/turns.all.test.ts',
   },
   {
     id: 'repair-waits',

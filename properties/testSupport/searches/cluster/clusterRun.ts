@@ -18,7 +18,12 @@ import { faultPhaseMs, joinCode, type Workload, type World } from './world.js';
 
 /** An item of the load. It has random numbers of its own, so shrinking can remove any other. */
 export type Step = { readonly seed: number } & (
-  | { readonly workload: WorkloadName; readonly afterIdleMs?: number }
+  | {
+      readonly workload: WorkloadName;
+      /** A test sets these in place of what the workload draws. */
+      readonly options?: object;
+      readonly afterIdleMs?: number;
+    }
   | { readonly fault: HostedFault; readonly ms: number }
 );
 
@@ -51,10 +56,10 @@ export class ClusterRun {
     this.#schedule = schedule as ClusterSchedule;
     this.#seed = seed;
     const steps = schedule.load.flatMap(({ command }) => ('workload' in command! ? command : []));
-    for (const { workload, seed: own } of steps)
+    for (const { workload, seed: own, options } of steps)
       this.#workloads.set(
         workload,
-        workloadTable[workload].draw(new Dice(own), steps.length === 1),
+        workloadTable[workload].draw(new Dice(own), steps.length === 1, options),
       );
     const all = [...this.#workloads.values()];
     this.#movesLeaders =

@@ -3,6 +3,7 @@ import type { Dice } from '../../../runs/dice.js';
 import type { Workload } from '../world.js';
 import { accountWorkload } from './accounts.js';
 import { activityWorkload } from './activities.js';
+import { backlogWorkload } from './backlogs.js';
 import { callWorkload, overloadWorkload } from './calls.js';
 import { chartWorkload } from './charts.js';
 import { childWorkload } from './children.js';
@@ -31,7 +32,7 @@ export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'o
 
 export interface WorkloadRow {
   /** A workload that is alone in its run may set limits that would change the others' results. */
-  readonly draw: (dice: Dice, isAlone: boolean) => Workload;
+  readonly draw: (dice: Dice, isAlone: boolean, options?: object) => Workload;
   /** How often a run is drawn around this workload, relative to the others. Default: 1. */
   readonly weight?: number;
   readonly tolerates?: readonly Hardship[];
@@ -44,7 +45,7 @@ export interface WorkloadRow {
   readonly deploys?: true;
   /** Whether it is a fault for the other workloads. */
   readonly disturbs?: true;
-  /** Whether its oracle predicts the memory or the instances of the whole cluster. */
+  /** Whether its oracle predicts the memory, speed or instances of the whole cluster. */
   readonly isAlone?: true;
   /** Whether its oracle predicts times or restarts, so that it injects all its faults itself. */
   readonly isCalm?: true;
@@ -72,6 +73,7 @@ const rows = {
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
+  backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
   ids: { draw: idWorkload, groups: 1, isAlone: true },
   orders: { draw: orderWorkload, groups: 1, isAlone: true },
   trees: { draw: treeWorkload, groups: 2, isAlone: true },
