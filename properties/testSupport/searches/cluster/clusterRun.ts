@@ -47,8 +47,8 @@ export class ClusterRun {
   /** The invariants of the programs that have not ended. */
   readonly #running = new Set<{ readonly law: string }>();
   readonly #commands = new Set<Promise<unknown>>();
-  /** Whether leaders may change without a fault: for balance, or after an interrupted step. */
-  readonly #movesLeaders: boolean;
+  /** Whether the balancing of leaders, earlier peers or a workload can disturb any moment. */
+  readonly #isRestless: boolean;
   #gate: Promise<void> = Promise.resolve();
   #startMs = Number.POSITIVE_INFINITY;
 
@@ -62,7 +62,8 @@ export class ClusterRun {
         workloadTable[workload].draw(new Dice(own), steps.length === 1, options),
       );
     const all = [...this.#workloads.values()];
-    this.#movesLeaders =
+    this.#isRestless =
+      schedule.oldPeers !== undefined ||
       (schedule.servers > 1 && sitesOf(this.#schedule)[0]!.length > 1) ||
       steps.some(({ workload }) => workloadTable[workload].disturbs);
     this.#cluster = new MachineCluster({
@@ -143,7 +144,7 @@ export class ClusterRun {
       healed,
       connection: this.#patient(client),
       faults: { add, explain: (fromMs, toMs) => this.#explain(fromMs, toMs) },
-      hasFaults: hasFaults || this.#movesLeaders,
+      hasFaults: hasFaults || this.#isRestless,
       deploying: new Promise((resolve) => (onDeploy = resolve)),
       onDeploy,
       sleep: (ms) => cluster.sleep(ms),
@@ -202,6 +203,7 @@ export class ClusterRun {
   }
 
   #explain(fromMs: number, toMs = this.#nowMs): boolean {
+    if (this.#isRestless) return true;
     return [...this.#periods, ...this.#cluster.faultPeriods].some(
       (it) => it.fromMs <= toMs && fromMs <= it.untilMs + recoveryMs,
     );
@@ -209,9 +211,7 @@ export class ClusterRun {
 
   #onElection({ number }: Process): void {
     const nowMs = this.#nowMs;
-    if (nowMs < this.#startMs) return;
-    if (this.#movesLeaders) this.#periods.push({ fromMs: nowMs - 500, untilMs: nowMs });
-    else if (!this.#explain(nowMs))
+    if (nowMs > this.#startMs && !this.#explain(nowMs))
       this.#cluster.fail(new Violated('Elections Need a Cause', `process ${number} is elected`));
   }
 

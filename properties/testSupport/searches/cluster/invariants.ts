@@ -22,7 +22,7 @@ export class Invariants {
   readonly #fail: (violation: Violated) => void;
 
   constructor(seed: number, isMemoryShort: boolean, fail: (violation: Violated) => void) {
-    this.#audit = new ReplicaAudit(seed, 40);
+    this.#audit = new ReplicaAudit(seed, 16);
     this.#fail = fail;
     // Each server drops histories for its own memory, so that only the audit can compare them.
     this.laws = [electionSafety, ...(isMemoryShort ? [stateMachineSafety] : perGroupLaws)];

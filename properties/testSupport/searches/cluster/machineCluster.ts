@@ -78,6 +78,7 @@ export class MachineCluster {
   readonly #invariants: Invariants;
   readonly #leaders = new Map<string, { process: number; term: number; server: Instances }>();
   readonly #hosts: MachineProcess[] = [];
+  readonly #moves: { readonly fromMs: number; untilMs: number }[] = [];
   #context!: WorkloadContext;
   #operator!: KvOperator;
   #reader: MachinesClient | undefined;
@@ -253,7 +254,7 @@ export class MachineCluster {
   /** When the simulator's faults were active. A move counts until it has ended. */
   get faultPeriods(): readonly { readonly fromMs: number; readonly untilMs: number }[] {
     const faults = this.#context.tracer.timeline.incidents.filter(({ kind }) => kind === 'fault');
-    return this.unfinishedMove === undefined ? faults : [{ fromMs: 0, untilMs: Infinity }];
+    return [...faults, ...this.#moves];
   }
 
   /** Schedules faults that begin within `phaseMs` from this moment, and waits for their end. */
@@ -304,7 +305,15 @@ export class MachineCluster {
   /** Moves shards to the group that lacks the first of them. */
   moveAway(first: number, last = first): void {
     const group = this.groups.find((it) => !this.storeOf(it).serves(first));
-    if (group !== undefined) this.#operator.change({ type: 'move', first, last, group });
+    if (group === undefined) return;
+    this.#operator.change({ type: 'move', first, last, group });
+    const period = { fromMs: this.clock.monotonicMs(), untilMs: Number.POSITIVE_INFINITY };
+    const poll = (): void => {
+      if (this.unfinishedMove === undefined) period.untilMs = this.clock.monotonicMs();
+      else this.#groups.clock.schedule(100, poll);
+    };
+    this.#moves.push(period);
+    poll();
   }
 
   get unfinishedMove(): string | undefined {

@@ -16,6 +16,7 @@ import { actorAdmin } from '../../../../../services/replicated/admin/createActor
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
 import { check, checkEqual, outcomeOf, patient } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { groupNames } from '../machineCluster.js';
 import { postponed, refused, until, type Workload, type World } from '../world.js';
 import {
   type Account,
@@ -319,9 +320,10 @@ class AccountTest {
 
   /** An actor sends events in one tick. The last one throws, so its rejection marks the end. */
   async #sendBurst(key: string): Promise<void> {
-    const [{ dice, hasFaults }, model] = [this.#world, this.#model];
+    const [{ cluster, dice, hasFaults }, model] = [this.#world, this.#model];
     // A server that lags may show the end of an earlier instance, which would end the actor.
-    if (hasFaults || (model.accounts.get(key)?.status ?? 'active') !== 'active') return;
+    const mayLag = hasFaults || cluster.processesOf(groupNames[0]).length > 1;
+    if (mayLag || (model.accounts.get(key)?.status ?? 'active') !== 'active') return;
     const input = dice.pick([undefined, { owner: dice.pick(owners) }]);
     const events = [...dice.list(1, 5, () => this.#drawEvent()), { type: 'throw' }];
     if (dice.oneIn(3)) events[0] = { type: 'close' };

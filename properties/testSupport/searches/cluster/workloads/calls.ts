@@ -99,7 +99,6 @@ export function overloadWorkload(dice: Dice): Workload {
   ];
   const offer = async (world: World): Promise<void> => {
     const timeoutMs = dice.pick([1_000, 3_000, 30_000]);
-    world.faults.add(Number.POSITIVE_INFINITY);
     for (let n = 0; n < 3_000 / stepMs; n++) {
       caller.call(world, `${n % keyCount}`, stepMs, { timeoutMs });
       if (dice.oneIn(6)) await world.sleep(2 * stepMs);

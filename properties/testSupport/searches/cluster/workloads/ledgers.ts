@@ -20,7 +20,7 @@ import { copyJson } from '../../../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
-import { check, checkEqual, isRejected } from '../../../actorSearch/clientWorld.js';
+import { check, checkEqual, isRejected, patient } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
 import { faultPhaseMs, isIncreasing, until, type Workload, type World } from '../world.js';
 
@@ -160,7 +160,11 @@ async function failAndRetry(world: World): Promise<void> {
       [String(early.errors), rejections],
       ['Error: broken', ['broken']],
     );
-  const { instances } = await machines.list(connection, { machine: 'ledger', status: 'error' });
+  const { instances } = await machines.list(connection, {
+    machine: 'ledger',
+    status: 'error',
+    ...patient,
+  });
   check(instances.map(({ key }) => key).join() === 'fragile', 'the failed ones are', instances);
   if (below(3) > 0) {
     await sleep(below(4_000));
@@ -193,7 +197,7 @@ async function closeAndExpire(world: World): Promise<void> {
     const keptMs = cluster.clock.monotonicMs() - closedMs;
     check(keptMs >= finalKeptMs - 1, 'a final instance expired after', keptMs);
   }
-  const { total } = await machines.count(connection, { prefix: 'brief' });
+  const { total } = await machines.count(connection, { prefix: 'brief', ...patient });
   check(total === 0, 'expired instances are counted:', total);
 }
 

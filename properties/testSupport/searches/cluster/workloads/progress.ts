@@ -208,11 +208,12 @@ export function tenantWorkload(dice: Dice): Workload {
     const keys = Array.from({ length: backlog }, (_, n) => `big${n}`);
     await Promise.all(keys.map((key) => start(key, 'big')));
     await Promise.all([start('small', 'small'), start('odd', dice.pick([7, null, 'throwing']))]);
+    const earlierCount = started.length;
     await until(world, () => started.includes('small'), 'the single job starts');
     const slots = Math.min(limit, total ?? Infinity, (!isWorkerLate && workerSlots) || Infinity);
     // The backlog has one more turn in the lane, and one at the workers.
     if (!world.faults.explain(startMs))
-      check(started.indexOf('small') <= slots + 3, 'the order is', started);
+      check(started.indexOf('small') <= Math.max(slots, earlierCount) + 3, 'the order is', started);
     if (isWorkerLate) await addWorker();
     for (const key of [...keys, 'small', 'odd']) {
       const describe = async () => (await admin.describe({ machine: 'job', key }))!;

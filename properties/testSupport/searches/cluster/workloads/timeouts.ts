@@ -25,7 +25,6 @@ export function timeoutWorkload(): Workload {
   const retryTimeouts = async (world: World): Promise<void> => {
     const [logic, sender] = ['a', 'b'].map((key) => machines.actor(world.connection, 'purse', key));
     let deposits = 0;
-    world.faults.add(Number.POSITIVE_INFINITY);
     for (const id of ['x', 'y', 'z']) {
       const type = world.dice.pick(['deposit', 'transfer', 'schedule']);
       const call = () =>

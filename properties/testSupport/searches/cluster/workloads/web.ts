@@ -43,7 +43,7 @@ export function drawWebPlan(dice: Dice) {
 
 type Plan = ReturnType<typeof drawWebPlan>;
 
-function createWeb({ cluster, client: served, below }: World, plan: Plan, rules: JournalOptions) {
+function createWeb({ cluster, connection, below }: World, plan: Plan, rules: JournalOptions) {
   const { limits, origins, whenFailed, isAsync } = plan;
   const identify: JournalOptions['identify'] = (request) => {
     const name = request.header('authorization');
@@ -53,7 +53,7 @@ function createWeb({ cluster, client: served, below }: World, plan: Plan, rules:
     );
   };
   const options = { limits, origins, identify, clock: cluster.clock, ...rules };
-  const web = new VirtualWeb([served, served], options, below(2 ** 20));
+  const web = new VirtualWeb([connection, connection], options, below(2 ** 20));
   const clientOf = (authorization: string) => {
     const client = web.client({
       whenFailed,

@@ -84,8 +84,6 @@ class DeployRun {
   }
 
   async play(): Promise<void> {
-    // A group without fitting code refuses the calls of all workloads.
-    this.world.faults.add(Number.POSITIVE_INFINITY);
     await this.#main().catch((error: unknown) => {
       if (!(error instanceof Excused)) throw error;
       this.world.reach(error.message);
