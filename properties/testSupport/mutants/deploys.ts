@@ -95,6 +95,7 @@ export const deployMutants: readonly Mutant[] = [
     'A group applies a message of a newer version.',
     [version],
     ['applying/messageDelivery.ts', '(message.release ?? 1) > release', 'false'],
+    'applying/entries',
   ),
   mutant(
     'message-waits-after-rollback',
@@ -113,6 +114,7 @@ export const deployMutants: readonly Mutant[] = [
     'A message that waits for a paused instance is dropped after a rollback.',
     [messages],
     ['applying/messageDelivery.ts', 'inbox.add(this.withIdentity(message))', 'inbox.add(message)'],
+    'upgrades/workInFlight',
   ),
   mutant(
     'unknown-event-uses-id',
@@ -149,6 +151,7 @@ export const deployMutants: readonly Mutant[] = [
     'The event of a returned message is not converted.',
     [version],
     ['upgrades/convertPayloads.ts', "type !== '@undelivered'", 'true'],
+    'upgrades/convertPayloads',
   ),
   mutant(
     'timer-not-converted',

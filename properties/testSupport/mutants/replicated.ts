@@ -169,6 +169,7 @@ const clusterMutants: readonly Mutant[] = [
     'An index does not merge the instances of several states in order.',
     ['Lists Match a Full Scan'],
     ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
+    'state/instanceIndex',
   ),
   mutant(
     'forget-keeps-timers',
@@ -599,6 +600,7 @@ const clusterMutants: readonly Mutant[] = [
       'this.place(task, place);',
       "if (place !== 'slot') this.place(task, place);",
     ],
+    'activities/concurrencyKeys',
   ),
   mutant(
     'worker-ignores-leader',
@@ -622,6 +624,7 @@ const clusterMutants: readonly Mutant[] = [
     'An interrupted activity queues behind younger ones.',
     [progressLaws.order],
     ['activities/fairQueue.ts', 'other.rank === rank ?', 'true ?'],
+    'activities/concurrencyKeys',
   ),
 ];
 
