@@ -250,7 +250,7 @@ it('the ledger of the billing example balances for 30 days, and no call fails', 
   onTestFinished(() => void vi.unstubAllGlobals());
   let month: Month | undefined;
   const machines = await loadMachines(bank, () => month!.isMailDown);
-  const options = { seed: 1, layout: { groups: groupNames, servers: 3 } };
+  const options = { seed: 1, isUnaudited: true, layout: { groups: groupNames, servers: 3 } };
   const cluster = new MachineCluster({ ...options, codeOf: () => machines });
   const { violations } = await cluster.run(async () => {
     const client = await cluster.connectWithoutCode(1);

@@ -44,8 +44,10 @@ function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
   const isSplit = groups.length > 1 && row.servers === undefined && !dice.oneIn(3);
   const abstractLog = row.needsRaft !== true && !dice.oneIn(4);
   // Two servers are cheaper, and under the abstract log either can take over.
-  const replicas = abstractLog || isCalm ? 2 : 3;
-  const sizes = isSplit || isCalm ? [1, 1, replicas] : [replicas];
+  const replicas = abstractLog ? 2 : 3;
+  // A rollback can leave each group with other active code, which one process cannot have.
+  const mayBeSingle = isSplit || (isCalm && !row.deploys);
+  const sizes = mayBeSingle ? [1, 1, isCalm ? 2 : replicas] : [replicas];
   return {
     groups,
     sites: isSplit ? groups.map((name) => [name]) : [groups],

@@ -29,14 +29,17 @@ export class Invariants {
     this.groupsLaws = [...moveLaws(statusView(shardCount)), ...this.#audit.laws];
   }
 
-  /** Call it before the host wraps the state machine. */
-  watch(instances: Instances, group: string, onLead: (context: LeaderContext<any>) => void): void {
-    const original = boundMembers(instances);
-    const audited = this.#audit.wrap(original, group);
+  /** Call this and `watchLeader` before the host wraps the state machine. */
+  audit(instances: Instances, group: string): void {
+    const audited = this.#audit.wrap(boundMembers(instances), group);
     instances.lookAhead = (log) => audited.lookAhead(log);
+  }
+
+  watchLeader(instances: Instances, onLead: (context: LeaderContext<any>) => void): void {
+    const lead = instances.lead.bind(instances);
     instances.lead = (context) => {
       onLead(context);
-      return leadChecked(context, (it) => original.lead(it), this.#fail);
+      return leadChecked(context, lead, this.#fail);
     };
   }
 }

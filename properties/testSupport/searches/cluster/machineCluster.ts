@@ -55,6 +55,8 @@ export interface ClusterOptions {
   readonly seed: number;
   /** Returns the machines of a process that starts. They need a simulated interrupter. */
   readonly codeOf: (process: Process) => Replicated<any>;
+  /** Whether to leave out the costly invariants, for a long test that has its own. */
+  readonly isUnaudited?: boolean;
   readonly onStart?: (process: Process) => void;
   readonly onLead?: (process: Process, context: LeaderContext<any>) => void;
 }
@@ -104,8 +106,10 @@ export class MachineCluster {
     this.#groups = new SimulatedGroups({
       schedule: this.#schedule,
       seed,
-      laws: this.#invariants.laws,
-      groupsLaws: this.#invariants.groupsLaws,
+      ...(!options.isUnaudited && {
+        laws: this.#invariants.laws,
+        groupsLaws: this.#invariants.groupsLaws,
+      }),
       workload: (context) => {
         [this.#context, this.#operator] = [context, new KvOperator(context)];
         return { history: [], laws: [], request() {}, launch: (it) => this.#launch(it) };
@@ -342,7 +346,8 @@ export class MachineCluster {
       // With `isSimulated`, the leaders would ignore `workerOnly`.
       const server = machines(id) as unknown as Instances;
       const group = this.groupsOf(number)[process.servers.push(server) - 1]!;
-      this.#invariants.watch(server, group, (context) => {
+      if (!this.#options.isUnaudited) this.#invariants.audit(server, group);
+      this.#invariants.watchLeader(server, (context) => {
         const { term } = context;
         if (term < (this.#leaders.get(group)?.term ?? 0)) return;
         this.#leaders.set(group, { process: number, term, server });

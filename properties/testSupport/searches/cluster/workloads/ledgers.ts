@@ -20,7 +20,13 @@ import { copyJson } from '../../../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
-import { check, checkEqual, isRejected, patient } from '../../../actorSearch/clientWorld.js';
+import {
+  check,
+  checkEqual,
+  isRejected,
+  outcomeOf,
+  patient,
+} from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
 import { faultPhaseMs, isIncreasing, until, type Workload, type World } from '../world.js';
 
@@ -94,9 +100,10 @@ async function sendAndWatch(world: World): Promise<void> {
   const actor = createActor(logic);
   const [states, emitted]: [(readonly number[])[], (number | 'gap')[]] = [[], []];
   const rejected: unknown[] = [];
+  const onError = (error: unknown): number => rejected.push(error);
   actor.subscribe({
     next: ({ context }) => states.push(context.items),
-    error: (error) => rejected.push(error),
+    error: onError,
   });
   (actor as AnyActor).on('*', (event) => {
     if (event.type === '@rejected') rejected.push(event);
@@ -110,8 +117,13 @@ async function sendAndWatch(world: World): Promise<void> {
     const event = { type: 'add', item } as const;
     const options = { ...(item % 4 === 1 && { id: `item ${item}` }) };
     if (item % 2 === 0) actor.send(event);
-    else calls.push(logic.execute(event, options));
-    if (item % 4 === 1) calls.push(sleep(below(400)).then(() => logic.execute(event, options)));
+    else calls.push(logic.execute(event, options).catch(onError));
+    if (item % 4 === 1)
+      calls.push(
+        sleep(below(400))
+          .then(() => logic.execute(event, options))
+          .catch(onError),
+      );
     if (below(3) === 0) actor.send({ type: 'shout', item });
     if (below(2) === 0) await sleep(below(250));
   }
@@ -230,14 +242,14 @@ async function callFromListeners(world: World): Promise<void> {
       isStopped = true;
       actor.stop();
       if (isLast) return;
-      calls.push(logic.execute(event), logic.read());
+      calls.push(outcomeOf(logic.execute(event)), outcomeOf(logic.read()));
       follow(dice.oneIn(2) ? persisted : copyJson(persisted));
     });
     actor.start();
   };
   follow((await logic.start()).snapshot);
   await until(world, () => sentCount > items.length, 'each listener has sent its event');
-  await Promise.all(calls);
+  for (const call of calls) checkEqual('a call of a listener', await call, 'applied');
   checkEqual('the items', (await logic.read()).context.items, items);
   checkEqual('the number of updates after a stop', lateCount, 0);
 }
