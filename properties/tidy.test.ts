@@ -37,9 +37,9 @@ const commentsAndStrings = new RegExp(
 
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
-  // Mutants and lab scenarios run in virtual time, and follow the stricter rules of the product.
-  const isTest =
-    /\.(test|contract|fixture|fuzz)\.[jt]s$|\/testSupport\/(?!mutants|labScenarios)/u.test(path);
+  // These folders run in virtual time, and follow the stricter rules of the product.
+  const isSupport = /\/testSupport\/(?!mutants|labs|searches\/(?:layers|shards))/u.test(path);
+  const isTest = isSupport || /\.(test|contract|fixture|fuzz)\.[jt]s$/u.test(path);
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));

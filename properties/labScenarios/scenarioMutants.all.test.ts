@@ -13,10 +13,10 @@ import { rule } from '../../machines/rule.js';
 import * as following from '../../machines/rules/following.js';
 import * as leading from '../../machines/rules/leading.js';
 import * as reading from '../../machines/rules/reads.js';
-import { type KvCommand, kvMachine } from '../testSupport/labScenarios/lab/kvMachine.js';
-import type { LabCluster } from '../testSupport/labScenarios/lab/labCluster.js';
-import { playScenario } from '../testSupport/labScenarios/lab/runScenario.js';
-import { scenarios } from '../testSupport/labScenarios/raft/scenarios.js';
+import { type KvCommand, kvMachine } from '../testSupport/labs/lab/kvMachine.js';
+import type { LabCluster } from '../testSupport/labs/lab/labCluster.js';
+import { playScenario } from '../testSupport/labs/lab/runScenario.js';
+import { scenarios } from '../testSupport/labs/raft/scenarios.js';
 import { type Mutant, provide, withMutant } from '../testSupport/mutants/mutant.js';
 import type { Scenario } from './lab/scenario.js';
 

@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../laws/clients/clientLaws.js';
 import { raftLaws } from '../laws/raft/raftLaws.js';
-import { playScenario } from '../testSupport/labScenarios/lab/runScenario.js';
-import { scenarios } from '../testSupport/labScenarios/raft/scenarios.js';
+import { playScenario } from '../testSupport/labs/lab/runScenario.js';
+import { scenarios } from '../testSupport/labs/raft/scenarios.js';
 import { playedRows } from '../testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];

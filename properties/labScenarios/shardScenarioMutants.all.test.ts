@@ -11,8 +11,8 @@ import { IncomingMoves } from '../../services/sharding/shards/moves/incomingMove
 import { Rebalancer } from '../../services/sharding/shards/moves/rebalancer.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import { ShardTable } from '../../services/sharding/shards/shardTable.js';
-import { playShardScenario } from '../testSupport/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from '../testSupport/labScenarios/shards/shardScenarios.js';
+import { playShardScenario } from '../testSupport/labs/shards/shardScenario.js';
+import { shardScenarios } from '../testSupport/labs/shards/shardScenarios.js';
 import { type Mutant, withMutant } from '../testSupport/mutants/mutant.js';
 import { triesAll } from '../testSupport/sampling.js';
 

@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../laws/clients/clientLaws.js';
 import { raftLaws } from '../laws/raft/raftLaws.js';
-import { playShardScenario } from '../testSupport/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from '../testSupport/labScenarios/shards/shardScenarios.js';
+import { playShardScenario } from '../testSupport/labs/shards/shardScenario.js';
+import { shardScenarios } from '../testSupport/labs/shards/shardScenarios.js';
 import { playedRows } from '../testSupport/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];

@@ -5,14 +5,14 @@ import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { movesFinish } from '../laws/shards/moveLaws.js';
+import { sampleOf, triesAll } from '../testSupport/sampling.js';
 import {
   moveCommand,
   playShards,
   shardDirections,
   shardedSums,
   shardView,
-} from '../testSupport/mutants/shardSearch/runShardSchedule.js';
-import { sampleOf, triesAll } from '../testSupport/sampling.js';
+} from '../testSupport/searches/layers/moves/runShardSchedule.js';
 
 /** Picks `count` evenly spaced moments. */
 function pickEvenly(moments: readonly number[], count: number): readonly number[] {

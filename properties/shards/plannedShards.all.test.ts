@@ -11,16 +11,16 @@ import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedul
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
-import { sumShardCount } from '../testSupport/mutants/shardSearch/expiringSums.js';
+import { planConvergence } from '../testSupport/runs/planConvergence.js';
+import { triesAll } from '../testSupport/sampling.js';
+import { sumShardCount } from '../testSupport/searches/layers/moves/expiringSums.js';
 import {
   playShards,
   shardDirections,
   shardedSums,
   shardLaws,
   shardView,
-} from '../testSupport/mutants/shardSearch/runShardSchedule.js';
-import { planConvergence } from '../testSupport/runs/planConvergence.js';
-import { triesAll } from '../testSupport/sampling.js';
+} from '../testSupport/searches/layers/moves/runShardSchedule.js';
 
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planConvergence(shardView)];

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { moveCommand } from '../testSupport/mutants/shardSearch/runShardSchedule.js';
+import { moveCommand } from '../testSupport/searches/layers/moves/runShardSchedule.js';
 import {
   allReads,
   transactionsRun,
-} from '../testSupport/mutants/transactionSearch/runTransactionSchedule.js';
+} from '../testSupport/searches/layers/transactions/runTransactionSchedule.js';
 
 describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];

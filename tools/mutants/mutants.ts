@@ -25,8 +25,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
-import { selectWorkloads } from '../../properties/testSupport/mutants/allSearches.js';
 import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
+import { selectWorkloads } from '../../properties/testSupport/searches/allSearches.js';
 import { drawMutants, sampledMutant } from './mutantSample.js';
 import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
 import {

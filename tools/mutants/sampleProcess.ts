@@ -53,7 +53,7 @@ async function runSearches(request: SampleRequest): Promise<void> {
   register('../../properties/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
     data: sources,
   });
-  const { allWorkloads } = await import('../../properties/testSupport/mutants/allSearches.js');
+  const { allWorkloads } = await import('../../properties/testSupport/searches/allSearches.js');
   const { RunningSearch, nextInTurn } = await import('../search/runningSearch.js');
   const searches = [...shares].map(([name, share]) => {
     const workload = { ...allWorkloads.find((it) => it.name === name)!, share };

@@ -9,12 +9,12 @@ import type {
   ScheduleSearch,
   SeedSearch,
   Workload,
-} from '../../properties/testSupport/mutants/allSearches.js';
+} from '../../properties/testSupport/searches/allSearches.js';
+import { minimizeAsync } from '../../properties/testSupport/searches/minimizeAsync.js';
 import {
   GuidedCases,
   situationFeatures,
-} from '../../properties/testSupport/raftSearch/guidedCases.js';
-import { minimizeAsync } from '../../properties/testSupport/searches/minimizeAsync.js';
+} from '../../properties/testSupport/searches/raft/guidedCases.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';

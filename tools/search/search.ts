@@ -31,7 +31,7 @@ const { durationValue, seedFromClock, seedValue, shardValue } = await import(
 const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
 const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
 const { allSearches, raftTransitions, selectWorkloads } = await import(
-  '../../properties/testSupport/mutants/allSearches.js'
+  '../../properties/testSupport/searches/allSearches.js'
 );
 const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
@@ -142,7 +142,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number): void {
 async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
   const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
   const { assertCampaignCovered } = await import(
-    '../../properties/testSupport/raftSearch/coverage.js'
+    '../../properties/testSupport/searches/raft/coverage.js'
   );
   const { NotCovered } = await import('../../properties/laws/unreachableTransitions.js');
   try {

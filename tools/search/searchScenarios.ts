@@ -2,10 +2,10 @@
 import type { CampaignShard } from '../../cli/simulator/runBatchOptions.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
-import { playScenario } from '../../properties/testSupport/labScenarios/lab/runScenario.js';
-import { scenarios } from '../../properties/testSupport/labScenarios/raft/scenarios.js';
-import { playShardScenario } from '../../properties/testSupport/labScenarios/shards/shardScenario.js';
-import { shardScenarios } from '../../properties/testSupport/labScenarios/shards/shardScenarios.js';
+import { playScenario } from '../../properties/testSupport/labs/lab/runScenario.js';
+import { scenarios } from '../../properties/testSupport/labs/raft/scenarios.js';
+import { playShardScenario } from '../../properties/testSupport/labs/shards/shardScenario.js';
+import { shardScenarios } from '../../properties/testSupport/labs/shards/shardScenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];
 const testCommand = 'npx vitest run --project unit properties';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LabCluster } from '../../testSupport/labScenarios/lab/labCluster.js';
+import { LabCluster } from '../../testSupport/labs/lab/labCluster.js';
 import type { Scenario } from './scenario.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KvWorkload } from '../../kv/kvWorkload.js';
 import { drawn } from '../../search/campaign.js';
-import { allSearches, type ScheduleSearch } from './allSearches.js';
+import { allSearches, type ScheduleSearch } from '../searches/allSearches.js';
 
 const repliesPerRun = 50;
 /** With its usual budget, the general checker takes seconds to give up. */

@@ -6,8 +6,8 @@ import * as fc from 'fast-check';
 import type { Violation } from '../../../sim/law.js';
 import type { Case, Found } from '../../search/assertLaws.js';
 import { drawn } from '../../search/campaign.js';
+import { allSearches } from '../searches/allSearches.js';
 import { minimizeAsync } from '../searches/minimizeAsync.js';
-import { allSearches } from './allSearches.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { type SearchSpace, singleClusterSpace } from './searchSpace.js';
 

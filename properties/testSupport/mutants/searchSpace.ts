@@ -6,9 +6,9 @@ import { type KvCase, playKv } from '../../kv/playKv.js';
 import type { Case } from '../../search/campaign.js';
 import { play } from '../../search/play.js';
 import { type Schedules, schedules } from '../../search/schedules.js';
-import { storeSchedules } from '../storeSearch/storeSchedules.js';
-import { playStore } from '../storeSearch/storeSearch.js';
-import { layerSearch, type WorkloadName } from './layerSearch.js';
+import { layerSearch, type WorkloadName } from '../searches/layers/layerSearch.js';
+import { storeSchedules } from '../searches/store/storeSchedules.js';
+import { playStore } from '../searches/store/storeSearch.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;

@@ -1,10 +1,10 @@
 /** Mutants of shard moves: bugs in the source group, the destination group and the coordinator. */
 
+import { operatorLawName } from '../searches/layers/moves/shardOperator.js';
+import { clientLawNames } from '../searches/shards/clientCalls.js';
+import { rollbackLawName } from '../searches/shards/rollbackPrograms.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, shardMoveSpace } from './searchSpace.js';
-import { clientLawNames } from './shardPrograms/clientCalls.js';
-import { rollbackLawName } from './shardPrograms/rollbackPrograms.js';
-import { operatorLawName } from './shardSearch/shardOperator.js';
 import { replaceIn } from './sourceReplacement.js';
 
 const moveFile = 'services/sharding/shards/moves/moveMachine.ts';

@@ -2,11 +2,11 @@
 import { benignGroups, type GroupsSchedule } from '../../../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../../../sim/schedule.js';
 import type { ListStep } from '../../../sim/transactions/transaction.js';
+import { moveCommand } from '../searches/layers/moves/runShardSchedule.js';
+import type { TransactionRequest } from '../searches/layers/transactions/transactionClients.js';
 import type { Mutant } from './mutant.js';
 import { transactionSpace } from './searchSpace.js';
-import { moveCommand } from './shardSearch/runShardSchedule.js';
 import type { TextChange } from './sourceReplacement.js';
-import type { TransactionRequest } from './transactionSearch/transactionClients.js';
 
 const keys = ['0', '3', '6'];
 const firstStartMs = 800;

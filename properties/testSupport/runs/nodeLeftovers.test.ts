@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
-import { watchedLists } from '../mutants/shardPrograms/watchedLists.js';
+import { watchedLists } from '../searches/shards/watchedLists.js';
 import { assertNothingLingers, checkedFields } from './nodeLeftovers.js';
 import { reachableFields } from './nodePrivateFields.js';
 
