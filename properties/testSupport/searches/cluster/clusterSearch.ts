@@ -17,7 +17,7 @@
  * in the searches `kv1` and `kv3`. No group is lost, and the members do not change.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { GroupLoadItem } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
 import type { Case } from '../../../search/campaign.js';

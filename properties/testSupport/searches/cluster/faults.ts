@@ -50,9 +50,10 @@ export const hostedFaults = {
   async deploy({ cluster, dice, install, sleep, onDeploy }, ms) {
     const { processes } = cluster;
     onDeploy();
-    if (dice.oneIn(3)) return void (await install(1, processes));
-    for (const process of dice.subset(processes.length, processes.length, processes))
-      await install(1, [process]).then(() => sleep(ms / 2));
+    if (dice.oneIn(3)) await install(1, processes);
+    else
+      for (const process of dice.subset(processes.length, processes.length, processes))
+        await install(1, [process]).then(() => sleep(ms / 2));
   },
 } satisfies Record<string, (world: FaultContext, ms: number) => Promise<void>>;
 
