@@ -40,6 +40,7 @@ function expectOnlyOwnCrash(program: string, flags: readonly string[] = []): str
 it.each([
   ['at once', 'throw new Error("step")'],
   ['later', 'await sleep(1); throw new Error("step")'],
+  ['in a continuation', 'await 0; Promise.reject(new Error("step"))'],
 ])('a promise that rejects %s is only logged', (_, body) => {
   const program = `
     const fail = () => (async () => { ${body}; })();
@@ -65,7 +66,7 @@ it('the log names the instance whose first step has left a rejection', () => {
 it('a rejection that the step handles is not logged', () => {
   const program = `
     const fail = async () => { throw new Error('step'); };
-    const guard = () => (async () => { try { await fail(); } catch {} throw 1; })();
+    const guard = () => (async () => { try { await fail(); } catch {} return fail(); })();
     await play({ on: { go: { guard: () => guard().catch(() => {}) } } });`;
   expect(expectOnlyOwnCrash(program)).not.toContain('did not await');
 });

@@ -25,7 +25,7 @@ const fail = () => Promise.reject(new Error('no'));
 
 it.each<[string, number, () => unknown]>([
   ['at once', 1, fail],
-  ['later', 1, () => Promise.resolve().then(fail)],
+  ['in a continuation', 1, () => Promise.resolve().then(() => void fail())],
   ['and is handled', 0, () => fail().catch(() => {})],
 ])('a promise of a step that rejects %s is logged %i times', async (_, count, run) => {
   const lines = setUp();
@@ -51,4 +51,21 @@ it('the steps of a batch share one hook, which ends with the batch', () => {
   for (const name of ['m/a', 'm/b']) void step(name, () => {});
   endBatch();
   expect([onInit, stop].map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
+});
+
+it('the hooks for continuations end with the last promise of a step', async () => {
+  setUp();
+  const [createHook, stop] = [promiseHooks.createHook.bind(promiseHooks), vi.fn()];
+  vi.spyOn(promiseHooks, 'createHook').mockImplementation((callbacks) =>
+    stop.mockImplementation(createHook(callbacks) as never),
+  );
+  let resolve = (_: unknown): void => {};
+  await step('m/k', async () => {
+    await new Promise((it) => (resolve = it));
+    await fail();
+  });
+  expect(stop).not.toHaveBeenCalled();
+  resolve(0);
+  await new Promise(setImmediate);
+  expect(stop).toHaveBeenCalledOnce();
 });

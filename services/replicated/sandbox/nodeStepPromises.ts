@@ -2,12 +2,13 @@
  * Keeps the promises of steps from ending the process. XState awaits nothing, so the rejection of
  * an `async` guard would be unhandled, on one leader after another.
  *
- * V8's promise hook shows each promise that a step creates, and this file gives it a handler. Node
- * therefore reports nothing, not even to a crash reporter, and treats the application's other
- * promises as before. The hook is on only while steps run.
+ * V8's promise hooks show each promise that a step or one of its continuations creates, and this
+ * file gives it a handler. Node therefore reports nothing, not even to a crash reporter, and treats
+ * the application's other promises as before. The hook for new promises is on only while such code
+ * runs, and those for continuations only while one of its promises is pending.
  *
- * Limits: the hook misses a promise that is created after the step, or on a full stack. Only Node
- * has the hook.
+ * Limits: the callback of a timer or of I/O is no continuation, and the hook misses a promise on a
+ * full stack. Only Node has the hooks.
  */
 import { oneLine } from '../../../actors/sanitizeText.js';
 import { running } from './stepContext.js';
@@ -23,8 +24,14 @@ const hasHooks =
   !('bun' in process.versions || 'deno' in process.versions);
 let hooks: Hooks | undefined;
 let stopHook: ReturnType<Hooks['onInit']> | undefined;
+let stopContinuationHooks: ReturnType<Hooks['createHook']> | undefined;
+let isStepping = false;
+/** The name of the step whose continuation is running. */
+let continuedName: string | undefined;
 let isAddingHandler = false;
-/** The promises to which a step has added a handler. */
+let pendingCount = 0;
+const owners = new WeakMap<object, string>();
+/** The promises to which the user's code has added a handler. */
 const handled = new WeakSet<object>();
 let loggedMs = Number.NEGATIVE_INFINITY;
 
@@ -32,29 +39,52 @@ let loggedMs = Number.NEGATIVE_INFINITY;
 const logKey = Symbol.for('raftchart.rejectionLog');
 const globals = globalThis as { [logKey]?: (line: string) => void };
 
-/** Turns the hook on or off. Call it whenever a step begins or ends. */
+/** Call it whenever a step begins or ends. `isOn` says whether steps may run from then on. */
 export function watchPromises(isOn: boolean): void {
+  isStepping = isOn;
   isAddingHandler = false;
-  if (!hasHooks) return;
+  if (hasHooks) updateHook();
+}
+
+function updateHook(): void {
   hooks ??= process.getBuiltinModule('node:v8').promiseHooks;
-  if (isOn) return void (stopHook ??= hooks.onInit(onPromise));
+  if (isStepping || continuedName !== undefined) return void (stopHook ??= hooks.onInit(onPromise));
   stopHook?.();
   stopHook = undefined;
 }
 
 function onPromise(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
-  const owner = running.step?.name;
+  const owner = running.step?.name ?? continuedName;
   if (owner === undefined || isAddingHandler) return;
   try {
     isAddingHandler = true;
-    void Promise.prototype.then.call(promise, undefined, (reason) => {
-      if (!handled.has(promise)) logThrottled(owner, reason);
+    void Promise.prototype.then.call(promise, onSettled, (reason) => {
+      onSettled();
+      // As in Node, a handler counts if it is added before the microtasks end.
+      process.nextTick(() => handled.has(promise) || logThrottled(owner, reason));
     });
+    pendingCount++;
+    owners.set(promise, owner);
     if (parent !== undefined) handled.add(parent);
+    stopContinuationHooks ??= hooks!.createHook({
+      before: (continued) => setContinuation(owners.get(continued)),
+      after: () => setContinuation(undefined),
+    });
   } catch {
     // The constructor of a subclass may throw, and an error in a hook would end the process.
   }
   isAddingHandler = false;
+}
+
+function setContinuation(name: string | undefined): void {
+  continuedName = name;
+  updateHook();
+}
+
+function onSettled(): void {
+  if (--pendingCount > 0) return;
+  stopContinuationHooks?.();
+  stopContinuationHooks = undefined;
 }
 
 function logThrottled(owner: string, reason: unknown): void {

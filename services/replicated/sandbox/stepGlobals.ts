@@ -129,7 +129,10 @@ export interface StepPatches {
   readonly always: readonly Patch[];
   /** These do no harm between steps, so a batch of steps applies them once. */
   readonly shared?: readonly Patch[];
-  /** These are applied when the step creates or unpacks its first date. */
+  /**
+   * These are applied when the step creates or unpacks its first date. A getter for `constructor`
+   * would also notice a module's dates, but makes the host's code for dates three times as slow.
+   */
   readonly withDate?: readonly Patch[];
 }
 
