@@ -17,7 +17,7 @@ interface Platform {
 const hooks = (globalThis as Platform).process?.getBuiltinModule?.('node:async_hooks');
 /** The context in which the package was loaded. */
 const root = hooks && new hooks.AsyncResource('raftchart.root');
-const noScope: AsyncScope = { runInAsyncScope: (run, _, argument) => run(argument!) };
+const noScope: AsyncScope = { runInAsyncScope: (run, _self, argument) => run(argument!) };
 
 /** Returns a new scope, because `enterWith` and an interrupted step leave stores in it. */
 export function cleanScope(): AsyncScope {

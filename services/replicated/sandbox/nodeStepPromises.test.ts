@@ -59,7 +59,7 @@ it('the hooks for continuations end with the last promise of a step', async () =
   vi.spyOn(promiseHooks, 'createHook').mockImplementation((callbacks) =>
     stop.mockImplementation(createHook(callbacks) as never),
   );
-  let resolve = (_: unknown): void => {};
+  let resolve = (_value: unknown): void => {};
   await step('m/k', async () => {
     await new Promise((it) => (resolve = it));
     await fail();
