@@ -85,12 +85,18 @@ function introduction(results: Results): string {
     implementations; the others are specific to this one.`,
     `\`npm run test:mutants -- --write\` writes this page; with \`--ids\`, it updates only those
     rows. Each seed gets up to ${runs} runs (3000 short ones), started within ${seconds} seconds
-    (30 for replicated actors, 60 for whole key-value processes, or more with \`--seconds\`).
+    (30 for actors above an abstract log, 60 for whole key-value processes, or more with
+    \`--seconds\`). A mutant that names a search of \`npm run search\` gets 20,000 runs within 45
+    seconds, or 180 for \`cluster\`.
     The search plays every schedule that it draws, whether or not it suits the bug. Runs and
     processor seconds are medians over the seeds that found it, and the last column is the size of
     the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
     schedule, or left to a unit test: either no cluster-wide invariant covers it, or no fault
     exposes it. A case counts only if the same run without the mutant violates no invariant.`,
+    `A row that says *search* but has no runs and seconds was not measured by this command. Its
+    mutant failed in a case that was selected for it from the first 300 of \`cluster\` with seed 1.
+    Such a row shows that the invariant can catch the bug, but
+    not that the search finds it within its budget.`,
     `The invariants are in \`properties/laws\`, except two that the simulator checks itself.
     *Recovery*: a server restarts with everything that it had synced. *Readable Messages*: every
     message that a server sends can be decoded.`,
@@ -112,8 +118,13 @@ function summary(results: Results): string {
     allMutants.filter(({ id }) => results.get(id)?.[1]?.startsWith(method)).length;
   const [search, pinned, test] = [countBy('search'), countBy('pinned'), countBy('test')];
   const missed = allMutants.length - search - pinned - test;
-  return `The random search finds ${search} of ${allMutants.length} known bugs. Of the others, fixed
-    schedules find ${pinned}, and unit tests ${test}.${missed > 0 ? ` Not found: ${missed}.` : ''}`;
+  const selected = allMutants.filter(({ id }) => {
+    const [, method, runs] = results.get(id) ?? [];
+    return method?.startsWith('search') && runs === '';
+  }).length;
+  return `Of ${allMutants.length} known bugs, random search finds ${search - selected}, selected
+    cases ${selected}, fixed
+    schedules ${pinned}, and unit tests ${test}.${missed > 0 ? ` Not found: ${missed}.` : ''}`;
 }
 
 const columnsMax = 120;

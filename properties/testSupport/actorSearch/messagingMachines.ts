@@ -33,7 +33,8 @@ export const peerVersions = {
 } as const;
 
 /**
- * An edition is a sum of these edits, which every instance fits. `../deploySearch` has the others.
+ * An edition is a sum of these edits, which every instance fits. The others are in
+ * `../searches/cluster/workloads/deploys`.
  */
 const edits = { transition: 1, delays: 2, stateOrder: 4, logic: 8 } as const;
 const has = (edition: number, edit: keyof typeof edits): boolean => (edition & edits[edit]) !== 0;

@@ -118,7 +118,7 @@ const peerMutants: readonly Mutant[] = [
   ),
 ];
 
-/** The bugs that the search `clients` finds. */
+/** The bugs that are left to the search `cluster`, or to the test that they name. */
 const clusterMutants: readonly Mutant[] = [
   mutant(
     'former-leader-expires-ids',

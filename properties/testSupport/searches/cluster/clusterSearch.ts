@@ -1,6 +1,6 @@
 /**
  * The search `cluster`: several workloads run at once on one simulated cluster of `serve
- * --machines`, under all faults and with all invariants on, as in FoundationDB. The processes,
+ * --machines`, under the faults that they tolerate, as in FoundationDB. The processes,
  * clients, workers and web handlers are the shipped ones.
  *
  * A schedule lists the workloads and faults of a run, so a failure shrinks to those that it needs.
@@ -45,7 +45,7 @@ function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
   const abstractLog = row.needsRaft !== true && !dice.oneIn(4);
   // Two servers are cheaper, and under the abstract log either can take over.
   const replicas = abstractLog ? 2 : 3;
-  // A rollback can leave each group with other active code, which one process cannot have.
+  // A rollback can leave each group with other active code, so shared processes are at least two.
   const mayBeSingle = isSplit || (isCalm && !row.deploys);
   const sizes = mayBeSingle ? [1, 1, isCalm ? 2 : replicas] : [replicas];
   return {
