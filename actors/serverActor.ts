@@ -249,7 +249,7 @@ export class ServerActor {
       isLeader: () => this.isLeader,
       isRestoring: () => this.#snapshots.isRestoring,
       post: (event) => this.#mailbox.post(event),
-      holdEvents: (work) => this.#mailbox.holdEvents(work),
+      holdEvents: this.#mailbox.holdEvents.bind(this.#mailbox),
       onBatch: () => this.#onBatchApplied(),
       onError: (error) => this.#fail(error),
     });
