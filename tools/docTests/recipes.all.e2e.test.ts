@@ -52,9 +52,12 @@ describe('the recipes', () => {
 
   it('lose no job when a worker stalls', () => {
     const lines = linesOf('../reference/workers.js');
-    expect(lines[0]).toBe('ann takes "fold no. 1" under token 1, and stalls');
-    expect(lines.find((line) => line.startsWith('bob did "fold no. 1"'))).toMatch(/ token [2-9]$/u);
-    expect(lines.find((line) => line.startsWith('ann is rejected'))).toContain('under token 1');
+    // If a commit outlasts Ann's short lease, she takes the job again under a higher token.
+    const tokenOf = (start: string) =>
+      Number(/ token (\d+)/u.exec(lines.find((line) => line.startsWith(start))!)![1]);
+    const token = tokenOf('ann takes "fold no. 1"');
+    expect(tokenOf('bob did "fold no. 1"')).toBeGreaterThan(token);
+    expect(tokenOf('ann is rejected')).toBe(token);
     const done = lines.at(-1)!.match(/'[^']+'/gu)!;
     expect(done.sort()).toEqual(["'bind no. 3: 1'", "'fold no. 1: 1'", "'print no. 2: 1'"]);
   });

@@ -69,3 +69,13 @@ it('the hooks for continuations end with the last promise of a step', async () =
   await new Promise(setImmediate);
   expect(stop).toHaveBeenCalledOnce();
 });
+
+it('a mocked clock applies between the steps of a batch', () => {
+  setUp();
+  const read = () => Reflect.get(performance, 'now');
+  const [mock, endBatch] = [read(), beginBatch()];
+  void step('m/k', () => {});
+  const between = read();
+  endBatch();
+  expect(between).toBe(mock);
+});

@@ -47,11 +47,13 @@ const hrtime = Object.assign(duringSteps(process, 'hrtime', logHrtime), {
   bigint: duringSteps(process?.hrtime, 'bigint', nowNs),
 });
 
-export const monotonicClockPatches: readonly Patch[] = [
-  ...stepPatches(performance, { now: nowMs }),
+const performancePatches = stepPatches(performance, { now: nowMs });
+const processPatches = [
   ...stepPatches(process, { uptime: () => nowMs() / 1_000 }),
   ...patchesFor(process, { hrtime }),
 ];
+
+export const monotonicClockPatches: readonly Patch[] = [...performancePatches, ...processPatches];
 
 function seededValues<View extends ArrayBufferView>(view: View): View {
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
@@ -138,7 +140,8 @@ export interface StepPatches {
 
 /** Makes every clock stand at the time of the step, in UTC. */
 export const logTimePatches: StepPatches = {
-  always: patchesFor(globalThis, { Date: logDate }),
-  shared: [...utcMethodPatches, ...formatterPatches, ...monotonicClockPatches, ...temporalPatches],
+  // The server reads these two clocks between steps, and a test may have replaced them.
+  always: [...patchesFor(globalThis, { Date: logDate }), ...performancePatches],
+  shared: [...utcMethodPatches, ...formatterPatches, ...processPatches, ...temporalPatches],
   withDate: constructorPatches(RealDate, logDate),
 };
