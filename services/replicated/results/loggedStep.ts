@@ -112,7 +112,7 @@ export function recordStep(step: Step, { hasThrown, value }: StepOutcome): Recor
     const other = hasThrown ? { error: encodeError(value) } : { value };
     logged = draft === undefined ? [tagOf(step), emptyList, other] : encodeDraft(step, draft);
     bytes = logged.length > 2 ? Infinity : bytesMaxOf(logged[1]);
-    if (bytes <= estimatedBytesMax)
+    if (bytes <= Math.min(estimatedBytesMax, limits.resultBytesMax))
       return { hasThrown, value: decodeStep(step, logged, draft).value, logged, bytes };
     const json = JSON.stringify(logged);
     bytes = nonAscii.test(json) ? encoder.encode(json).length : json.length;
