@@ -12,6 +12,9 @@ export interface ValueKey {
   readonly opaque: readonly string[];
 }
 
+/** Matches text that needs no escapes. Quoting it is several times faster than `JSON.stringify`. */
+const plainTextPattern = /^[\w .:-]*$/u;
+
 /** Returns the key of a value. `replace` may return what stands for an object. */
 export function valueKey(root: unknown, replace?: (value: object) => unknown): ValueKey {
   const references: unknown[] = [];
@@ -20,7 +23,8 @@ export function valueKey(root: unknown, replace?: (value: object) => unknown): V
   /** After a cycle, the position of each object that enclosed it or comes later. */
   let positions: Map<object, number> | undefined;
   const textOf = (value: unknown): string => {
-    if (typeof value === 'string') return JSON.stringify(value);
+    if (typeof value === 'string')
+      return plainTextPattern.test(value) ? `"${value}"` : JSON.stringify(value);
     if (typeof value === 'bigint') return `${value}n`;
     if (typeof value === 'function' || typeof value === 'symbol') {
       references.push(value);
@@ -46,7 +50,10 @@ export function valueKey(root: unknown, replace?: (value: object) => unknown): V
       return `[${value.map(textOf).join()}]`;
     const contents = base === 'Object' ? '' : contentsByClass.get(base)!(value).map(textOf).join();
     let text = `${name}(${contents}){`;
-    for (const key of hidesState ? Object.keys(value) : Reflect.ownKeys(value))
+    // In V8, `Reflect.ownKeys` is several times slower than these two calls.
+    const keys: PropertyKey[] = hidesState ? Object.keys(value) : Object.getOwnPropertyNames(value);
+    if (!hidesState) for (const symbol of Object.getOwnPropertySymbols(value)) keys.push(symbol);
+    for (const key of keys)
       if (key !== 'stack' || base !== 'Error')
         text += `${textOf(key)}:${textOf(Reflect.get(value, key))},`;
     return `${text}}`;
@@ -88,8 +95,7 @@ const privateFieldPattern = /\.#|_(?:class_?)?private|\.set\(this\b/iu;
 
 function classOf(prototype: object | null): ClassFacts {
   if (prototype === null) return { name: '', base: 'Object', isOpaque: false };
-  if (!classes.has(prototype)) classes.set(prototype, examineClass(prototype));
-  return classes.get(prototype)!;
+  return classes.get(prototype) ?? classes.set(prototype, examineClass(prototype)).get(prototype)!;
 }
 
 function examineClass(prototype: object): ClassFacts {

@@ -154,9 +154,8 @@ function verdictOf(
   const explored = searchModel(machine, { ...options, limit }, warnings, model);
   const { graph, shortestPaths, isTruncated, inferred, search, states } = explored;
   // Under an abstraction, an edge can end in another state than the one that stands for its key.
-  const arrivals = [...shortestPaths]
-    .map(([target, path]) => ({ target, path }))
-    .concat([...graph.values()].flat());
+  const arrivals = [...shortestPaths].map(([target, path]) => ({ target, path }));
+  for (const edges of graph.values()) for (const edge of edges) arrivals.push(edge);
   const racing = arrivals.filter(({ path }) => startsRace(path)).map(({ target }) => target);
   if (racing.length > 0)
     warnings.add(
@@ -328,6 +327,7 @@ function neededSteps(
   isOptional: StepTest,
 ): PathStep[] {
   const isExcluded = ({ path }: Edge): boolean => isOptional(path.last!, path.previous!.state);
+  if (![...graph.values()].some((edges) => edges.some(isExcluded))) return [];
   return statesThatMiss(graph, goals, isExcluded)
     .flatMap((key) => graph.get(key)!.filter((edge) => edge.target !== key && isExcluded(edge)))
     .map(({ path }) => path.last!);

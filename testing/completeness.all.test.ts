@@ -240,6 +240,17 @@ describe('a complete search', () => {
       expect(verdictWith(Infinity).ok).toBe(true);
     });
 
+    const rare = guarded(({ context, event }) => context.roll < 0.001 && event.type === 'a.b').on
+      .go;
+    it.each([{ on: { 'a.*': rare } }, { always: rare }])(
+      'is impossible if chance decides on an event that no state names (%#)',
+      (open) => {
+        const machine = chart(open, () => ({ roll: Math.random() }));
+        const options = { invariants, children, onWarning, events: [{ type: 'a.b' }] };
+        expect(checkChart(machine, options).warnings.join()).toContain('reads a random number');
+      },
+    );
+
     it('is impossible if a count of late answers hides among timestamps', () => {
       const stamps = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((name) => [name, 0]));
       const { on } = staying(({ n, since }) => ({ n: Date.now() - since > 10 ? n + 1 : n }));

@@ -135,20 +135,15 @@ export class AuditedModel implements Model {
 
   /** Returns the key of a whole state: its machines, its timers and its pending children. */
   keyOf({ snapshot, children = [], clock, pending, actors = [] }: ModelState): ValueKey {
-    const timers = clock.timers.flatMap((timer) => [
-      timer.event,
-      clock.uncancellable?.includes(timer) === true ? undefined : timer.id,
-      actors[timer.owner ?? 0],
-      actors[timer.target ?? 0],
-    ]);
-    const ids = this.#idsOf(pending, children);
     const [header, ...values] = partsOf(snapshot);
-    const hasOnlyContext =
-      values.length + children.length + ids.length + timers.length === 2 &&
-      snapshot.output === undefined;
-    const parts = hasOnlyContext
-      ? snapshot.context
-      : values.concat(children.flatMap(partsOf), ids.join(), timers);
+    for (const child of children) for (const part of partsOf(child)) values.push(part);
+    values.push(pending.length === 0 ? '' : this.#idsOf(pending, children).join());
+    for (const timer of clock.timers) {
+      const id = clock.uncancellable?.includes(timer) === true ? undefined : timer.id;
+      values.push(timer.event, id, actors[timer.owner ?? 0], actors[timer.target ?? 0]);
+    }
+    const hasOnlyContext = values.length + pending.length === 3 && snapshot.output === undefined;
+    const parts = hasOnlyContext ? snapshot.context : values;
     const key = valueKey(parts, (value) => {
       if (isMachine(value)) return value.id;
       if (!isActor(value)) return undefined;

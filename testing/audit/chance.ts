@@ -2,8 +2,9 @@
  * Decides whether a search depends on the clock or on random numbers, which it holds fixed. A chart
  * that only stores or logs them, as in a timestamp or an id, takes the same steps with any values.
  */
-import type { AnyStateMachine } from 'xstate';
-import { evaluateGuard } from '../../machines/xstateInternals.js';
+import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import { activeStateNodes, evaluateGuard } from '../../machines/xstateInternals.js';
+import { isDescribed } from '../../properties/eventDescriptors.js';
 import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';
 import { type Model, type ModelState, statesIn, transitionsOf } from '../model/model.js';
@@ -100,9 +101,11 @@ export function agreesAtExtremes(
       const moves = possibleMoves(model, twin, search.events);
       if (edges.length !== moves.length) return false;
       for (const [index, edge] of edges.entries()) {
-        const next = moves[index]!.step(twin);
-        const isIgnored = edge.target === key && !takesTransition(edge) && next.lines.length === 0;
-        if (!isIgnored && !arrive(edge, next)) return false;
+        const move = moves[index]!;
+        const wasIgnored = edge.target === key && !takesTransition(edge);
+        if (wasIgnored && move.isTimer !== true && !mayHandle(twin, move.eventAt(twin))) continue;
+        const next = move.step(twin);
+        if ((!wasIgnored || next.lines.length > 0) && !arrive(edge, next)) return false;
       }
     }
     return true;
@@ -114,6 +117,13 @@ export function agreesAtExtremes(
 
 function takesTransition({ path }: Edge): boolean {
   return path.state.lines.length > 0;
+}
+
+/** Whether an event may reach a child or a transition. An `always` guard sees every event. */
+function mayHandle({ snapshot }: ModelState, { type }: EventObject): boolean {
+  const handles = ({ always, transitions }: AnyStateNode): boolean =>
+    always !== undefined || isDescribed(type, [...transitions.keys()]);
+  return /^(?:xstate|raftchart)\./u.test(type) || activeStateNodes(snapshot).some(handles);
 }
 
 /** Matches a string, or a number that is too long for a count. */
