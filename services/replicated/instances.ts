@@ -197,6 +197,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       workerFeed,
       diagnostics,
       appliedUntilMs,
+      isReplaying: () => this.#isReplaying && this.#log?.entryAt(this.#lastIndex + 1) !== undefined,
       getLog: () => this.#log,
     });
   }

@@ -53,6 +53,8 @@ export interface QuerySources {
   readonly diagnostics: Diagnostics;
   /** The time up to which this server has applied the heartbeats of workers. */
   appliedUntilMs(): number;
+  /** Whether entries from before this server's start have yet to be applied. */
+  readonly isReplaying: () => boolean;
   getLog(): LogAhead<unknown> | undefined;
 }
 
@@ -75,12 +77,12 @@ export class Queries {
   }
 
   watch(request: WireQuery, respond: (response: object) => void): Unsubscribe {
-    const { replica, workerFeed } = this.#sources;
+    const { replica, workerFeed, isReplaying } = this.#sources;
     const query = decodeQuery(request);
     if (query.kind !== 'changes') replica.context.assertReadable();
     if (query.kind === 'claims') return workerFeed.watch(query.request, respond);
     const log = query.kind === 'deploy' && this.#sources.getLog();
-    if (log) return reportDeploy(log, () => replica.context.store, respond);
+    if (log) return reportDeploy(log, () => replica.context.store, isReplaying, respond);
     if (query.kind !== 'changes') throw new Error('only a query with watch: true can be watched');
     const address = replica.context.addressOf(query.request);
     return this.#changeFeed.waitForChange(

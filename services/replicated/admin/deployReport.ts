@@ -10,6 +10,8 @@ export interface DeployReport {
   readonly charts: string | undefined;
   readonly chartsInUse: ChartsInUse | undefined;
   readonly hasLeader: boolean;
+  /** Whether the report shows a past state, because the server has just restarted. */
+  readonly isReplaying?: boolean;
   /** A member that has not responded has no versions. */
   readonly members: readonly {
     readonly id: string;
@@ -29,6 +31,7 @@ export interface DeployReport {
 export function reportDeploy(
   log: LogAhead<unknown>,
   getStore: () => InstanceStore,
+  isReplaying: () => boolean,
   respond: (report: DeployReport) => void,
 ): Unsubscribe {
   let isCancelled = false;
@@ -40,6 +43,7 @@ export function reportDeploy(
       charts: store.charts?.packed.active.id,
       chartsInUse: chartsInUse(store),
       hasLeader: log.role() !== 'leaderless',
+      isReplaying: isReplaying(),
       members: [...servers.keys()]
         .sort()
         .map((id) => ({ id, versions: servers.get(id) as VersionStatus })),

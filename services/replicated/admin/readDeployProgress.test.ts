@@ -58,6 +58,7 @@ it.each<[RegExp, Record<string, unknown>, Record<string, unknown>?]>([
   [/^$/u, { ...messages(999), ...attempts('capacity') }, { version: 0 }],
   [/^group: .*does not respond/u, { isDown: true }],
   [/^group: .*no leader/u, { hasLeader: false }],
+  [/^group: .*replaying its log$/u, { isReplaying: true, version: 0 }],
   [/^group: .*no reads/u, { workers: null }],
   [/^group: b runs .*$/u, {}, ahead],
   [/^server: s2 does not respond.*$/u, members(active, undefined)],
@@ -123,6 +124,7 @@ it.each([
       reportDeploy(
         { pollVersions, role: () => 'following' } as never,
         () => store as never,
+        () => false,
         respond,
       );
     watch();

@@ -128,6 +128,7 @@ function progressOf(group: Group, all: readonly Group[]): GroupProgress {
   const texts: Record<DeployWait['kind'], readonly (string | false | undefined)[]> = {
     group: [
       !group.hasLeader && 'the group has no leader; start a majority of its servers',
+      group.hasLeader && group.isReplaying && 'the server that reports is replaying its log',
       group.hasLeader &&
         !group.servesReads &&
         'the group serves no reads, so its workers are unknown',
