@@ -1,5 +1,7 @@
 import { promiseHooks } from 'node:v8';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { collectGarbage } from '../../../actors/testSupport/nodeGarbage.fixture.js';
+import { eventually } from '../../../properties/testSupport/eventually.js';
 import { beginBatch, inSandbox } from './sandbox.js';
 
 let nowMs = 1e9;
@@ -68,6 +70,19 @@ it('the hooks for continuations end with the last promise of a step', async () =
   resolve(0);
   await new Promise(setImmediate);
   expect(stop).toHaveBeenCalledOnce();
+});
+
+it('those hooks also end if a promise can never settle', async () => {
+  const [createHook, stop] = [promiseHooks.createHook.bind(promiseHooks), vi.fn()];
+  setUp();
+  vi.spyOn(promiseHooks, 'createHook').mockImplementation((callbacks) =>
+    stop.mockImplementation(createHook(callbacks) as never),
+  );
+  await step('m/k', async () => await new Promise(() => {}));
+  await eventually(async () => {
+    await collectGarbage();
+    expect(stop).toHaveBeenCalledOnce();
+  });
 });
 
 it('a mocked clock applies between the steps of a batch', () => {

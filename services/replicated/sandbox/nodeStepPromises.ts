@@ -30,6 +30,8 @@ let isStepping = false;
 let continuedName: string | undefined;
 let isAddingHandler = false;
 let pendingCount = 0;
+/** A promise that never settles counts until it is garbage-collected. */
+let pending: FinalizationRegistry<undefined> | undefined;
 const owners = new WeakMap<object, string>();
 /** The promises to which the user's code has added a handler. */
 const handled = new WeakSet<object>();
@@ -58,30 +60,34 @@ function onPromise(promise: Promise<unknown>, parent: Promise<unknown> | undefin
   if (owner === undefined || isAddingHandler) return;
   try {
     isAddingHandler = true;
+    const onSettled = (): void => void (pending!.unregister(promise) && onEnded());
     void Promise.prototype.then.call(promise, onSettled, (reason) => {
       onSettled();
       // As in Node, a handler counts if it is added before the microtasks end.
       process.nextTick(() => handled.has(promise) || logThrottled(owner, reason));
     });
     pendingCount++;
+    (pending ??= new FinalizationRegistry(onEnded)).register(promise, undefined, promise);
     owners.set(promise, owner);
     if (parent !== undefined) handled.add(parent);
-    stopContinuationHooks ??= hooks!.createHook({
-      before: (continued) => setContinuation(owners.get(continued)),
-      after: () => setContinuation(undefined),
-    });
+    stopContinuationHooks ??= hooks!.createHook(continuationHooks);
   } catch {
     // The constructor of a subclass may throw, and an error in a hook would end the process.
   }
   isAddingHandler = false;
 }
 
+const continuationHooks = {
+  before: (continued: Promise<unknown>): void => setContinuation(owners.get(continued)),
+  after: (): void => setContinuation(undefined),
+};
+
 function setContinuation(name: string | undefined): void {
   continuedName = name;
   updateHook();
 }
 
-function onSettled(): void {
+function onEnded(): void {
   if (--pendingCount > 0) return;
   stopContinuationHooks?.();
   stopContinuationHooks = undefined;
