@@ -7,7 +7,7 @@ import type { ServerContext } from '../machines/context.js';
 import type { Entry, ProposedEntry, ServerId } from '../machines/entry.js';
 import { toEntries } from '../machines/rules/leading.js';
 import type { AdmissionControl } from './admissionControl.js';
-import { Applier } from './applying/applier.js';
+import { Applier, entryOverheadBytes } from './applying/applier.js';
 import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';
 import type { ApplyLoop } from './applyLoop.js';
 import { Mailbox } from './mailbox.js';
@@ -41,12 +41,18 @@ export interface LookAheadOptions extends Pick<LogAhead<Uint8Array>, 'hasPeers' 
 
 /** How long a leader waits for a further entry that would carry its commit index, in ms. */
 const announceDelayMs = 2;
+/** Applying a batch of this size takes about as long as a write to a fast disk. */
+const largeBatchBytesMin = 4 * 1024;
+/** The time that a follower gets to write and acknowledge entries before such a batch, in ms. */
+const applyDelayMs = 3;
 
 export class LookAhead {
   readonly #options: LookAheadOptions;
   /** The state machine's listener of `LogAhead.beforeAppend`, and the entries that it may read. */
   #appendListener: ((nextIndex: number) => void) | undefined;
   #entriesToAppend: readonly Entry[] = [];
+  /** `lastApplied` at the latest decision. No entry can run ahead until that index rises. */
+  #decidedAfter = -1;
   /** Whether the state machine has proposed an entry whose commit followers may not know of. */
   #isCommitUnannounced = false;
 
@@ -98,7 +104,8 @@ export class LookAhead {
         if (!this.#mayPropose || mailbox.pendingProposals.some(isDecision)) return;
         server.groupCommit.onDecision(mailbox.propose(decisionEntry(command)));
         admission.onProposed(command.length);
-        mailbox.flushSoon();
+        this.#decidedAfter = server.lastApplied;
+        if (this.#entriesToAppend.length === 0) mailbox.flushSoon();
       },
       beforeAppend: (listener) => {
         this.#appendListener = listener;
@@ -120,6 +127,7 @@ export class LookAhead {
     if (this.#appendListener === undefined || !server.isLeader || !applyLoop().mayRunAhead)
       return false;
     const { lastApplied, commitIndex, lastIndex } = server;
+    if (proposalCount === 0 && lastApplied === this.#decidedAfter) return false;
     return lastApplied >= commitIndex && lastApplied !== lastIndex + proposalCount;
   }
 
@@ -130,6 +138,27 @@ export class LookAhead {
     this.#appendListener!(server.lastApplied + 1);
     applyLoop().endWork();
     this.#entriesToAppend = [];
+  }
+
+  /**
+   * Applies the committed entries. With group commit, the leader is idle until a follower has
+   * acknowledged its new entries, so a follower lets those go ahead of a large batch.
+   */
+  applyCommitted(): void {
+    const { server, clock, applyLoop } = this.#options;
+    const isWriting = this.isActive && !server.isLeader && server.lastIndex > server.commitIndex;
+    if (isWriting && this.#isBatchLarge()) clock.schedule(applyDelayMs, () => applyLoop().resume());
+    else applyLoop().run();
+  }
+
+  #isBatchLarge(): boolean {
+    const { log, commitIndex } = this.#context;
+    let bytes = 0;
+    for (let index = this.#options.server.lastApplied + 1; index <= commitIndex; index++) {
+      bytes += entryOverheadBytes + (log.entryAt(index)?.bytes.length ?? 0);
+      if (bytes >= largeBatchBytesMin) return true;
+    }
+    return false;
   }
 
   /** Call this when the state machine proposes an entry. */
@@ -145,7 +174,7 @@ export class LookAhead {
     if (server.lastApplied < lastIndex || server.groupCommit.isHolding) return;
     this.#isCommitUnannounced = false;
     clock.schedule(announceDelayMs, () => {
-      if (server.isLeader && server.lastIndex === lastIndex)
+      if (server.isLeader && server.lastIndex + mailbox.pendingProposals.length === lastIndex)
         mailbox.post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() });
     });
   }

@@ -820,7 +820,7 @@ export class ServerActor {
         return this.#time.timers.clear(effect.timer);
       case 'apply':
         this.#options.store.committed?.(effect.commitIndex);
-        return this.#applyLoop.run();
+        return this.#lookAhead.applyCommitted();
       case 'confirmReads':
         this.#reads.queue.confirm(effect.batch, effect.readIndex);
         return this.#reads.serveReady(this.#applier.lastApplied);

@@ -33,7 +33,7 @@ import { type AppliedEntry, CannotApply } from './stateMachine.js';
 const sliceMsMax = 4;
 
 /** Approximate memory use of an entry, excluding its payload. */
-const entryOverheadBytes = entryHeaderBytes + 75;
+export const entryOverheadBytes = entryHeaderBytes + 75;
 
 /** An amount of applied log: the number of entries and their approximate size in memory. */
 export interface AppliedSize {

@@ -191,7 +191,8 @@ export class TcpConnection {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#isAwaitingHandshake) return;
     this.#isFlushScheduled = true;
-    queueMicrotask(this.#flush);
+    // Node's `queueMicrotask` creates an async resource for each call.
+    void Promise.resolve().then(this.#flush);
   }
 
   /** Moves the frame that is being written from `#writer` to the queue. */
