@@ -1,5 +1,7 @@
 /** The Node flags for a server process, used by the CLI's `start` command and by the benchmarks. */
 import { availableParallelism } from 'node:os';
+import process from 'node:process';
+import { setFlagsFromString } from 'node:v8';
 
 /** The size of V8's thread pool. V8's default of four could leave no CPU for the server itself. */
 const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
@@ -21,3 +23,13 @@ export const nodeOptions: readonly string[] = [
   '--initial-old-space-size=256',
   `--v8-pool-size=${helperThreadCount}`,
 ];
+
+/**
+ * Makes V8 allocate all objects in the young generation. Otherwise it soon takes the actors of a
+ * step for long-lived, and a leader promotes three times as many bytes. `NODE_OPTIONS` does not
+ * accept this flag. Call it only in a process that raftchart owns.
+ */
+export function disablePretenuring(): void {
+  if ('bun' in process.versions || 'deno' in process.versions) return;
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}

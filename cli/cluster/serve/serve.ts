@@ -9,6 +9,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
 import type { KvServer } from '../../../services/host/hostProcess.js';
 import { hasMachinesMarker } from '../../../services/host/nodeDataFolder.js';
+import { disablePretenuring } from '../../../services/host/nodeProcessFlags.js';
 import {
   isGroupRemoved,
   markGroupRemoved,
@@ -361,6 +362,8 @@ async function runUntilStopped(
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop request during startup makes `start()` fail. That failure is expected, so it is ignored.
   await start().catch((error) => isStopping || throwAsCliError(error));
+  // This comes after the start, because the objects of a snapshot really are long-lived.
+  if (options.machines !== undefined) disablePretenuring();
   const stopReporting = reportStatusChanges(server, supervisor, options.supervised === true);
   if (server.status().members.length === 0) {
     // Print the instructions without a log prefix, so that the commands in them can be copied.
