@@ -94,8 +94,8 @@ function introduction(results: Results): string {
     schedule, or left to a unit test: either no cluster-wide invariant covers it, or no fault
     exposes it. A case counts only if the same run without the mutant violates no invariant.`,
     `A row that says *search* but has no runs and seconds was not measured by this command. Its
-    mutant failed in a case that was selected for it from the first 300 of \`cluster\` with seed 1.
-    Such a row shows that the invariant can catch the bug, but
+    mutant failed in a case that was selected for it, among those that \`cluster\` draws or
+    drew with fewer workloads. Such a row shows that the invariant can catch the bug, but
     not that the search finds it within its budget.`,
     `The invariants are in \`properties/laws\`, except two that the simulator checks itself.
     *Recovery*: a server restarts with everything that it had synced. *Readable Messages*: every

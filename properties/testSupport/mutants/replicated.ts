@@ -165,13 +165,6 @@ const clusterMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
-    'index-lists-out-of-order',
-    'An index does not merge the instances of several states in order.',
-    ['Lists Match a Full Scan'],
-    ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
-    'state/instanceIndex',
-  ),
-  mutant(
     'forget-keeps-timers',
     'The timers of a forgotten instance stay in the queue.',
     ['Bookkeeping Matches the Instances'],
@@ -325,24 +318,13 @@ const clusterMutants: readonly Mutant[] = [
   mutant(
     'timer-limit-exceeded',
     'An instance may have one timer too many.',
-    [],
+    ['Limits Refuse Without Effect'],
     [
       'evaluation/instanceDraft.ts',
       "assertCount('timers', timers.length,",
       "assertCount('timers', timers.length - 1,",
     ],
     'evaluation/actorSystem',
-  ),
-  mutant(
-    'unsafe-chart-accepted',
-    '`replicate` accepts side effects without the option `effects`.',
-    [],
-    [
-      'replicate.ts',
-      'validateMachine(name, machine, effects)',
-      "validateMachine(name, machine, 'leader')",
-    ],
-    'validation/validateMachine',
   ),
   mutant(
     'retry-applies-rejected-event',
@@ -353,7 +335,7 @@ const clusterMutants: readonly Mutant[] = [
   mutant(
     'clients-use-reserve',
     'Clients may use the memory that is reserved for work in progress.',
-    [],
+    ['Full Memory Stops Growth'],
     ['speculation/memoryGuard.ts', '(isFromClient ? 0 : 1)', '1'],
     'speculation/memoryLoans',
   ),
@@ -366,7 +348,7 @@ const clusterMutants: readonly Mutant[] = [
   mutant(
     'full-fills-inbox',
     'Another group fills the inbox of a paused instance although the memory is full.',
-    [],
+    ['Full Memory Bounds Inboxes'],
     ['speculation/evaluator.ts', 'event === inboxEvent', 'false'],
     'speculation/sealer',
   ),
@@ -443,28 +425,28 @@ const clusterMutants: readonly Mutant[] = [
   mutant(
     'offer-counts-as-loss',
     'An offer to a dead worker counts as an interruption.',
-    [],
+    ['Only Begun Attempts Count'],
     ['activities/workerDispatcher.ts', '!claim.isOffer && !isHandedOver', '!isHandedOver'],
     'activities/workerDispatcher',
   ),
   mutant(
     'offer-waits-for-lease',
     'A dead worker keeps its offers for its whole lease.',
-    [],
+    ['Only Begun Attempts Count'],
     ['activities/workerLeases.ts', 'lease.isSilent = true;', ''],
     'activities/workerDispatcher',
   ),
   mutant(
     'probation-never-ends',
     'After two kills, a worker runs one attempt at a time.',
-    [],
+    ['Healthy Workers Run Side by Side'],
     ['activities/workerProbation.ts', 'probation.isOver = true;', ''],
     'activities/workerDispatcher',
   ),
   mutant(
     'last-attempts-share-worker',
     'A poisonous activity uses up the last attempt of another.',
-    [],
+    ['Only a Poisonous Activity Fails'],
     [
       'activities/workerDispatcher.ts',
       'return !this.#isLastAttempt(pending, losses);',
@@ -475,21 +457,21 @@ const clusterMutants: readonly Mutant[] = [
   mutant(
     'no-slot-reserved',
     'An activity that hangs takes all slots of a worker.',
-    [],
+    ['Activities Share Slots'],
     ['activities/workerSlots.ts', 'this.#load + reserve <', 'this.#load <'],
     'activities/workerSlots',
   ),
   mutant(
     'takeover-reads-as-cancel',
     'A signal reports a cancellation although the activity goes on.',
-    [],
+    ['Aborts Give Their Reason'],
     ['activities/abortReason.ts', 'other.uid === uid', 'false'],
     'activities/workerFeed',
   ),
   mutant(
     'handover-counts-as-loss',
     'A transfer of leadership counts as an interruption of an activity.',
-    [],
+    ['Only Lost Attempts Count'],
     [
       'activities/activityClaims.ts',
       'activity.claim !== undefined && !isHandedOver',
@@ -542,13 +524,6 @@ const clusterMutants: readonly Mutant[] = [
     'A holder that is cut off ignores its margin.',
     ['A Holder Stops Before the Next Starts'],
     ['recipes/lease.ts', 'validForMs: leaseMs - marginMs', 'validForMs: leaseMs'],
-  ),
-  mutant(
-    'damaged-snapshot-accepted',
-    'A server restores instances that do not match the digest of their snapshot.',
-    [],
-    ['state/instancesSnapshot.ts', 'actualDigest !== digest', 'false'],
-    'state/instancesSnapshot',
   ),
   mutant(
     'requeued-item-goes-last',
@@ -628,6 +603,35 @@ const clusterMutants: readonly Mutant[] = [
   ),
 ];
 
+/** The bugs that need no cluster. */
+const componentMutants: readonly Mutant[] = [
+  mutant(
+    'index-lists-out-of-order',
+    'An index does not merge the instances of several states in order.',
+    ['Lists Match a Full Scan'],
+    ['state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
+    'state/instanceIndex',
+  ),
+  mutant(
+    'unsafe-chart-accepted',
+    '`replicate` accepts side effects without the option `effects`.',
+    ['Unsafe Charts Are Refused'],
+    [
+      'replicate.ts',
+      'validateMachine(name, machine, effects)',
+      "validateMachine(name, machine, 'leader')",
+    ],
+    'validation/validateMachine',
+  ),
+  mutant(
+    'damaged-snapshot-accepted',
+    'A server restores instances that do not match the digest of their snapshot.',
+    ['Invalid Input Changes Nothing'],
+    ['state/instancesSnapshot.ts', 'actualDigest !== digest', 'false'],
+    'state/instancesSnapshot',
+  ),
+];
+
 export const replicatedMutants: readonly Mutant[] = [
   ...peerMutants,
   {
@@ -640,4 +644,5 @@ export const replicatedMutants: readonly Mutant[] = [
     searchSpace: 'recipes',
   },
   ...clusterMutants.map((it) => (it.breaks.length > 0 ? { ...it, searchSpace: 'cluster' } : it)),
+  ...componentMutants.map((it) => ({ ...it, searchSpace: 'components' })),
 ];

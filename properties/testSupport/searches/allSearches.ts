@@ -20,6 +20,7 @@ import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
 import { shardCampaign } from '../../shards/assertShardLaws.js';
 import { peerSchedules, playPeers, withBusyMoves } from '../actorSearch/actorSearch.js';
+import { Violated } from '../actorSearch/clientWorld.js';
 import { peerEditions } from '../actorSearch/messagingMachines.js';
 import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch.js';
 import { storeSpace } from '../mutants/searchSpace.js';
@@ -208,8 +209,13 @@ function recipeSearch(): ScheduleSearch {
 
 function fuzzerSearch(fuzzer: Fuzzer): SeedSearch {
   return async (seed) => {
-    await fuzzer(new Dice(seed));
-    return undefined;
+    try {
+      await fuzzer(new Dice(seed));
+      return undefined;
+    } catch (error) {
+      if (error instanceof Violated) return error.message;
+      throw error;
+    }
   };
 }
 

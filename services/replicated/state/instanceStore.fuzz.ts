@@ -312,6 +312,21 @@ function connectionTo(dice: Dice, store: InstanceStore, fault: string): any {
   return { clock, connections: async () => groups };
 }
 
+/** A client sorts the pages of its groups, which would hide a wrong order within a short one. */
+function checkIndexOrder(store: InstanceStore, rows: readonly any[]): void {
+  const views = new InstanceViews({ releases: { newest: {} } as never });
+  views.install(store);
+  store.setServed(() => true);
+  const query = { scan: 'list', machine: 'm', context: { kind: 1 }, limit: 100 } as const;
+  const matches = rows.filter((it) => it.address.startsWith('m') && `${it.context.kind}` === '1');
+  checkEqual(
+    'the page of a group',
+    scanInstances(views, query).instances.map((it) => it.address),
+    matches.map((it): string => it.address).sort(),
+    'Lists Match a Full Scan',
+  );
+}
+
 export async function playLists(dice: Dice): Promise<void> {
   const model = new Map<string, Instance | undefined>();
   const [store, fault] = [
@@ -336,6 +351,7 @@ export async function playLists(dice: Dice): Promise<void> {
   const rows = [...model.values()]
     .filter(isPresent)
     .map((it) => ({ ...it, ...JSON.parse(it.text) }));
+  if (count === 0) checkIndexOrder(store, rows);
   for (let round = 0; round < 3; round++) {
     const [state, prefix, name] = [
       dice.pick(values),
@@ -410,6 +426,7 @@ export async function playLists(dice: Dice): Promise<void> {
       'a page',
       states.map((it) => it.address),
       rest.slice(0, limit),
+      'Lists Match a Full Scan',
     );
     checkEqual(
       'what follows a page',

@@ -47,8 +47,10 @@ export class ClusterRun {
   /** The invariants of the programs that have not ended. */
   readonly #running = new Set<{ readonly law: string }>();
   readonly #commands = new Set<Promise<unknown>>();
-  /** Whether the balancing of leaders, earlier peers or a workload can disturb any moment. */
+  /** Whether the balancing of leaders, earlier peers or a workload can act as a fault. */
   readonly #isRestless: boolean;
+  /** Set while one process leads both groups, so that the balancer may move a leader. */
+  #endImbalance: (() => void) | undefined;
   #gate: Promise<void> = Promise.resolve();
   #startMs = Number.POSITIVE_INFINITY;
 
@@ -62,6 +64,8 @@ export class ClusterRun {
         workloadTable[workload].draw(new Dice(own), steps.length === 1, options),
       );
     const all = [...this.#workloads.values()];
+    const upgradeMs = schedule.oldPeers?.untilMs;
+    if (upgradeMs !== undefined) this.#periods.push({ fromMs: upgradeMs, untilMs: upgradeMs });
     this.#isRestless =
       schedule.oldPeers !== undefined ||
       (schedule.servers > 1 && sitesOf(this.#schedule)[0]!.length > 1) ||
@@ -112,6 +116,7 @@ export class ClusterRun {
       faults.length + windows.length > 0,
     );
     const ends: Promise<unknown>[] = [healed];
+    const resuming: WorkloadName[] = [];
     for (const { at, command } of load) {
       if (!('workload' in command!)) continue;
       if (command.afterIdleMs === undefined)
@@ -123,7 +128,12 @@ export class ClusterRun {
         world.faults.add(command.afterIdleMs);
         await cluster.idle(command.afterIdleMs);
         world.reach('idle hours');
+        for (const name of resuming) {
+          ends.push(this.#start(name, command.seed, world));
+          world.reach(`${name} after idle hours`);
+        }
       }
+      if (workloadTable[command.workload].resumes) resuming.push(command.workload);
       ends.push(this.#start(command.workload, command.seed, world));
     }
     await Promise.all(ends);
@@ -163,6 +173,7 @@ export class ClusterRun {
   }
 
   async #start(name: WorkloadName, seed: number, world: World): Promise<void> {
+    const endPeriod = workloadTable[name].disturbs && this.#beginPeriod();
     const programs = Object.entries(this.#workloads.get(name)!.programs);
     const ends = programs.map(async ([law, program], n) => {
       const entry = { law };
@@ -173,6 +184,7 @@ export class ClusterRun {
       this.#running.delete(entry);
     });
     await Promise.all(ends);
+    void world.healed.then(endPeriod);
     world.reach(name);
   }
 
@@ -180,11 +192,17 @@ export class ClusterRun {
     { fault, ms, seed }: Extract<Step, { fault: unknown }>,
     world: FaultContext,
   ): Promise<void> {
-    const period = { fromMs: this.#nowMs, untilMs: Number.POSITIVE_INFINITY };
-    this.#periods.push(period);
+    const endPeriod = this.#beginPeriod();
     if (this.#running.size > 0) world.reach(fault);
     await hostedFaults[fault]({ ...world, ...randomOf(seed) }, ms);
-    period.untilMs = this.#nowMs;
+    endPeriod();
+  }
+
+  /** Begins a period that explains disruptions, and returns the function that ends it. */
+  #beginPeriod(): () => void {
+    const period = { fromMs: this.#nowMs, untilMs: Number.POSITIVE_INFINITY };
+    this.#periods.push(period);
+    return () => void (period.untilMs = this.#nowMs);
   }
 
   /** A workload that deploys has editions of its own. Otherwise edition 1 is version 2 of all. */
@@ -203,7 +221,6 @@ export class ClusterRun {
   }
 
   #explain(fromMs: number, toMs = this.#nowMs): boolean {
-    if (this.#isRestless) return true;
     return [...this.#periods, ...this.#cluster.faultPeriods].some(
       (it) => it.fromMs <= toMs && fromMs <= it.untilMs + recoveryMs,
     );
@@ -213,6 +230,10 @@ export class ClusterRun {
     const nowMs = this.#nowMs;
     if (nowMs > this.#startMs && !this.#explain(nowMs))
       this.#cluster.fail(new Violated('Elections Need a Cause', `process ${number} is elected`));
+    const { groups, servers } = this.#schedule;
+    const led = groups.filter((group) => this.#cluster.leaderOf(group)?.process === number);
+    this.#endImbalance?.();
+    this.#endImbalance = servers > 1 && led.length > 1 ? this.#beginPeriod() : undefined;
   }
 
   #patient(connection: ActorConnection): ActorConnection {

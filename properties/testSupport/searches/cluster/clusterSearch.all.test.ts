@@ -18,15 +18,26 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     'event',
     'start input',
     'message',
+    'bounce',
     'timer',
+    'child',
+    'child event',
     'activity input',
     'activity output',
+    'activity error',
+  ];
+  const deploys = [
+    'the check has refused an edit',
+    'a rollback has finished',
+    'an unknown event was sent again',
+    'all work has ended',
   ];
   const outcomes = ['output', 'cancelled', 'timely', 'INSTANCE_EXISTS', 'INSTANCE_FAILED'];
   const wanted: (readonly [WorkloadName, readonly string[]])[] = [
-    ['desks', [...payloads.map((it) => `converted: ${it}`), 'a rollback has finished']],
+    ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['children', outcomes.map((it) => `a child: ${it}`)],
-    ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'idle hours']],
+    ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
+    ['timers', ['timers after idle hours']],
     ...names.map((name) => [name, [name]] as const),
   ];
   const reached = new Set<string>();

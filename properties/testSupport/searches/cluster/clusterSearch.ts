@@ -18,6 +18,7 @@
  */
 
 import * as fc from 'fast-check';
+import { holdLevelMin } from '../../../../actors/capabilities.js';
 import type { GroupLoadItem } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
 import type { Case } from '../../../search/campaign.js';
@@ -25,7 +26,7 @@ import { drawBudgets } from '../../actorSearch/limitOverrides.js';
 import { Dice } from '../../runs/dice.js';
 import { ClusterRun, type ClusterSchedule, type Step } from './clusterRun.js';
 import { drawDurationMs, drawWindows, type HostedFault } from './faults.js';
-import { groupNames, type Layout } from './machineCluster.js';
+import { groupNames, type Layout, runMsMax } from './machineCluster.js';
 import {
   type Hardship,
   type WorkloadName,
@@ -58,6 +59,13 @@ function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
       ? {}
       : { snapshotAfterEntries: dice.pick([40, 150]), trailingEntriesMax: 5 },
   };
+}
+
+/** A level that an operator cannot hold needs peers that are never upgraded. */
+function stayAt(featureLevel: number): Partial<Layout> {
+  return featureLevel < holdLevelMin
+    ? { oldPeers: { featureLevel, untilMs: runMsMax } }
+    : { holdLevel: featureLevel };
 }
 
 function drawCompanions(
@@ -105,7 +113,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   });
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
-      n === 2 && dice.oneIn(4)
+      (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
         ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
         : item(n && dice.pick([0, 0, 300]), { workload }),
     ),
@@ -118,6 +126,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   return {
     ...layout,
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
+    ...(row.levels && stayAt(dice.pick(row.levels))),
     budgets: drawBudgets(dice),
     forMs: faultPhaseMs,
     windows: windows.sort((a, b) => a.at - b.at),

@@ -64,7 +64,7 @@ export interface ClusterOptions {
 /** The invariant that a program violates if it hangs or throws, unless it names another. */
 export const hangLaw = 'Programs End';
 
-const runMsMax = 300_000;
+export const runMsMax = 300_000;
 /** How long the cluster gets for anything that must happen, in virtual ms. */
 const patienceMs = 60_000;
 
@@ -176,11 +176,11 @@ export class MachineCluster {
     }
   }
 
-  /** Connects a client process, which is killed when `isAlive` turns false. */
-  connect(isAlive = () => true, isConnected = isAlive): ActorConnection {
+  /** Connects a client, which dies when `isAlive` turns false. A muted one loses its commands. */
+  connect(isAlive = () => true, isConnected = isAlive, isMuted = () => false): ActorConnection {
     const clock = this.#clockWhile(isAlive);
     const open = (name: string) =>
-      new AsyncClient<any, any, any, any>({ port: this.#portTo(name, isConnected), clock });
+      new AsyncClient<any, any, any, any>({ port: this.#portTo(name, isConnected, isMuted), clock });
     const clients = new Map<string, ReturnType<typeof open>>(
       this.groups.map((name) => [name, open(name)]),
     );
@@ -398,14 +398,14 @@ export class MachineCluster {
     });
   }
 
-  #portTo(group: string, isAlive: () => boolean): GroupConnection {
+  #portTo(group: string, isAlive: () => boolean, isMuted = () => false): GroupConnection {
     const { clock, network } = this.#groups.group(group).surroundings;
     const [client, { servers }] = [1_000 + this.#clientCount++, this.#schedule];
     const port = new ClientPort({ client, servers, clock, network });
     return {
       request: (request, done) => {
         const lost = { type: 'unknown', reason: 'the response was lost' } as const;
-        if (isAlive())
+        if (isAlive() && !(isMuted() && request.kind === 'command'))
           port.request(request, (it) =>
             this.#deliver(isAlive, () => done(this.#isResponseLost?.() ? lost : it)),
           );

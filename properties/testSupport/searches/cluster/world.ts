@@ -82,20 +82,32 @@ export async function until(
   }
 }
 
-/** Starts a worker. After `cut`, its commands are lost, and its attempts still run. */
+/** Repeats a call after the last fault until it succeeds. */
+export async function succeedAfterFaults(
+  { cluster, healed }: World,
+  succeeds: () => Promise<boolean>,
+): Promise<void> {
+  await healed;
+  await cluster.until('Calls Succeed After Faults', async () =>
+    (await succeeds()) ? undefined : 'every call fails',
+  );
+}
+
+/** Starts a worker. `cut` loses all its requests, and `mute` its commands. Its attempts go on. */
 export async function spawnWorker(
   { cluster }: World,
   machines: Replicated<any>,
   options: ActivityWorkerOptions,
-): Promise<{ stop(): Promise<void>; cut(): void }> {
-  let isConnected = true;
+): Promise<{ readonly id: string; stop(): Promise<void>; cut(): void; mute(): void }> {
+  let [isConnected, isMuted] = [true, false];
   const connection = cluster.connect(
     () => true,
     () => isConnected,
+    () => isMuted,
   );
   const worker = startWorker(machines, connection, { ...options, log() {} });
   await worker.ready;
-  return { stop: () => worker.stop(), cut: () => void (isConnected = false) };
+  return { id: worker.id, stop: () => worker.stop(), cut: () => void (isConnected = false), mute: () => void (isMuted = true) };
 }
 
 const optionsByMachine = [

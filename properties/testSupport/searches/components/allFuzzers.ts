@@ -38,6 +38,7 @@ import { playEntries } from '../../../../services/replicated/instances.fuzz.js';
 import { playOutboxes } from '../../../../services/replicated/messages/outboxSender.fuzz.js';
 import { playValues } from '../../../../services/replicated/packing/pack.fuzz.js';
 import { playRecipeOwners } from '../../../../services/replicated/recipes/recipes.fuzz.js';
+import { playInvalidInput } from '../../../../services/replicated/replicate.fuzz.js';
 import { playSandbox } from '../../../../services/replicated/sandbox/sandbox.fuzz.js';
 import { playMemory } from '../../../../services/replicated/speculation/memoryGuard.fuzz.js';
 import { playContainers } from '../../../../services/replicated/state/containers.fuzz.js';
@@ -47,6 +48,7 @@ import { playSingleEdits } from '../../../../services/replicated/upgrades/adaptI
 import { playPayloadChains } from '../../../../services/replicated/upgrades/convertPayloads.fuzz.js';
 import { playRollingDeploys } from '../../../../services/replicated/upgrades/deployment.fuzz.js';
 import { playEditChains } from '../../../../services/replicated/upgrades/editChains.fuzz.js';
+import { playUnsafeCharts } from '../../../../services/replicated/validation/validateMachine.fuzz.js';
 import { playWebRequests } from '../../../../services/replicated/web/webHandler.fuzz.js';
 import { playRepairCommands } from '../../../../services/sharding/admin/repairRequests.fuzz.js';
 import { playPlanCommands } from '../../../../services/sharding/admin/shardsAdmin.fuzz.js';
@@ -96,6 +98,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   receipts: playIds,
   recipes: playRecipeOwners,
   repairRequests: playRepairCommands,
+  replicate: playInvalidInput,
   requestStreams: oneOf([playStreams, playStreams, playBackpressure, playFailover, playOffline]),
   router: playForwardedRequests,
   sandbox: playSandbox,
@@ -105,6 +108,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   shardsAdmin: playPlanCommands,
   shardsProcedure: playPlanProcedure,
   snapshots: playSnapshots,
+  validateMachine: playUnsafeCharts,
   walStore: playLogStores,
   webHandler: playWebRequests,
   wire: playDecoders,

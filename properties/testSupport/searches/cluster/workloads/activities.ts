@@ -8,6 +8,7 @@ import {
   type ActivityCall,
   activity,
 } from '../../../../../services/replicated/activities/activity.js';
+import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
 import { check, checkEqual, Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
@@ -40,7 +41,7 @@ export function drawActivityPlan(dice: Dice) {
 
   const workers = dice.list(0, dice.pick([0, 2, 2]), () => ({
     concurrency: dice.pick([1, 2, 64]),
-    leaseMs: dice.pick([400, 8_000]),
+    leaseMs: dice.pick<number>([400, 8_000]),
     drainMs: dice.pick([0, 300]),
   }));
   return {
@@ -268,6 +269,81 @@ class ActivityTest {
 
     if (isDrained) checkEqual('the state after a drain', (await last.read()).value, 'over');
   }
+
+  /** Only the loss of an attempt's process counts, and a worker's attempt outlasts its leader. */
+  async interrupt(): Promise<void> {
+    const { world } = this;
+    const { dice, cluster, connection, sleep } = world;
+    const {
+      options,
+      workers: [workerOptions],
+    } = this.#plan;
+    const [name, admin] = [{ machine: 'careful', key: 'k' }, actorAdmin(connection)];
+    const logic = this.#client.actor(connection, name.machine, name.key);
+    let worker = workerOptions && (await this.#startWorker(workerOptions));
+    await logic.start({ input: { key: 'k', script: Array.from({ length: 9 }, () => 'hang') } });
+    let [attemptCount, lossCount] = [1, 0];
+    for (let round = 0; lossCount < options.interruptionsMax; round++) {
+      await until(world, () => this.#attempts.length >= attemptCount, 'the next attempt begins');
+      await sleep(slackMs);
+      checkEqual('the number of attempts', this.#attempts.length, attemptCount, repeatLaw);
+      const [{ runner, signal, id }, leader] = [this.#attempts.at(-1)!, cluster.leaderOf().process];
+      const {
+        phase,
+        idempotencyKey,
+        worker: workerId,
+      } = (await admin.describe(name))!.activities[0]!;
+      checkEqual(
+        'the attempt',
+        [runner, signal.aborted, id, phase, workerId],
+        [worker?.name ?? `s${leader}`, false, idempotencyKey, 'running', worker?.id],
+      );
+      const { workers = [] } = await admin.machines();
+      checkEqual(
+        'the busy workers',
+        workers.flatMap(({ id: busy, running, isLost }) =>
+          running > 0 ? { id: busy, running, isLost } : [],
+        ),
+        worker ? [{ id: worker.id, running: 1, isLost: false }] : [],
+      );
+      const kind = round > 3 ? 'loss' : dice.pick(['loss', 'handover', 'pause', 'election']);
+      if (kind === 'pause') await admin.pause(name).then(() => admin.resume(name));
+      else if (worker !== undefined && kind !== 'election') {
+        const old = worker;
+        worker = await this.#startWorker(workerOptions!);
+        await (kind === 'loss' ? old.mute() : old.stop());
+      } else if (kind === 'handover') {
+        world.faults.add(0);
+        cluster.transfer(cluster.groups[0]!, leader === 0 ? 1 : 0);
+      } else {
+        await world.install(0, [leader]);
+        await logic.read();
+        if (worker === undefined) [attemptCount, lossCount] = [attemptCount + 1, lossCount + 1];
+        continue;
+      }
+      await until(world, () => signal.aborted, `a ${kind} aborts the attempt`);
+      const code = kind === 'pause' ? 'ACTIVITY_SUSPENDED' : 'ACTIVITY_REASSIGNED';
+      checkEqual(`the code after a ${kind}`, signal.reason.code, code, 'Aborts Give Their Reason');
+      attemptCount++;
+      if (kind === 'loss') lossCount++;
+    }
+    await until(world, async () => (await logic.read()).value === 'over', 'the activity gives up');
+    checkEqual('the code', (await logic.read()).context.result.code, 'ACTIVITY_INTERRUPTED');
+    checkEqual('the number of attempts', this.#attempts.length, attemptCount - 1);
+  }
+}
+
+/** Takes the processes of one endless attempt away. */
+export function interruptionWorkload(dice: Dice): Workload {
+  const { workers, options } = drawActivityPlan(dice);
+  const test = new ActivityTest({
+    workers: workers.map((it) => ({ ...it, leaseMs: 1_500 })),
+    options: { ...options, timeoutMs: undefined, interruptionsMax: dice.between(1, 3) },
+  });
+  return {
+    code: (_, process) => test.machinesOf(`s${process?.number}`),
+    programs: { 'Only Lost Attempts Count': (world) => Object.assign(test, { world }).interrupt() },
+  };
 }
 
 export function activityWorkload(dice: Dice): Workload {

@@ -79,7 +79,7 @@ export function backlogWorkload(dice: Dice, _isAlone: boolean, given?: object): 
 }
 
 async function takeTurns(
-  { cluster, connection, dice, faults, sleep }: World,
+  { cluster, connection, dice, faults, healed, sleep }: World,
   machines: Replicated<any>,
   keys: readonly string[],
   { work, isBusy, forwards }: TurnOptions,
@@ -101,7 +101,8 @@ async function takeTurns(
     while ((await countJobs()) < keys.length) await sleep(100);
     await sleep(1_100);
   }
-  const run = { endMs: clock.monotonicMs() + slowdownMax * backlogMs, isOver: false };
+  const run = { endMs: Number.POSITIVE_INFINITY, isOver: false };
+  void healed.then(() => (run.endMs = clock.monotonicMs() + slowdownMax * backlogMs));
   const repeat = async (
     name: string,
     pauseMs: number,
@@ -116,7 +117,7 @@ async function takeTurns(
       ...patient,
     });
     run.isOver = total === keys.length;
-    if (!run.isOver && clock.monotonicMs() > run.endMs && !faults.explain(0))
+    if (!run.isOver && clock.monotonicMs() > run.endMs)
       throw new Error(`only ${total} of ${keys.length} ${work} had a turn`);
   };
   const overtakeTimer = async (): Promise<void> => {

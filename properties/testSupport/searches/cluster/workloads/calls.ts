@@ -4,10 +4,10 @@ import { assign, createMachine } from 'xstate';
 import type { CallOptions } from '../../../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../../../actors/raftError.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { check, Violated } from '../../../actorSearch/clientWorld.js';
+import { check, patient, Violated } from '../../../actorSearch/clientWorld.js';
 import { burn } from '../../../actorSearch/simulatedInterrupter.js';
 import type { Dice } from '../../../runs/dice.js';
-import { isIncreasing, type Workload, type World } from '../world.js';
+import { isIncreasing, succeedAfterFaults, type Workload, type World } from '../world.js';
 
 const outcomeLaw = 'Outcomes of Events Are Reliable';
 
@@ -54,8 +54,14 @@ class Caller {
     this.#outcomes.push(call.then(() => 'done', onError));
   }
 
-  async verify({ cluster, healed, reach }: World): Promise<void> {
-    const [outcomes] = await Promise.all([Promise.all(this.#outcomes), healed]);
+  async verify(world: World): Promise<void> {
+    const { cluster, reach } = world;
+    await Promise.all(this.#outcomes);
+    await succeedAfterFaults(world, async () => {
+      this.call(world, 'a', 0, patient);
+      return (await this.#outcomes.at(-1)) === 'done';
+    });
+    const outcomes = await Promise.all(this.#outcomes);
     const lists = (await cluster.contextsOf(this.#name)).map(({ ids }): number[] => ids);
     const applied = lists.flat();
     for (const [id, outcome] of outcomes.entries()) {

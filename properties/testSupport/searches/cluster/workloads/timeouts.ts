@@ -7,7 +7,8 @@ import { checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
 import { burn } from '../../../actorSearch/simulatedInterrupter.js';
 import { refused, until, type Workload, type World } from '../world.js';
 
-export function timeoutWorkload(): Workload {
+/** At feature levels 5 and 6, `retry` repeats any event. */
+export function timeoutWorkload(repeatsAnyEvent: boolean): Workload {
   let costMs = 0;
   const purse = createMachine({
     context: { deposits: 0 },
@@ -45,7 +46,7 @@ export function timeoutWorkload(): Workload {
         outcomes.map(() => (type === 'deposit' ? refused : 'applied')),
       );
       // Only a timer has no sender to whom its event could be returned.
-      if (type === 'schedule') deposits++;
+      if (type === 'schedule' || repeatsAnyEvent) deposits++;
       checkEqual(`the context after ${type}`, (await logic!.read()).context, { deposits });
     }
   };

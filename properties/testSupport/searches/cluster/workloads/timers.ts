@@ -13,9 +13,9 @@ import {
 } from '../../../../../services/replicated/activities/activity.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
-import { check, checkEqual, patient } from '../../../actorSearch/clientWorld.js';
+import { check, checkEqual, isRejected, patient } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
-import { faultPhaseMs, until, type Workload, type World } from '../world.js';
+import { faultPhaseMs, succeedAfterFaults, until, type Workload, type World } from '../world.js';
 
 /** Rings once for each `set`, and records the time. */
 const bell = createMachine({
@@ -77,7 +77,7 @@ export function timerWorkload(dice: Dice): Workload {
   });
   const machines = replicate({ bell, courier });
 
-  /** The instances count what they have accepted, so the outcomes of the calls do not matter. */
+  /** The instances count what they have accepted, so only the last call must succeed. */
   async function send(
     world: World,
     machine: string,
@@ -88,13 +88,22 @@ export function timerWorkload(dice: Dice): Workload {
       await world.sleep(world.below(faultPhaseMs));
       await world.client.actor(machine, world.dice.pick(['a', 'b'])).execute(draw(), patient);
     });
-    await Promise.allSettled([...calls, world.healed]);
+    await Promise.allSettled(calls);
+    await succeedAfterFaults(world, async () => {
+      const event = draw();
+      const call = world.client.actor(machine, 'a').execute(event, patient);
+      return !(await isRejected(call)) && event.type !== 'recall';
+    });
     let contexts: any[] = [];
     const hasEnded = async (): Promise<boolean> =>
       (contexts = await world.cluster.contextsOf(machine)).every(
         (it) => it[list].length >= it.count,
       );
     await until(world, hasEnded, `each ${machine} ends its work`);
+    check(
+      contexts.some(({ count }) => count > 0),
+      `no ${machine} has counted a call`,
+    );
     return contexts;
   }
 

@@ -2,7 +2,7 @@
 import type { Dice } from '../../../runs/dice.js';
 import type { Workload } from '../world.js';
 import { accountWorkload } from './accounts.js';
-import { activityWorkload } from './activities.js';
+import { activityWorkload, interruptionWorkload } from './activities.js';
 import { backlogWorkload } from './backlogs.js';
 import { callWorkload, overloadWorkload } from './calls.js';
 import { chartWorkload } from './charts.js';
@@ -15,6 +15,7 @@ import { handOverWorkload } from './handOvers.js';
 import { idWorkload } from './ids.js';
 import { leaseWorkload } from './leases.js';
 import { ledgerWorkload } from './ledgers.js';
+import { limitWorkload } from './limits.js';
 import { valueWorkload } from './nodeValues.js';
 import { orderWorkload } from './orders.js';
 import { patchWorkload } from './patches.js';
@@ -26,6 +27,7 @@ import { timerWorkload } from './timers.js';
 import { treeWorkload } from './trees.js';
 import { watchWorkload } from './watches.js';
 import { webWorkload } from './web.js';
+import { workerWorkload } from './workers.js';
 
 /** The faults that change correct results, so that an oracle must allow for them. */
 export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'oldPeers';
@@ -49,20 +51,29 @@ export interface WorkloadRow {
   readonly isAlone?: true;
   /** Whether its oracle predicts times or restarts, so that it injects all its faults itself. */
   readonly isCalm?: true;
+  /** Whether its programs run again after idle hours, with the same instances and client. */
+  readonly resumes?: true;
+  /** The cluster stays at one of these earlier feature levels. */
+  readonly levels?: readonly number[];
 }
 
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
-const scripted = { groups: 1, deploys: true, disturbs: true, isAlone: true, isCalm: true } as const;
+const calm = { groups: 1, isAlone: true, isCalm: true } as const;
+const scripted = { ...calm, deploys: true, disturbs: true } as const;
 
 const rows = {
-  calls: { draw: callWorkload, tolerates: [...usual, 'rollback', 'oldPeers'] },
+  calls: { draw: callWorkload, tolerates: [...usual, 'rollback', 'oldPeers'], resumes: true },
   overload: { draw: overloadWorkload, tolerates: usual, disturbs: true, needsRaft: true },
   ledgers: { draw: ledgerWorkload, tolerates: ['deploy', 'oldPeers'] },
   accounts: { draw: accountWorkload, tolerates: ['wrongClocks'], weight: 2 },
   replies: { draw: replyWorkload, tolerates: ['deploy', 'wrongClocks'] },
   values: { draw: valueWorkload, tolerates: ['oldPeers'] },
-  timers: { draw: timerWorkload, tolerates: [...usual, 'rollback', 'oldPeers'] },
-  timeouts: { draw: timeoutWorkload, tolerates: ['deploy', 'wrongClocks'], disturbs: true },
+  timers: { draw: timerWorkload, tolerates: [...usual, 'rollback', 'oldPeers'], resumes: true },
+  timeouts: {
+    draw: () => timeoutWorkload(false),
+    tolerates: ['deploy', 'wrongClocks'],
+    disturbs: true,
+  },
   children: { draw: childWorkload, tolerates: ['deploy', 'fullMemory'], weight: 2 },
   activities: { draw: activityWorkload, tolerates: ['fullMemory'] },
   streams: { draw: streamWorkload, tolerates: usual },
@@ -82,6 +93,24 @@ const rows = {
   refactorings: { draw: refactoringWorkload, ...scripted, servers: [1] },
   leases: { draw: leaseWorkload, ...scripted, servers: [1], needsRaft: true },
   handOvers: { draw: handOverWorkload, ...scripted, groups: 2, servers: [3] },
+  workers: { draw: workerWorkload, ...calm, servers: [1, 2] },
+  interruptions: { draw: interruptionWorkload, ...calm, servers: [3], needsRaft: true },
+  limits: { draw: limitWorkload, ...calm, servers: [1, 2], needsRaft: true, weight: 4 },
+  oldTimeouts: {
+    draw: () => timeoutWorkload(true),
+    ...calm,
+    servers: [1],
+    needsRaft: true,
+    levels: [5, 6],
+  },
+  oldLedgers: {
+    draw: ledgerWorkload,
+    groups: 1,
+    servers: [3],
+    isAlone: true,
+    needsRaft: true,
+    levels: [4, 4, 5, 6],
+  },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;
