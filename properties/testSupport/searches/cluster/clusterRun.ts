@@ -12,6 +12,7 @@ import { SimulatedInterrupter } from '../../actorSearch/simulatedInterrupter.js'
 import { Dice } from '../../runs/dice.js';
 import { assertNothingLingers } from '../../runs/nodeLeftovers.js';
 import { type FaultContext, type HostedFault, hostedFaults } from './faults.js';
+import { HostedStore } from './hostedStore.js';
 import { hangLaw, MachineCluster, type Process } from './machineCluster.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs, joinCode, type Workload, type World } from './world.js';
@@ -70,7 +71,12 @@ export class ClusterRun {
       schedule.oldPeers !== undefined ||
       (schedule.servers > 1 && sitesOf(this.#schedule)[0]!.length > 1) ||
       steps.some(({ workload }) => workloadTable[workload].disturbs);
+    const usesStore = steps.some(({ workload }) => workloadTable[workload].usesStore);
+    const losesResponses = schedule.load.some(
+      ({ command }) => 'fault' in command! && command.fault === 'lostResponses',
+    );
     this.#cluster = new MachineCluster({
+      ...(usesStore && { store: new HostedStore(this.#schedule, losesResponses) }),
       layout: { ...this.#schedule, dataBytes: all[0]?.dataBytes },
       seed,
       codeOf: (process) => this.#codeOf(this.#editions[process.number] ?? 0, process),
@@ -104,7 +110,7 @@ export class ClusterRun {
 
   async #main(): Promise<void> {
     const [cluster, { load, windows }] = [this.#cluster, this.#schedule];
-    const client = await cluster.connectWithoutCode(1);
+    const client = cluster.store ? undefined : await cluster.connectWithoutCode(1);
     this.#startMs = this.#nowMs;
     const faults = load.flatMap(({ at, command }) =>
       'fault' in command! ? cluster.sleep(at).then(() => this.#inject(command, world)) : [],
@@ -139,10 +145,15 @@ export class ClusterRun {
     await Promise.all(ends);
     await cluster.until(hangLaw, () => cluster.unfinishedMove);
     // This check costs as much as a short run.
-    if (this.#seed % 4 === 0) await assertNothingLingers(cluster.clock, () => cluster.liveObjects);
+    if (this.#seed % 4 === 0 && cluster.store === undefined)
+      await assertNothingLingers(cluster.clock, () => cluster.liveObjects);
   }
 
-  #createWorld(client: MachinesClient, healed: Promise<unknown>, hasFaults: boolean): FaultContext {
+  #createWorld(
+    client: MachinesClient | undefined,
+    healed: Promise<unknown>,
+    hasFaults: boolean,
+  ): FaultContext {
     const cluster = this.#cluster;
     const add = (ms: number): void =>
       void this.#periods.push({ fromMs: this.#nowMs, untilMs: this.#nowMs + ms });
@@ -150,9 +161,8 @@ export class ClusterRun {
     return {
       ...randomOf(this.#seed),
       cluster,
-      client,
+      ...(client && { client, connection: this.#patient(client) })!,
       healed,
-      connection: this.#patient(client),
       faults: { add, explain: (fromMs, toMs) => this.#explain(fromMs, toMs) },
       hasFaults: hasFaults || this.#isRestless,
       deploying: new Promise((resolve) => (onDeploy = resolve)),
@@ -209,7 +219,7 @@ export class ClusterRun {
   #codeOf(edition: number, process?: Process): Replicated<any> {
     const deployer = [...this.#workloads.keys()].find((name) => workloadTable[name].deploys);
     const parts = [...this.#workloads].map(([name, { code }]) =>
-      code((deployer ?? name) === name ? edition : 0, process),
+      code!((deployer ?? name) === name ? edition : 0, process),
     );
     const isUpgrade = deployer === undefined && edition > 0;
     const staging = isUpgrade &&

@@ -38,6 +38,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
     ['timers', ['timers after idle hours']],
+    ['queues', ['a history was strictly serializable', 'every key was read after the faults']],
     ...names.map((name) => [name, [name]] as const),
   ];
   const reached = new Set<string>();
@@ -47,7 +48,8 @@ it('keeps its invariants until it has met each workload, fault and situation', a
       const schedule = drawClusterSchedule(new Dice(seed), name);
       const { violations, sometimes } = await search.play({ schedule, seed });
       expect(violations, `${name} with seed ${seed}`).toEqual([]);
-      for (const situation of Object.keys(sometimes)) reached.add(situation);
+      for (const [situation, count] of Object.entries(sometimes))
+        if (count > 0) reached.add(situation);
     }
     expect(missed()).toEqual([]);
   }

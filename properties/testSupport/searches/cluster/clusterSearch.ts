@@ -1,6 +1,6 @@
 /**
- * The search `cluster`: several workloads run at once on one simulated cluster of `serve
- * --machines`, under the faults that they tolerate, as in FoundationDB. The processes,
+ * The search `cluster`: several workloads run at once on one simulated cluster of `raftchart
+ * serve`, under the faults that they tolerate, as in FoundationDB. The processes,
  * clients, workers and web handlers are the shipped ones.
  *
  * A schedule lists the workloads and faults of a run, so a failure shrinks to those that it needs.
@@ -12,9 +12,10 @@
  * - `world.ts`: what a workload is, and what it can use.
  * - `faults.ts`, `invariants.ts`: the faults, and the invariants that belong to no workload.
  * - `clusterRun.ts`: plays a schedule. `machineCluster.ts`: the simulated processes.
+ * - `hostedStore.ts`: the clients and invariants of the store.
  *
- * Limits: a process hosts either machines or keys, so the store runs on the same simulator and host
- * in the searches `kv1` and `kv3`. No group is lost, and the members do not change.
+ * Limits: a cluster hosts either machines or keys, so no run has workloads of both. No group is
+ * lost, and the members do not change.
  */
 
 import * as fc from 'fast-check';
@@ -33,7 +34,7 @@ import {
   type WorkloadRow,
   workloadTable,
 } from './workloads/workloadTable.js';
-import { faultPhaseMs } from './world.js';
+import { faultPhaseMs, nearBurst } from './world.js';
 
 const names = Object.keys(workloadTable) as WorkloadName[];
 const weighted = names.flatMap((name) =>
@@ -54,6 +55,7 @@ function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
     sites: isSplit ? groups.map((name) => [name]) : [groups],
     servers: dice.pick(row.servers ?? sizes),
     abstractLog,
+    ...(row.usesStore && { tinyStructures: !dice.oneIn(4) }),
     connectionSignals: dice.oneIn(2),
     settings: dice.oneIn(3)
       ? {}
@@ -74,11 +76,12 @@ function drawCompanions(
   layout: Layout,
   hardships: readonly Hardship[],
 ): WorkloadName[] {
-  const { isAlone, deploys } = workloadTable[first];
+  const { isAlone, deploys, usesStore } = workloadTable[first];
   const fitting = names.filter((name) => {
     const row = workloadTable[name];
     if (name === first || isAlone || row.isAlone || row.deploys || row.disturbs) return false;
     return (
+      row.usesStore === usesStore &&
       (row.groups ?? layout.groups.length) === layout.groups.length &&
       !(row.needsRaft && layout.abstractLog) &&
       [...hardships, ...(deploys ? (['rollback'] as const) : [])].every((it) =>
@@ -100,9 +103,12 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   );
   const betweenGroups =
     layout.groups.length > 1 ? (['move', 'move', 'move', 'cutOff'] as const) : [];
+  const ofMachines = row.usesStore ? [] : (['slowSteps'] as const);
+  const aimed = <T extends { readonly at: number }>(fault: T): T =>
+    row.usesStore ? { ...fault, at: nearBurst(dice, fault.at) } : fault;
   const faults: HostedFault[] = [
     ...dice.list(0, isCalm ? 0 : 2 * layout.groups.length, () =>
-      dice.pick(['lostResponses', 'slowSteps', ...betweenGroups]),
+      dice.pick(['lostResponses', ...ofMachines, ...betweenGroups]),
     ),
     ...hardships.filter((it) => it === 'deploy' || it === 'fullMemory'),
   ];
@@ -113,13 +119,15 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   });
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
-      (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
+      !row.usesStore && (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
         ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
         : item(n && dice.pick([0, 0, 300]), { workload }),
     ),
-    ...faults.map((fault) =>
-      item(dice.between(0, dice.pick([800, faultPhaseMs])), { fault, ms: drawDurationMs(dice) }),
-    ),
+    ...faults
+      .map((fault) =>
+        item(dice.between(0, dice.pick([800, faultPhaseMs])), { fault, ms: drawDurationMs(dice) }),
+      )
+      .map(aimed),
   ];
   const windows = isCalm ? [] : drawWindows(dice, layout, hardships.includes('wrongClocks'));
   const oldPeers = { featureLevel: dice.between(5, 7), untilMs: dice.between(1_000, 6_000) };
@@ -129,7 +137,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     ...(row.levels && stayAt(dice.pick(row.levels))),
     budgets: drawBudgets(dice),
     forMs: faultPhaseMs,
-    windows: windows.sort((a, b) => a.at - b.at),
+    windows: windows.map(aimed).sort((a, b) => a.at - b.at),
     load: load.sort((a, b) => a.at - b.at),
     deviations: [],
   };

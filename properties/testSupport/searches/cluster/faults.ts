@@ -3,7 +3,6 @@
  * simulator's. This file draws them, and adds the ones that need machines or an operator.
  */
 
-import { shardCount, shardOfAddress } from '../../../../services/replicated/state/shardMapping.js';
 import type { GroupWindow } from '../../../../sim/groups/groupsSchedule.js';
 import type { Heal } from '../../../../sim/heal.js';
 import { faultOf, type SketchedKind } from '../../../search/faultGenerators.js';
@@ -26,11 +25,11 @@ async function during({ sleep }: World, ms: number, heal: Heal): Promise<void> {
 
 /** Each function injects a fault for about `ms`, and resolves when it has ended. */
 export const hostedFaults = {
-  /** Moves the shard of some instance to the other group, alone or with its neighbours. */
+  /** Moves the shard of some instance or key to the other group, alone or with its neighbours. */
   async move({ cluster, dice }) {
-    const shards = cluster.instances.map(({ address }) => shardOfAddress(address));
+    const shards = cluster.busyShards;
     const first = shards.length > 0 ? dice.pick(shards) : 0;
-    cluster.moveAway(first, Math.min(shardCount - 1, first + dice.pick([0, 0, 40])));
+    cluster.moveAway(first, Math.min(cluster.shardCount - 1, first + dice.pick([0, 0, 40])));
   },
   cutOff: (world, ms) => during(world, ms, world.cluster.cutOff(world.dice.pick(groupNames))),
   lostResponses: (world, ms) =>
@@ -46,7 +45,7 @@ export const hostedFaults = {
     world.withoutCalls(() =>
       during(world, ms, world.cluster.fillMemory(world.dice.pick([0.1, 0.4]))),
     ),
-  /** Deploys version 2 to one process after another, or to all at once. */
+  /** Deploys version 2 to one process after another, or to all at once. A store only restarts. */
   async deploy({ cluster, dice, install, sleep, onDeploy }, ms) {
     const { processes } = cluster;
     onDeploy();

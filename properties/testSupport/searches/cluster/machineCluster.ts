@@ -1,10 +1,11 @@
-/** Simulated processes of `serve --machines`, for programs that await promises. */
+/** Simulated processes of `raftchart serve`, with machines or keys, for asynchronous programs. */
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { AsyncClient } from '../../../../actors/client/asyncClient.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { sleep } from '../../../../actors/time/retry.js';
 import type { GroupConnection } from '../../../../services/host/connections/remoteGroup.js';
+import { slotCount } from '../../../../services/host/protocol/keySlot.js';
 import type { ActorConnection } from '../../../../services/replicated/changes/followChanges.js';
 import { shardedConnection } from '../../../../services/replicated/client/shardedConnection.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
@@ -19,7 +20,7 @@ import { MachineProcess } from '../../../../services/replicated/server/machinePr
 import type { Instance } from '../../../../services/replicated/state/instance.js';
 import type { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
 import type { GroupMemory } from '../../../../services/replicated/state/memoryBudget.js';
-import { shardCount } from '../../../../services/replicated/state/shardMapping.js';
+import { shardCount, shardOfAddress } from '../../../../services/replicated/state/shardMapping.js';
 import { flushPromises } from '../../../../services/replicated/testSupport/simulatedClients.fixture.js';
 import { ClientPort } from '../../../../sim/clients/clientPort.js';
 import { type SiteProcess, sitesOf } from '../../../../sim/groups/groupPlacement.js';
@@ -30,11 +31,16 @@ import type { Heal } from '../../../../sim/heal.js';
 import type { Run } from '../../../../sim/run.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { epochMs } from '../../../../sim/time/localTime.js';
+import { slotOfKey } from '../../../kv/kvHistory.js';
 import { KvOperator } from '../../../kv/kvOperator.js';
 import { joinEventFor } from '../../../kv/kvSchedules.js';
+import { keyPools } from '../../../kv/loadWriter.js';
 import { launchKvProcess } from '../../../kv/simulatedProcess.js';
+import { withTinyStructures } from '../../../kv/tinyStructures.js';
 import { patient, Violated } from '../../actorSearch/clientWorld.js';
 import { SimulatedInterrupter } from '../../actorSearch/simulatedInterrupter.js';
+import { checkCauses } from '../causes/causeLaws.js';
+import type { HostedStore } from './hostedStore.js';
 import { Invariants } from './invariants.js';
 
 export const groupNames = ['main', 'main/2'] as const;
@@ -55,6 +61,8 @@ export interface ClusterOptions {
   readonly seed: number;
   /** Returns the machines of a process that starts. They need a simulated interrupter. */
   readonly codeOf: (process: Process) => Replicated<any>;
+  /** If this is set, the processes host the store instead of machines. */
+  readonly store?: HostedStore;
   /** Whether to leave out the costly invariants, for a long test that has its own. */
   readonly isUnaudited?: boolean;
   readonly onStart?: (process: Process) => void;
@@ -72,6 +80,8 @@ export class MachineCluster {
   readonly clock: Clock;
   readonly processes: readonly number[];
   readonly groups: readonly string[];
+  readonly store: HostedStore | undefined;
+  readonly shardCount: number;
   /** The latest start of each process. */
   readonly started: Process[] = [];
   readonly #options: ClusterOptions;
@@ -95,7 +105,9 @@ export class MachineCluster {
   #failure: Violated | undefined;
 
   constructor(options: ClusterOptions) {
-    const { seed, layout } = options;
+    const { seed, layout, store } = options;
+    this.store = store;
+    this.shardCount = store ? slotCount : shardCount;
     this.#options = options;
     this.#schedule = { ...layout, forMs: runMsMax, windows: [], load: [], deviations: [] };
     this.#invariants = new Invariants(seed, layout.dataBytes !== undefined, (violation) =>
@@ -110,8 +122,10 @@ export class MachineCluster {
         laws: this.#invariants.laws,
         groupsLaws: this.#invariants.groupsLaws,
       }),
+      ...store?.invariants,
       workload: (context) => {
         [this.#context, this.#operator] = [context, new KvOperator(context)];
+        if (store) return store.start(context, () => this.#isResponseLost !== undefined);
         return { history: [], laws: [], request() {}, launch: (it) => this.#launch(it) };
       },
     });
@@ -121,7 +135,8 @@ export class MachineCluster {
   /** Runs a program once all groups have shards, until it ends or an invariant is violated. */
   async run(program: () => Promise<void>): Promise<Run> {
     const groups = this.#groups;
-
+    const step = (): boolean =>
+      withTinyStructures(this.#schedule.tinyStructures, () => groups.step());
     void this.#join()
       .then(program)
       .then(
@@ -134,12 +149,19 @@ export class MachineCluster {
       this.#hasProgramRun = false;
       await flushPromises();
       if (this.#hasEnded || this.#failure !== undefined) break;
-    } while (groups.nowMs < runMsMax && groups.step());
-    const run = groups.result();
+    } while (groups.nowMs < runMsMax && step());
+    const run = this.store && this.#hasEnded ? this.#checkStore() : groups.result();
     if (!run.ok || (this.#hasEnded && this.#failure === undefined)) return run;
     const { law, detail } = this.#failure ?? new Violated(hangLaw, 'a program hangs');
     const violation = { law, detail, sentence: '', at: groups.nowMs, server: 'a program' };
     return { ...run, ok: false, violations: [violation] };
+  }
+
+  /** Lets the simulator's quiet period begin, which reads all keys and checks the history. */
+  #checkStore(): Run {
+    Object.assign(this.#schedule, { forMs: this.#groups.nowMs, quietMs: patienceMs / 2 });
+    this.#groups.finish();
+    return checkCauses(this.#schedule, this.#groups.result());
   }
 
   /** Ends the run without a violation. */
@@ -180,7 +202,10 @@ export class MachineCluster {
   connect(isAlive = () => true, isConnected = isAlive, isMuted = () => false): ActorConnection {
     const clock = this.#clockWhile(isAlive);
     const open = (name: string) =>
-      new AsyncClient<any, any, any, any>({ port: this.#portTo(name, isConnected, isMuted), clock });
+      new AsyncClient<any, any, any, any>({
+        port: this.#portTo(name, isConnected, isMuted),
+        clock,
+      });
     const clients = new Map<string, ReturnType<typeof open>>(
       this.groups.map((name) => [name, open(name)]),
     );
@@ -223,6 +248,13 @@ export class MachineCluster {
   /** The instances that the latest leaders have. */
   get instances(): readonly Instance[] {
     return this.groups.flatMap((group) => [...this.storeOf(group).table.instances()]);
+  }
+
+  /** The shards of the instances, or the slots of the keys. */
+  get busyShards(): readonly number[] {
+    return this.store
+      ? keyPools.key!.map(slotOfKey)
+      : this.instances.map(({ address }) => shardOfAddress(address));
   }
 
   /** Reads the contexts of a machine's instances, whatever code the servers have. */
@@ -308,7 +340,9 @@ export class MachineCluster {
 
   /** Moves shards to the group that lacks the first of them. */
   moveAway(first: number, last = first): void {
-    const group = this.groups.find((it) => !this.storeOf(it).serves(first));
+    const group = this.groups.find(
+      (it) => !(this.store?.serves(it, first) ?? this.storeOf(it).serves(first)),
+    );
     if (group === undefined) return;
     this.#operator.change({ type: 'move', first, last, group });
     const period = { fromMs: this.clock.monotonicMs(), untilMs: Number.POSITIVE_INFINITY };
@@ -327,7 +361,8 @@ export class MachineCluster {
   // ---- processes and their clients
 
   async #join(): Promise<void> {
-    const { groups } = this;
+    const { groups, store } = this;
+    if (store) return this.until(hangLaw, () => (store.isReady ? undefined : 'no slot moves'));
     await this.until(hangLaw, () =>
       this.#leaders.size < groups.length ? 'a group has no leader' : undefined,
     );

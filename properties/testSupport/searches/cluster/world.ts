@@ -22,9 +22,16 @@ import type { MachineCluster, Process } from './machineCluster.js';
 /** Faults begin within this time from the start of the workloads, in ms. */
 export const faultPhaseMs = 2_500;
 
+const burstIntervalMs = 300;
+
+/** A Redis request takes a few ms. So that faults meet some, both come in the same bursts. */
+export function nearBurst(dice: Dice, ms: number): number {
+  return ms - (ms % burstIntervalMs) + dice.between(0, 20);
+}
+
 export interface World {
   readonly cluster: MachineCluster;
-  /** The client of `connect`, which all workloads share. */
+  /** The client of `connect`, which all workloads share. A run of the store has none. */
   readonly client: MachinesClient;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */
   readonly connection: ActorConnection;
@@ -48,10 +55,10 @@ export interface World {
   readonly fail: (violation: Violated) => void;
 }
 
-/** Machines, and the programs that use them concurrently. */
+/** Concurrent programs, with their machines unless they use the store. */
 export interface Workload {
   /** Returns the machines of an edition. All processes start with edition 0. */
-  readonly code: (edition: number, process?: Process) => Replicated<any>;
+  readonly code?: (edition: number, process?: Process) => Replicated<any>;
   /** The programs by name. One that throws or hangs has violated the invariant of that name. */
   readonly programs: Readonly<Record<string, (world: World) => Promise<void>>>;
   /** These limits hold for the other workloads of the run too. */
@@ -107,7 +114,12 @@ export async function spawnWorker(
   );
   const worker = startWorker(machines, connection, { ...options, log() {} });
   await worker.ready;
-  return { id: worker.id, stop: () => worker.stop(), cut: () => void (isConnected = false), mute: () => void (isMuted = true) };
+  return {
+    id: worker.id,
+    stop: () => worker.stop(),
+    cut: () => void (isConnected = false),
+    mute: () => void (isMuted = true),
+  };
 }
 
 const optionsByMachine = [

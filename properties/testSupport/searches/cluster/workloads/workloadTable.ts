@@ -1,4 +1,5 @@
 /** The workloads of the search `cluster`. Each meets every fault, except as its row says. */
+import type { Theme } from '../../../../kv/loadWriter.js';
 import type { Dice } from '../../../runs/dice.js';
 import type { Workload } from '../world.js';
 import { accountWorkload } from './accounts.js';
@@ -22,6 +23,7 @@ import { patchWorkload } from './patches.js';
 import { streamWorkload, tenantWorkload } from './progress.js';
 import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
+import { pubSubWorkload, themeWorkload } from './store.js';
 import { timeoutWorkload } from './timeouts.js';
 import { timerWorkload } from './timers.js';
 import { treeWorkload } from './trees.js';
@@ -35,6 +37,8 @@ export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'o
 export interface WorkloadRow {
   /** A workload that is alone in its run may set limits that would change the others' results. */
   readonly draw: (dice: Dice, isAlone: boolean, options?: object) => Workload;
+  /** Whether it uses the store. A cluster hosts either keys or machines. */
+  readonly usesStore?: true;
   /** How often a run is drawn around this workload, relative to the others. Default: 1. */
   readonly weight?: number;
   readonly tolerates?: readonly Hardship[];
@@ -60,6 +64,11 @@ export interface WorkloadRow {
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
 const calm = { groups: 1, isAlone: true, isCalm: true } as const;
 const scripted = { ...calm, deploys: true, disturbs: true } as const;
+const store = { usesStore: true, tolerates: ['deploy', 'wrongClocks'] } as const;
+
+function themeRow(theme: Theme): WorkloadRow {
+  return { ...store, draw: (dice, isAlone) => themeWorkload(theme, dice, isAlone) };
+}
 
 const rows = {
   calls: { draw: callWorkload, tolerates: [...usual, 'rollback', 'oldPeers'], resumes: true },
@@ -111,6 +120,12 @@ const rows = {
     needsRaft: true,
     levels: [4, 4, 5, 6],
   },
+  strings: themeRow('strings'),
+  scripts: themeRow('scripts'),
+  collections: themeRow('collections'),
+  listAppends: themeRow('listAppend'),
+  queues: themeRow('queues'),
+  pubSub: { ...store, draw: pubSubWorkload },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;
