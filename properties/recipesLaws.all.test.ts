@@ -14,7 +14,7 @@ import {
 } from '../services/sharding/shards/planning/shardController.js';
 import { equalState } from './laws/raft/replicasAgree.js';
 import { assertLaws } from './search/assertLaws.js';
-import { commandFor, lawNames, laws, recipes } from './testSupport/actorSearch/recipeSearch.js';
+import { commandFor, lawNames, laws, recipes } from './testSupport/searches/raft/recipeSearch.js';
 
 /**
  * Situations that are too rare under faults. The recipes' own tests cover them with more events.

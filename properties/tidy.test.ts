@@ -322,7 +322,8 @@ describe('time, randomness and I/O', () => {
     'properties/warnings.ts',
     'actors/client/copyValue.ts', // it copies dates, and reads no time
     'actors/xstateVersion.ts',
-    'properties/testSupport/actorSearch/messagingMachines.ts', // its steps get log time from `Date`
+    // The steps of these machines get log time from `Date`.
+    'properties/testSupport/searches/messagingActors/messagingMachines.ts',
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/listing/listWarnings.ts',
     'services/replicated/packing/platformBuffer.ts',

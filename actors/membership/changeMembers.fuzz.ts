@@ -4,10 +4,10 @@
  * voters keep a reachable majority. The log and the transport must agree with the caller's outcome.
  */
 
-import { check } from '../../properties/testSupport/actorSearch/clientWorld.js';
 import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { type Dice } from '../../properties/testSupport/runs/dice.js';
+import { check } from '../../properties/testSupport/runs/programChecks.js';
 import { checkSame } from '../../properties/testSupport/searches/components/checks.js';
 import { recordOf } from '../../properties/testSupport/searches/components/draws.js';
 import { type RequestPort } from '../client/sessionClient.js';

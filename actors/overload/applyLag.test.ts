@@ -7,7 +7,7 @@ import {
 } from '../../properties/testSupport/charts/script.js';
 import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
 import { slow } from '../../properties/testSupport/sampling.js';
-import { playApplyLag } from '../../properties/testSupport/serverSearch/applyLagSearch.js';
+import { playApplyLag } from '../../properties/testSupport/searches/embeddedServers/applyLagSearch.js';
 import { ApplyLagThrottle, addApplyLag } from './applyLag.js';
 
 it.each([

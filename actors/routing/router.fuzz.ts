@@ -6,7 +6,6 @@
 
 import { proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
-import { check } from '../../properties/testSupport/actorSearch/clientWorld.js';
 import {
   lost,
   refused,
@@ -15,6 +14,7 @@ import {
   startRouter,
 } from '../../properties/testSupport/harnesses/routerHarness.js';
 import { type Dice } from '../../properties/testSupport/runs/dice.js';
+import { check } from '../../properties/testSupport/runs/programChecks.js';
 import { attempt, checkSame } from '../../properties/testSupport/searches/components/checks.js';
 import { DeferredResult, type Steps } from '../applying/slicing.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';

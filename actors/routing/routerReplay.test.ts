@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { proposal } from '../../machines/entry.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { clusterName, inMemory } from '../../properties/testSupport/serverSearch/networks.js';
+import { clusterName, inMemory } from '../../properties/testSupport/virtualNode/networks.js';
 import { serverRandom } from '../../sim/random.js';
 import { nextEventLoopTick } from '../../testing/nodeTick.js';
 import { fromReducer } from '../applying/fromReducer.js';

@@ -16,7 +16,7 @@ import {
   sumOf,
   takeAny,
 } from '../../properties/testSupport/searches/components/draws.js';
-import { VirtualNode } from '../../properties/testSupport/serverSearch/nodeVirtualNode.js';
+import { VirtualNode } from '../../properties/testSupport/virtualNode/nodeVirtualNode.js';
 import { featureLevelOfKind } from '../capabilities.js';
 import { encodeReport, type MembersReport } from '../membersFormat.js';
 import { omittedResultAt } from './forwardFormat.js';

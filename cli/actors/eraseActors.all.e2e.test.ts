@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { nodeProgressNote } from '../../actors/store/nodeProgressNote.js';
-import { overrideLimits } from '../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../properties/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { holdsSecret } from '../../properties/testSupport/searches/cluster/workloads/nodeSecrets.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';

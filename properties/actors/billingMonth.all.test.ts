@@ -16,7 +16,7 @@ import type { MachinesClient } from '../../services/replicated/server/client/mac
 import { startWorker } from '../../services/replicated/server/client/nodeWorker.js';
 import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
 import { Dice } from '../testSupport/runs/dice.js';
-import { groupNames, MachineCluster } from '../testSupport/searches/cluster/machineCluster.js';
+import { groupNames, HostCluster } from '../testSupport/searches/cluster/hostCluster.js';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 const customers = ['ann', 'bob', 'eve'];
@@ -106,7 +106,7 @@ async function loadMachines(bank: Bank, isMailDown: () => boolean): Promise<Repl
 class Month {
   readonly reached = new Set<string>();
   isMailDown = false;
-  readonly #cluster: MachineCluster;
+  readonly #cluster: HostCluster;
   readonly #client: MachinesClient;
   readonly #bank: Bank;
   readonly #dice: Dice;
@@ -114,7 +114,7 @@ class Month {
   readonly #expected = new Map<string, string>();
   #count = 0;
 
-  constructor(cluster: MachineCluster, client: MachinesClient, bank: Bank, dice: Dice) {
+  constructor(cluster: HostCluster, client: MachinesClient, bank: Bank, dice: Dice) {
     this.#cluster = cluster;
     this.#client = client;
     this.#bank = bank;
@@ -251,7 +251,7 @@ it('the ledger of the billing example balances for 30 days, and no call fails', 
   let month: Month | undefined;
   const machines = await loadMachines(bank, () => month!.isMailDown);
   const options = { seed: 1, isUnaudited: true, layout: { groups: groupNames, servers: 3 } };
-  const cluster = new MachineCluster({ ...options, codeOf: () => machines });
+  const cluster = new HostCluster({ ...options, codeOf: () => machines });
   const { violations } = await cluster.run(async () => {
     const client = await cluster.connectWithoutCode(1);
     const worker = startWorker(machines, await cluster.connectWithoutCode(1), { log() {} });

@@ -1,8 +1,8 @@
 /** Removes a process from its group while it coordinates transactions, in virtual time. */
 import { expect, it } from 'vitest';
 import type { RespValue } from '../kv/respClient.js';
-import { GroupProcess } from '../testSupport/serverSearch/nodeGroupProcess.js';
-import { VirtualNode } from '../testSupport/serverSearch/nodeVirtualNode.js';
+import { GroupProcess } from '../testSupport/searches/nodeHosts/nodeGroupProcess.js';
+import { VirtualNode } from '../testSupport/virtualNode/nodeVirtualNode.js';
 
 /** Starts `main` on three processes, and `main/2` on a fourth. */
 async function startCluster(node: VirtualNode): Promise<readonly GroupProcess[]> {

@@ -4,8 +4,8 @@ import { RaftError } from '../../actors/raftError.js';
 import { type Cancel } from '../../actors/time/clock.js';
 import { minOf } from '../../machines/arrays.js';
 import { nextEventLoopTick } from '../../testing/nodeTick.js';
-import { check } from './actorSearch/clientWorld.js';
 import { ManualClock } from './manualClock.js';
+import { check } from './runs/programChecks.js';
 
 export class VirtualTime extends ManualClock {
   readonly #deadlines = new Set<number>();

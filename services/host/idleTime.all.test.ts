@@ -8,8 +8,8 @@ import { sessionLimits } from '../../actors/applying/sessions.js';
 import {
   GroupProcess,
   type RedisConnection,
-} from '../../properties/testSupport/serverSearch/nodeGroupProcess.js';
-import { VirtualNode } from '../../properties/testSupport/serverSearch/nodeVirtualNode.js';
+} from '../../properties/testSupport/searches/nodeHosts/nodeGroupProcess.js';
+import { VirtualNode } from '../../properties/testSupport/virtualNode/nodeVirtualNode.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { activity } from '../replicated/activities/activity.js';
 import { sendToInstance } from '../replicated/messages/sendToInstance.js';

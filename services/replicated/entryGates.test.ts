@@ -4,7 +4,7 @@ import { CannotApply } from '../../actors/applying/stateMachine.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { EntryGates } from './entryGates.js';
 import { Releases } from './machineVersions.js';

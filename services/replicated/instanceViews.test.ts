@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { SimulatedInterrupter } from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { SimulatedInterrupter } from '../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { Releases } from './machineVersions.js';
 import { Replica } from './replica.js';
 import { newestRules } from './semanticsVersions.js';

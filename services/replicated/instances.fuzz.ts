@@ -7,13 +7,13 @@
  * same states or stop.
  */
 
-import { check, checkEqual } from '../../properties/testSupport/actorSearch/clientWorld.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
-import { checkBookkeeping } from '../../properties/testSupport/actorSearch/storeChecks.js';
+} from '../../properties/testSupport/actorProbes/simulatedInterrupter.js';
+import { checkBookkeeping } from '../../properties/testSupport/actorProbes/storeChecks.js';
 import { Dice } from '../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../properties/testSupport/searches/components/checks.js';
 import { withLimits } from '../../properties/testSupport/searches/components/draws.js';
 import { type InstanceUpdate } from './changes/watchable.js';

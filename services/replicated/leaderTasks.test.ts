@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../properties/testSupport/actorProbes/limitOverrides.js';
 import { Diagnostics } from './admin/diagnostics.js';
 import { LeaderTasks } from './leaderTasks.js';
 import { Releases } from './machineVersions.js';

@@ -4,7 +4,7 @@ import { overloadRefusal } from '../../machines/outcome.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { sendToInstance } from './messages/sendToInstance.js';
 import { decodeRejection, encodeRejection } from './rejectionCodec.js';

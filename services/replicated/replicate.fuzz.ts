@@ -1,15 +1,15 @@
 /** Invalid options, requests, commands and snapshots. Each is refused, and changes nothing. */
 import { assign, createMachine } from 'xstate';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
+import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import {
   check,
   checkEqual,
   outcomeOf,
   Violated,
-} from '../../properties/testSupport/actorSearch/clientWorld.js';
-import { recipes } from '../../properties/testSupport/actorSearch/recipeSearch.js';
-import type { Dice } from '../../properties/testSupport/runs/dice.js';
+} from '../../properties/testSupport/runs/programChecks.js';
 import { refused } from '../../properties/testSupport/searches/cluster/world.js';
+import { recipes } from '../../properties/testSupport/searches/raft/recipeSearch.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { activity } from './activities/activity.js';
 import { actorAdmin } from './admin/createActorAdmin.js';

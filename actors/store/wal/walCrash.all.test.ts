@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CrashTest, commands } from '../../../properties/testSupport/serverSearch/logCrashes.js';
+import { CrashTest, commands } from './walCrash.fuzz.js';
 
 const unlimited = Number.POSITIVE_INFINITY;
 

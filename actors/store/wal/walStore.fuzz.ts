@@ -18,7 +18,7 @@ import {
   takeAny,
   takeSteps,
 } from '../../../properties/testSupport/searches/components/draws.js';
-import { CountingDisk, damaged } from '../../../properties/testSupport/serverSearch/logFiles.js';
+import { CountingDisk, damaged } from '../../testSupport/logFiles.fixture.js';
 import { entry, identity } from '../../testSupport/walHistory.fixture.js';
 import type { Done } from '../disk.js';
 import type { LogStore, Recovered, SnapshotReader, SnapshotWriter } from '../logStore.js';

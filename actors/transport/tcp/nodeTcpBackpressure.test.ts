@@ -6,7 +6,7 @@ import { Subject } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
+import { VirtualSockets } from '../../../properties/testSupport/virtualNode/nodeVirtualSockets.js';
 import { frameBytesMax, frameHeaderBytes } from '../../wire/frame.js';
 import { BufferRetainer } from '../bufferRetention.js';
 import {

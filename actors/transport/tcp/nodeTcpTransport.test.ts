@@ -14,7 +14,7 @@ import {
 } from '../../../properties/testSupport/charts/script.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { VirtualSockets } from '../../../properties/testSupport/serverSearch/nodeVirtualSockets.js';
+import { VirtualSockets } from '../../../properties/testSupport/virtualNode/nodeVirtualSockets.js';
 import { collect } from '../../../testing/contracts/transportPair.js';
 import { SessionClient } from '../../client/sessionClient.js';
 import { encodeReport } from '../../membersFormat.js';

@@ -138,7 +138,7 @@ export const storageMutants: readonly Mutant[] = [
     id: 'folder-unlocked',
     bug: 'A second process gets a folder that is in use.',
     breaks: ['Faithful Disk'],
-    searchSpace: 'sessions',
+    searchSpace: 'components',
     text: replaceIn(
       'actors/store/nodeDiskLock.ts',
       'isTaken ? new StoreLocked(path)',

@@ -1,7 +1,7 @@
 /** The invariant Former Leaders Stop: the work of a `lead` hook ends with its leadership. */
 import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
-import { Violated } from '../actorSearch/clientWorld.js';
+import { Violated } from './programChecks.js';
 
 /** Calls `lead`, and reports each timer that its cleanup has left and that then proposes. */
 export function leadChecked<C>(

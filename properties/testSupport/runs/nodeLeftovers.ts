@@ -7,8 +7,8 @@
 import { SessionTable } from '../../../actors/applying/sessions.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
-import { checkEqual, Violated } from '../actorSearch/clientWorld.js';
 import { reachableFields } from './nodePrivateFields.js';
+import { checkEqual, Violated } from './programChecks.js';
 
 type FieldsByClass = Readonly<Record<string, string>>;
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { drawn } from '../../search/campaign.js';
-import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
-import { playDevServer } from '../serverSearch/nodeDevSearch.js';
-import { playHosts } from '../serverSearch/nodeHostSearch.js';
-import { playRunbook } from '../serverSearch/nodeRunbookSearch.js';
-import { playTls } from '../serverSearch/nodeTlsSearch.js';
 import { allSearches, type ScheduleSearch } from './allSearches.js';
+import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
+import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
+import { playTls } from './embeddedServers/nodeTlsSearch.js';
+import { playDevServer } from './nodeHosts/nodeDevSearch.js';
+import { playHosts } from './nodeHosts/nodeHostSearch.js';
 import { playSessions } from './raft/sessionSearch.js';
 
 it.each([

@@ -19,41 +19,39 @@ import { playOn, withTransitionCounter } from '../../search/play.js';
 import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
 import { shardCampaign } from '../../shards/assertShardLaws.js';
-import { peerSchedules, playPeers, withBusyMoves } from '../actorSearch/actorSearch.js';
-import { Violated } from '../actorSearch/clientWorld.js';
-import { peerEditions } from '../actorSearch/messagingMachines.js';
-import { commandFor, lawNames, laws, recipes } from '../actorSearch/recipeSearch.js';
 import { storeSpace } from '../mutants/searchSpace.js';
 import { Dice } from '../runs/dice.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
-import { playApplyLag } from '../serverSearch/applyLagSearch.js';
-import { playLogCrashes } from '../serverSearch/logCrashes.js';
-import { playMemoryCluster } from '../serverSearch/memoryClusterSearch.js';
-import { playDevServer } from '../serverSearch/nodeDevSearch.js';
-import { playFolder } from '../serverSearch/nodeFolderSearch.js';
-import { playGroupCopies } from '../serverSearch/nodeGroupCopySearch.js';
-import { playHosts } from '../serverSearch/nodeHostSearch.js';
-import { playRunbook } from '../serverSearch/nodeRunbookSearch.js';
-import { playStaleServer } from '../serverSearch/nodeStaleSearch.js';
-import { playTls } from '../serverSearch/nodeTlsSearch.js';
-import { playOverload } from '../serverSearch/overloadSearch.js';
-import { playServers } from '../serverSearch/serverSearch.js';
+import { Violated } from '../runs/programChecks.js';
 import { busyFailovers } from './causes/busyFailover.js';
 import { withCalmRuns } from './causes/calmRuns.js';
 import { checkCauses } from './causes/causeLaws.js';
 import { clusterSearch } from './cluster/clusterSearch.js';
 import { type WorkloadName, workloadTable } from './cluster/workloads/workloadTable.js';
 import { allFuzzers, type Fuzzer, oneOf } from './components/allFuzzers.js';
+import { playApplyLag } from './embeddedServers/applyLagSearch.js';
+import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
+import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
+import { playStaleServer } from './embeddedServers/nodeStaleSearch.js';
+import { playTls } from './embeddedServers/nodeTlsSearch.js';
+import { playOverload } from './embeddedServers/overloadSearch.js';
+import { playServers } from './embeddedServers/serverSearch.js';
 import { withAdministration } from './kv/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from './kv/kvSearch.js';
 import { withOutages } from './kv/outages.js';
 import { layerSearch, workloadNames } from './layers/layerSearch.js';
+import { peerSchedules, playPeers, withBusyMoves } from './messagingActors/actorSearch.js';
+import { peerEditions } from './messagingActors/messagingMachines.js';
+import { playDevServer } from './nodeHosts/nodeDevSearch.js';
+import { playGroupCopies } from './nodeHosts/nodeGroupCopySearch.js';
+import { playHosts } from './nodeHosts/nodeHostSearch.js';
 import { playWithCallbacks } from './raft/callbackCalls.js';
 import { withCallbacks } from './raft/callbackSchedules.js';
 import { withCatchUps } from './raft/catchUps.js';
 import { deposedLeaders } from './raft/deposedLeaders.js';
 import { withRareSettings } from './raft/rareSettings.js';
+import { commandFor, lawNames, laws, recipes } from './raft/recipeSearch.js';
 import { savedEntries } from './raft/savedEntries.js';
 import { playSessions } from './raft/sessionSearch.js';
 import { playClientPrograms } from './shards/clientPrograms.js';
@@ -104,7 +102,7 @@ function playChosen(choose: ProgramChoice): SeedSearch {
   };
 }
 
-/** Lists what any seed may choose. The workload of `playLogCrashes` is named `logCrashes`. */
+/** Lists what any seed may choose. The workload of `playDevServer` is named `devServer`. */
 function workloadsOf(choose: ProgramChoice): NonNullable<ListedSearch['workloads']> {
   const programs = new Set(Array.from({ length: 1_000 }, (_, seed) => choose(seed)).flat());
   return Object.fromEntries(
@@ -232,9 +230,9 @@ const sessionWorkloads = [
   [playSessions, playRunbook],
   [playServers],
   [playSessions, playRunbook],
-  [playFolder],
-  [playLogCrashes, playTls],
-  [playLogCrashes],
+  [playSessions],
+  [playTls],
+  [playSessions],
 ];
 
 /** One seed in this many plays an overload, which takes much longer than the other workloads. */
@@ -264,7 +262,7 @@ const createShardSearch = (): ScheduleSearch => withCauses(shardSearch());
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
   raft: { share: 4, create: () => withCauses(raftSearch()) },
   sessions: {
-    share: 6,
+    share: 5,
     create: () => playChosen(chooseSessionPrograms),
     workloads: workloadsOf(chooseSessionPrograms),
   },
@@ -298,7 +296,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
   components: {
-    share: 10,
+    share: 11,
     create: () => fuzzerSearch(oneOf(Object.values(allFuzzers))),
     workloads: Object.fromEntries(
       Object.entries(allFuzzers).map(([name, fuzzer]) => [name, () => fuzzerSearch(fuzzer)]),

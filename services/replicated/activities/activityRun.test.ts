@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type AnyActorLogic, fromCallback, fromPromise } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { pack } from '../packing/pack.js';
 import { sessionIdOf } from '../packing/packedState.js';

@@ -9,9 +9,9 @@
 
 import { assign, createMachine } from 'xstate';
 import { filledArray } from '../../../machines/arrays.js';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
-import { SimulatedInterrupter } from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { SimulatedInterrupter } from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { interrupterOption, type Replicated, replicate } from '../replicate.js';
 import { attachSearch } from '../searchHooks.js';

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { interrupterOption } from '../replicate.js';
 import { Jobs } from '../testSupport/jobs.fixture.js';
 import { mapEntriesLeftBy } from '../testSupport/mapEntries.fixture.js';

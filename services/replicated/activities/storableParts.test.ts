@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { unpack } from '../packing/pack.js';
 import { retryDelayMs } from './activity.js';
 import { storablePartsOf } from './storableParts.js';

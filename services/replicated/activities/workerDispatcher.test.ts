@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { attachSearch } from '../searchHooks.js';
 import { createActivityLog } from '../testSupport/activityLog.fixture.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Releases } from '../machineVersions.js';
 import type { Instance } from '../state/instance.js';

@@ -7,8 +7,8 @@
 
 import { RaftError } from '../../../actors/raftError.js';
 import { filledArray } from '../../../machines/arrays.js';
-import { checkEqual, outcomeOf } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { checkEqual, outcomeOf } from '../../../properties/testSupport/runs/programChecks.js';
 import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
 import { type ActorConnection } from '../changes/followChanges.js';
 import { shardCount } from '../state/shardMapping.js';

@@ -1,7 +1,7 @@
 /** Tests the obstacles to an erasure, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import {
   filesWithSecret,

@@ -3,8 +3,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import type { LimitOverrides } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import type { LimitOverrides } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { activity } from '../activities/activity.js';
 import { HistoryRecorder, parseHistory } from '../admin/historyRecorder.js';
 import { Releases } from '../machineVersions.js';

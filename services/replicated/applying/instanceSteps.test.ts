@@ -5,7 +5,7 @@ import { assign, createMachine, emit, fromCallback, raise, sendTo } from 'xstate
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+} from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { activity } from '../activities/activity.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { attachSearch } from '../searchHooks.js';

@@ -1,7 +1,7 @@
 /** Tests the responses to watches of instances. */
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import type { Instances } from '../instances.js';
 import type { OldInstance } from '../machineVersions.js';

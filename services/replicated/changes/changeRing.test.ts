@@ -1,6 +1,6 @@
 /** Tests the buffer of recent changes. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import type { PackedState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';

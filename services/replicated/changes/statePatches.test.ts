@@ -1,7 +1,7 @@
 /** Tests the patches that watchers get. */
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { attachSearch } from '../searchHooks.js';
 import { createInstance } from '../state/instance.js';

@@ -10,15 +10,15 @@ import { type AnyActor, type AnyStateMachine, createActor } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { filledArray } from '../../../machines/arrays.js';
 import {
+  drawBudgets,
+  overrideLimits,
+} from '../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import {
   check,
   checkEqual,
   outcomeOf,
-} from '../../../properties/testSupport/actorSearch/clientWorld.js';
-import {
-  drawBudgets,
-  overrideLimits,
-} from '../../../properties/testSupport/actorSearch/limitOverrides.js';
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+} from '../../../properties/testSupport/runs/programChecks.js';
 import { type ActorConnection } from '../changes/followChanges.js';
 import { decodeRejection } from '../rejectionCodec.js';
 import { replicate } from '../replicate.js';

@@ -3,8 +3,8 @@
  * single actors of the earliest semantics, and deep charts whose transitions take the fast path.
  */
 import { type AnyStateMachine, assign, createActor, createMachine, fromTransition } from 'xstate';
-import { checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { copyJson } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';

@@ -18,7 +18,7 @@ import {
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+} from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { activity } from '../activities/activity.js';

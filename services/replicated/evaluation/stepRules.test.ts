@@ -5,7 +5,7 @@ import { createActor, createMachine, enqueueActions, fromCallback, fromTransitio
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+} from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { times } from '../../../properties/testSupport/searches/components/draws.js';
 import { activity } from '../activities/activity.js';

@@ -5,7 +5,7 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { interrupterOption, replicate } from '../replicate.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { activity } from '../activities/activity.js';
 import { Releases } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';

@@ -3,8 +3,8 @@
  * must then empty it through lost proposals and deliveries, even while one channel is refused.
  */
 
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import {
   around,
   interleave,

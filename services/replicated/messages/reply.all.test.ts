@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { assertActorLaws, searchActors } from '../../../properties/actors/assertActorLaws.js';
-import { fromFirstVersion } from '../../../properties/testSupport/actorSearch/clientWorld.js';
+import { fromFirstVersion } from '../../../properties/testSupport/runs/programChecks.js';
 import { checkChart } from '../../../testing/checkChart.js';
 import { testPaths } from '../../../testing/testPaths.js';
 import { sharded } from '../../sharding/shards/sharded.js';

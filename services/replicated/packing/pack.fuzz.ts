@@ -3,8 +3,8 @@
  * current form and in the earlier ones. A value with one part that is not data must be refused.
  */
 
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import {
   around,

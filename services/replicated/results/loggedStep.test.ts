@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { UnhandledActivityError } from '../failure.js';
 import { Rejection } from '../rejection.js';
 import type { Step } from '../stepRunner.js';

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, emit, raise } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { entryHeaderBytes } from '../../../actors/wire/entryFormat.js';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { replicate } from '../replicate.js';

@@ -5,7 +5,7 @@ import {
   burn,
   SimulatedInterrupter,
   type SimulatedInterrupterOptions,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';

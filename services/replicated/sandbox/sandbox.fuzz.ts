@@ -4,8 +4,8 @@
  * of the earliest semantics. Afterwards the platform must be as it was.
  */
 
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { times } from '../../../properties/testSupport/searches/components/draws.js';
 import { enterLocalTime, enterTraps, enterUtc } from '../legacy/nondeterminismGuards.js';

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { activity } from '../activities/activity.js';

@@ -3,9 +3,9 @@
  * instances that never end. The loans must match a ledger.
  */
 import { createMachine } from 'xstate';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import {
   interleave,

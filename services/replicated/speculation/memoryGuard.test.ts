@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { put, stateJson } from '../testSupport/stores.fixture.js';

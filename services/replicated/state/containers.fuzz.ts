@@ -4,8 +4,8 @@
  */
 
 import { decoder } from '../../../actors/wire/utf8.js';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import {
   around,
   interleave,

@@ -5,14 +5,14 @@
  */
 import { matchesState } from 'xstate';
 import { decoder, encoder } from '../../../actors/wire/utf8.js';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import {
   beginSnapshotCheck,
   checkBookkeeping,
   checkMove,
-} from '../../../properties/testSupport/actorSearch/storeChecks.js';
+} from '../../../properties/testSupport/actorProbes/storeChecks.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import {
   around,

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { allShardsBut } from '../testSupport/stores.fixture.js';
 import type { Message } from './instance.js';

@@ -3,7 +3,7 @@
  * follows the manual, and `semanticsVersions.ts` for the entries of earlier releases.
  */
 import { type AnyStateMachine, assign, cancel, createMachine, raise } from 'xstate';
-import { burn } from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+import { burn } from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { activity } from '../activities/activity.js';
 import { instance } from '../messages/instanceLogic.js';
 import { reply } from '../messages/reply.js';

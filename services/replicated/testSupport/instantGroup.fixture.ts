@@ -9,7 +9,7 @@ import { sendInEnvelope } from '../../../actors/client/envelope.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Cancel } from '../../../actors/time/clock.js';
 import { type VersionsByServer } from '../../../actors/versionStatus.js';
-import { check } from '../../../properties/testSupport/actorSearch/clientWorld.js';
+import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
 import {
   GroupWorker,

@@ -5,9 +5,9 @@
 
 import { type LogAhead, type UpcomingEntry } from '../../../actors/applying/logAhead.js';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
-import { check } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import { Instances } from '../instances.js';
 import { copyJson } from '../packing/pack.js';
 import { attachSearch } from '../searchHooks.js';

@@ -6,8 +6,8 @@
  * exactly the instances that cannot be adapted.
  */
 
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';
 import { type Migrate, Releases } from '../machineVersions.js';

@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import type { Migrate } from '../machineVersions.js';
 import { sendToInstance } from '../messages/sendToInstance.js';
 import { interrupterOption, type Replicated, replicate } from '../replicate.js';

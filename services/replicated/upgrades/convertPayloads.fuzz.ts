@@ -8,8 +8,8 @@
 
 import { assign, createMachine, raise } from 'xstate';
 import { sleep } from '../../../actors/time/retry.js';
-import { checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { activity } from '../activities/activity.js';
 import { type OfferedAttempt } from '../activities/activityRun.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';

@@ -7,12 +7,12 @@
  */
 
 import { type AnyStateMachine, createMachine } from 'xstate';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { type ActorConnection } from '../changes/followChanges.js';
 import { type Migrate } from '../machineVersions.js';

@@ -7,8 +7,8 @@
  * work that is not pending, and a held instance resumes where it was.
  */
 import { type AnyStateMachine, assign, createMachine, initialTransition } from 'xstate';
-import { check, checkEqual } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import type { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine, raise } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorSearch/simulatedInterrupter.js';
+} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { activity } from '../activities/activity.js';
 import type { Instances } from '../instances.js';
 import { LegacyUpgrader } from '../legacy/legacyUpgrader.js';

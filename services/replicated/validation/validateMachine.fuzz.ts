@@ -1,7 +1,7 @@
 /** Fuzzes the check with which `replicate` refuses unsafe charts. */
 import { assign, createMachine, fromCallback, fromPromise, log, spawnChild } from 'xstate';
-import { checkEqual, outcomeOf } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import type { Dice } from '../../../properties/testSupport/runs/dice.js';
+import { checkEqual, outcomeOf } from '../../../properties/testSupport/runs/programChecks.js';
 import { activity } from '../activities/activity.js';
 import { replicate } from '../replicate.js';
 

@@ -4,8 +4,8 @@
  * or join a group with a copy or a namesake, and must otherwise reach every group.
  */
 
-import { check } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import { checkSame } from '../../../properties/testSupport/searches/components/checks.js';
 import { addressesOf } from '../shards/shardConfiguration.js';
 import {

@@ -4,8 +4,8 @@
  * change is refused exactly if a documented rule forbids it, and otherwise does what it previews.
  */
 
-import { check } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkFields,

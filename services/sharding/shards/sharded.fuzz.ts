@@ -5,8 +5,8 @@
  * locks, the redirects, the ends of watches and the validation of reads.
  */
 
-import { check } from '../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkFields,

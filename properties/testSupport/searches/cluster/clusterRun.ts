@@ -6,14 +6,14 @@ import { sitesOf } from '../../../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
 import type { Case } from '../../../search/campaign.js';
-import { patient, Violated } from '../../actorSearch/clientWorld.js';
-import { type LimitOverrides, overrideLimits } from '../../actorSearch/limitOverrides.js';
-import { SimulatedInterrupter } from '../../actorSearch/simulatedInterrupter.js';
+import { type LimitOverrides, overrideLimits } from '../../actorProbes/limitOverrides.js';
+import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
 import { Dice } from '../../runs/dice.js';
 import { assertNothingLingers } from '../../runs/nodeLeftovers.js';
+import { patient, Violated } from '../../runs/programChecks.js';
 import { type FaultContext, type HostedFault, hostedFaults } from './faults.js';
+import { HostCluster, hangLaw, type Process } from './hostCluster.js';
 import { HostedStore } from './hostedStore.js';
-import { hangLaw, MachineCluster, type Process } from './machineCluster.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs, joinCode, type Workload, type World } from './world.js';
 
@@ -40,7 +40,7 @@ export class ClusterRun {
   readonly #schedule: ClusterSchedule;
   readonly #seed: number;
   readonly #workloads = new Map<WorkloadName, Workload>();
-  readonly #cluster: MachineCluster;
+  readonly #cluster: HostCluster;
   /** The edition of each process. */
   readonly #editions: number[] = [];
   readonly #periods: { readonly fromMs: number; untilMs: number }[] = [];
@@ -75,7 +75,7 @@ export class ClusterRun {
     const losesResponses = schedule.load.some(
       ({ command }) => 'fault' in command! && command.fault === 'lostResponses',
     );
-    this.#cluster = new MachineCluster({
+    this.#cluster = new HostCluster({
       ...(usesStore && { store: new HostedStore(this.#schedule, losesResponses) }),
       layout: { ...this.#schedule, dataBytes: all[0]?.dataBytes },
       seed,

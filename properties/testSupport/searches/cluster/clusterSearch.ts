@@ -11,7 +11,7 @@
  * - `workloads/workloadTable.ts`: the workloads, and what each needs and tolerates.
  * - `world.ts`: what a workload is, and what it can use.
  * - `faults.ts`, `invariants.ts`: the faults, and the invariants that belong to no workload.
- * - `clusterRun.ts`: plays a schedule. `machineCluster.ts`: the simulated processes.
+ * - `clusterRun.ts`: plays a schedule. `hostCluster.ts`: the simulated processes.
  * - `hostedStore.ts`: the clients and invariants of the store.
  *
  * Limits: a cluster hosts either machines or keys, so no run has workloads of both. No group is
@@ -23,11 +23,11 @@ import { holdLevelMin } from '../../../../actors/capabilities.js';
 import type { GroupLoadItem } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';
 import type { Case } from '../../../search/campaign.js';
-import { drawBudgets } from '../../actorSearch/limitOverrides.js';
+import { drawBudgets } from '../../actorProbes/limitOverrides.js';
 import { Dice } from '../../runs/dice.js';
 import { ClusterRun, type ClusterSchedule, type Step } from './clusterRun.js';
 import { drawDurationMs, drawWindows, type HostedFault } from './faults.js';
-import { groupNames, type Layout, runMsMax } from './machineCluster.js';
+import { groupNames, type Layout, runMsMax } from './hostCluster.js';
 import {
   type Hardship,
   type WorkloadName,

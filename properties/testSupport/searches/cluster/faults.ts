@@ -8,7 +8,7 @@ import type { Heal } from '../../../../sim/heal.js';
 import { faultOf, type SketchedKind } from '../../../search/faultGenerators.js';
 import { groupFaultKinds } from '../../../shards/clusterFaults.js';
 import type { Dice } from '../../runs/dice.js';
-import { groupNames, type Layout } from './machineCluster.js';
+import { groupNames, type Layout } from './hostCluster.js';
 import { faultPhaseMs, type World } from './world.js';
 
 /** What a fault can do besides what a workload can. */

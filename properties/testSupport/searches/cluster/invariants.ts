@@ -10,9 +10,9 @@ import { electionSafety } from '../../../laws/raft/electionSafety.js';
 import { stateMachineSafety } from '../../../laws/raft/stateMachineSafety.js';
 import { moveLaws, statusView } from '../../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../../laws/shards/perGroupLaws.js';
-import type { Violated } from '../../actorSearch/clientWorld.js';
-import { ReplicaAudit } from '../../actorSearch/replicaAudit.js';
+import { ReplicaAudit } from '../../actorProbes/replicaAudit.js';
 import { leadChecked } from '../../runs/formerLeaders.js';
+import type { Violated } from '../../runs/programChecks.js';
 
 export class Invariants {
   /** These are checked within each group. */

@@ -14,10 +14,10 @@ import {
   type ActivityWorkerOptions,
   startWorker,
 } from '../../../../services/replicated/server/client/nodeWorker.js';
-import { check, type FaultTimes, type Violated } from '../../actorSearch/clientWorld.js';
-import type { LimitOverrides } from '../../actorSearch/limitOverrides.js';
+import type { LimitOverrides } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
-import type { MachineCluster, Process } from './machineCluster.js';
+import { check, type FaultTimes, type Violated } from '../../runs/programChecks.js';
+import type { HostCluster, Process } from './hostCluster.js';
 
 /** Faults begin within this time from the start of the workloads, in ms. */
 export const faultPhaseMs = 2_500;
@@ -30,7 +30,7 @@ export function nearBurst(dice: Dice, ms: number): number {
 }
 
 export interface World {
-  readonly cluster: MachineCluster;
+  readonly cluster: HostCluster;
   /** The client of `connect`, which all workloads share. A run of the store has none. */
   readonly client: MachinesClient;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */

@@ -15,6 +15,8 @@ import {
 import { playForwardedRequests } from '../../../../actors/routing/router.fuzz.js';
 import { playSnapshots } from '../../../../actors/snapshots/snapshots.fuzz.js';
 import { playFileFaults } from '../../../../actors/store/nodeDisk.fuzz.js';
+import { playFolder } from '../../../../actors/store/nodeFolder.fuzz.js';
+import { playLogCrashes } from '../../../../actors/store/wal/walCrash.fuzz.js';
 import { playLogStores } from '../../../../actors/store/wal/walStore.fuzz.js';
 import {
   playListener,
@@ -90,6 +92,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   machineRouter: playShardCalls,
   memoryGuard: playMemory,
   nodeDisk: playFileFaults,
+  nodeFolder: playFolder,
   outboxSender: playOutboxes,
   pack: playValues,
   peerLinks: oneOf([playPeers, playListener, playMessages]),
@@ -109,6 +112,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   shardsProcedure: playPlanProcedure,
   snapshots: playSnapshots,
   validateMachine: playUnsafeCharts,
+  walCrash: playLogCrashes,
   walStore: playLogStores,
   webHandler: playWebRequests,
   wire: playDecoders,

@@ -1,7 +1,7 @@
 /** The checks that fuzzers share. */
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { checkEqual } from '../../actorSearch/clientWorld.js';
 import type { ManualClock } from '../../manualClock.js';
+import { checkEqual } from '../../runs/programChecks.js';
 
 const show = (value: unknown): string =>
   inspect(value, { depth: 4, maxArrayLength: 12, breakLength: Infinity }).slice(0, 600);

@@ -3,7 +3,7 @@
 import { nonZeroBytes } from '../../../../actors/testSupport/walHistory.fixture.js';
 import type { ForwardRequest } from '../../../../actors/transport/transport.js';
 import { proposal } from '../../../../machines/entry.js';
-import { type LimitOverrides, overrideLimits } from '../../actorSearch/limitOverrides.js';
+import { type LimitOverrides, overrideLimits } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
 
 export const ignore = (): void => {};

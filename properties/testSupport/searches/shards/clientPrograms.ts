@@ -28,9 +28,9 @@ import { exactClock } from '../../../../sim/time/exactClock.js';
 import { oneOwner, statusView } from '../../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../../laws/shards/perGroupLaws.js';
 import { joinEvent } from '../../../shards/planCommands.js';
-import { Violated } from '../../actorSearch/clientWorld.js';
 import { leadChecked } from '../../runs/formerLeaders.js';
 import { assertNothingLingers } from '../../runs/nodeLeftovers.js';
+import { Violated } from '../../runs/programChecks.js';
 import { shardDirections } from '../layers/moves/runShardSchedule.js';
 import { ledMs } from '../layers/schedules/shortRun.js';
 import {

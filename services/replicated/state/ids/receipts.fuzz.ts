@@ -4,8 +4,8 @@
  * short memory, must keep the retention that the manual states.
  */
 import { createHash } from 'node:crypto';
-import { check, checkEqual } from '../../../../properties/testSupport/actorSearch/clientWorld.js';
 import { Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
 import {
   around,

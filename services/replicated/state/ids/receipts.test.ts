@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { overrideLimits } from '../../../../properties/testSupport/actorSearch/limitOverrides.js';
+import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { Dice } from '../../../../properties/testSupport/runs/dice.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
 import { emptyStore, scriptedLeader } from '../../testSupport/stores.fixture.js';

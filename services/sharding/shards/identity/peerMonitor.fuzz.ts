@@ -1,6 +1,6 @@
-import { check } from '../../../../properties/testSupport/actorSearch/clientWorld.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import type { Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../../properties/testSupport/runs/programChecks.js';
 import { checkSame } from '../../../../properties/testSupport/searches/components/checks.js';
 import { recordOf } from '../../../../properties/testSupport/searches/components/draws.js';
 import { PeerMonitor } from './peerMonitor.js';

@@ -4,9 +4,9 @@
  * on rate and memory, and the source must record the decision that the destination has made.
  */
 
-import { check } from '../../../../properties/testSupport/actorSearch/clientWorld.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import type { Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../../properties/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,

@@ -4,8 +4,8 @@
  * the fewest moves, and a recovery must give each shard to the group with its newest copy.
  */
 
-import { check } from '../../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../../properties/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,

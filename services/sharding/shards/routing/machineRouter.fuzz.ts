@@ -5,8 +5,8 @@
  */
 
 import { RaftError } from '../../../../actors/raftError.js';
-import { check } from '../../../../properties/testSupport/actorSearch/clientWorld.js';
 import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
+import { check } from '../../../../properties/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkSame,

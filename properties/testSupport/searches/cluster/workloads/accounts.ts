@@ -14,9 +14,9 @@ import {
 } from '../../../../../services/operations/admin/actorAdmin.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { check, checkEqual, outcomeOf, patient } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
-import { groupNames } from '../machineCluster.js';
+import { check, checkEqual, outcomeOf, patient } from '../../../runs/programChecks.js';
+import { groupNames } from '../hostCluster.js';
 import { postponed, refused, until, type Workload, type World } from '../world.js';
 import {
   type Account,

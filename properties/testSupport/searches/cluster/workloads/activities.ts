@@ -10,8 +10,8 @@ import {
 } from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
-import { check, checkEqual, Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { spawnWorker, until, type Workload, type World } from '../world.js';
 
 const behaviours = [

@@ -7,9 +7,9 @@ import { assign, createMachine, enqueueActions } from 'xstate';
 import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
 import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { patient } from '../../../actorSearch/clientWorld.js';
-import { burn } from '../../../actorSearch/simulatedInterrupter.js';
+import { burn } from '../../../actorProbes/simulatedInterrupter.js';
 import type { Dice } from '../../../runs/dice.js';
+import { patient } from '../../../runs/programChecks.js';
 import type { Workload, World } from '../world.js';
 
 interface TurnOptions {

@@ -4,9 +4,9 @@ import { assign, createMachine } from 'xstate';
 import type { CallOptions } from '../../../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../../../actors/raftError.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { check, patient, Violated } from '../../../actorSearch/clientWorld.js';
-import { burn } from '../../../actorSearch/simulatedInterrupter.js';
+import { burn } from '../../../actorProbes/simulatedInterrupter.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, patient, Violated } from '../../../runs/programChecks.js';
 import { isIncreasing, succeedAfterFaults, type Workload, type World } from '../world.js';
 
 const outcomeLaw = 'Outcomes of Events Are Reliable';

@@ -18,9 +18,9 @@ import {
   eventTypes,
   reportOf,
 } from '../../../../../services/replicated/testSupport/randomCharts.fixture.js';
-import { check, checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
-import { differenceOf } from '../../../actorSearch/nodeDifference.js';
 import type { Dice } from '../../../runs/dice.js';
+import { differenceOf } from '../../../runs/nodeDifference.js';
+import { check, checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';
 
 type Effects = Parameters<typeof buildMachine>[1];

@@ -10,9 +10,9 @@ import { instance } from '../../../../../services/replicated/messages/instanceLo
 import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
 import { parseAddress } from '../../../../../services/replicated/state/instance.js';
-import { Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
-import type { MachineCluster } from '../machineCluster.js';
+import { Violated } from '../../../runs/programChecks.js';
+import type { HostCluster } from '../hostCluster.js';
 import type { Workload, World } from '../world.js';
 
 export const linkLaws = {
@@ -178,7 +178,7 @@ class LinkRun {
   isBroken = true;
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #cluster: MachineCluster;
+  readonly #cluster: HostCluster;
   readonly #admin: ActorAdmin;
   readonly #code: Replicated<any>;
   readonly #jobs: Job[] = [];

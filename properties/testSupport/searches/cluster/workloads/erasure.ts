@@ -7,8 +7,8 @@ import { reply } from '../../../../../services/replicated/messages/reply.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { shardOf } from '../../../../../services/replicated/sharding/shardsOfRequest.js';
 import type { DiskImage } from '../../../../../sim/disks/diskPolicies.js';
-import { check, checkEqual, isRejected } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, isRejected } from '../../../runs/programChecks.js';
 import type { Workload, World } from '../world.js';
 import { holdsSecret } from './nodeSecrets.js';
 

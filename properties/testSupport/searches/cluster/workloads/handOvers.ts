@@ -7,9 +7,9 @@
 
 import { assign, createMachine } from 'xstate';
 import { replicate } from '../../../../../services/replicated/replicate.js';
-import { Violated } from '../../../actorSearch/clientWorld.js';
-import { burn } from '../../../actorSearch/simulatedInterrupter.js';
-import { groupNames } from '../machineCluster.js';
+import { burn } from '../../../actorProbes/simulatedInterrupter.js';
+import { Violated } from '../../../runs/programChecks.js';
+import { groupNames } from '../hostCluster.js';
 import { until, type Workload, type World } from '../world.js';
 import { deployLaws } from './deploys/deployLaws.js';
 

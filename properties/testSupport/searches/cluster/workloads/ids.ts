@@ -4,8 +4,8 @@ import { assign, createMachine } from 'xstate';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
 import type { SendResult } from '../../../../../services/replicated/state/instanceCommand.js';
-import { check, checkEqual } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';
 
 const keptMsMin = 400;

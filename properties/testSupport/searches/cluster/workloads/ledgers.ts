@@ -20,14 +20,8 @@ import { copyJson } from '../../../../../services/replicated/packing/pack.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
-import {
-  check,
-  checkEqual,
-  isRejected,
-  outcomeOf,
-  patient,
-} from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, isRejected, outcomeOf, patient } from '../../../runs/programChecks.js';
 import { faultPhaseMs, isIncreasing, until, type Workload, type World } from '../world.js';
 
 const finalKeptMs = 400;

@@ -9,9 +9,9 @@ import { toStored } from '../../../../../services/replicated/state/commandCodec.
 import type { SendResult } from '../../../../../services/replicated/state/instanceCommand.js';
 import { createMessage } from '../../../../../services/replicated/state/outbox.js';
 import { shardOfAddress } from '../../../../../services/replicated/state/shardMapping.js';
-import { check, checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
-import type { LimitOverrides } from '../../../actorSearch/limitOverrides.js';
+import type { LimitOverrides } from '../../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { postponed, refused, until, type Workload, type World } from '../world.js';
 
 const hourMs = 3_600_000;

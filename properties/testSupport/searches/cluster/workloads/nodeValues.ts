@@ -18,8 +18,8 @@ import { actorAdmin } from '../../../../../services/replicated/admin/createActor
 import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
 import { now, random } from '../../../../../services/replicated/sandbox/stepContext.js';
-import { check, checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
 import { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { refused, until, type Workload, type World } from '../world.js';
 
 const jsonLeaves = [

@@ -5,8 +5,8 @@ import { activity } from '../../../../../services/replicated/activities/activity
 import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
 import { reply } from '../../../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { check, checkEqual, outcomeOf, Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, outcomeOf, Violated } from '../../../runs/programChecks.js';
 import { postponed, until, type Workload, type World } from '../world.js';
 
 const limitBytes = 20_000;

@@ -5,8 +5,8 @@ import { sendInEnvelope, withoutEnvelope } from '../../../../../actors/client/en
 import { subscribeToInstance } from '../../../../../services/replicated/changes/followChanges.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import type { InstanceChanges } from '../../../../../services/replicated/state/instanceCommand.js';
-import { check, Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, Violated } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';
 
 const law = 'Patches Rebuild the State';

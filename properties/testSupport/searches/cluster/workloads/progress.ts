@@ -13,8 +13,8 @@ import {
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
 import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
-import { check, checkEqual, Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { faultPhaseMs, spawnWorker, until, type Workload, type World } from '../world.js';
 
 export const progressLaws = {

@@ -5,8 +5,8 @@ import type { RaftError } from '../../../../../actors/raftError.js';
 import { reply } from '../../../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
-import { checkEqual } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { checkEqual } from '../../../runs/programChecks.js';
 import type { Workload, World } from '../world.js';
 
 const creationLaw = 'Only Allowed Calls Create Instances';

@@ -3,8 +3,8 @@
 import { assign, createMachine, raise } from 'xstate';
 import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
-import { burn } from '../../../actorSearch/simulatedInterrupter.js';
+import { burn } from '../../../actorProbes/simulatedInterrupter.js';
+import { checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { refused, until, type Workload, type World } from '../world.js';
 
 /** At feature levels 5 and 6, `retry` repeats any event. */

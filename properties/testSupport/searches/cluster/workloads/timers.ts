@@ -13,8 +13,8 @@ import {
 } from '../../../../../services/replicated/activities/activity.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
-import { check, checkEqual, isRejected, patient } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { check, checkEqual, isRejected, patient } from '../../../runs/programChecks.js';
 import { faultPhaseMs, succeedAfterFaults, until, type Workload, type World } from '../world.js';
 
 /** Rings once for each `set`, and records the time. */

@@ -8,9 +8,9 @@ import { activity } from '../../../../../services/replicated/activities/activity
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { Violated } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
-import { groupNames, type MachineCluster } from '../machineCluster.js';
+import { Violated } from '../../../runs/programChecks.js';
+import { groupNames, type HostCluster } from '../hostCluster.js';
 import type { Workload, World } from '../world.js';
 
 interface Forest {
@@ -40,7 +40,7 @@ function drawForest(dice: Dice): Forest {
   return { ...dice.pick(shapes), leafEnd, isHeld: dice.oneIn(2) };
 }
 
-function treeMachines(forest: Forest, getCluster: () => MachineCluster): Replicated<any> {
+function treeMachines(forest: Forest, getCluster: () => HostCluster): Replicated<any> {
   const output = ({ context: { leaves } }: any) => ({
     leaves,
     data: 'o'.repeat(forest.outputLength),
@@ -101,7 +101,7 @@ function peakBytesOf({ widths, inputLength, outputLength }: Forest, groupCount: 
 export function treeWorkload(dice: Dice): Workload {
   const [forest, isPaused, prefix] = [drawForest(dice), dice.oneIn(6), dice.between(0, 999)];
   const keys = Array.from({ length: forest.roots }, (_, n) => `${prefix}-${n}`);
-  let cluster: MachineCluster;
+  let cluster: HostCluster;
   const machines = treeMachines(forest, () => cluster);
   const stores = () => groupNames.map((group) => cluster.storeOf(group));
 

@@ -4,7 +4,7 @@ import { assign, createMachine, emit } from 'xstate';
 import type { InstanceUpdate } from '../../../../../services/replicated/changes/watchable.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import type { InstanceChanges } from '../../../../../services/replicated/state/instanceCommand.js';
-import { check, checkEqual, Violated } from '../../../actorSearch/clientWorld.js';
+import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';
 
 const law = 'Watches Report Each Change';

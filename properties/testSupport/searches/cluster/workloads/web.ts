@@ -14,8 +14,8 @@ import {
   observe,
   VirtualWeb,
 } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
-import { checkEqual, outcomeOf } from '../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../runs/dice.js';
+import { checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { faultPhaseMs, postponed, refused, until, type Workload, type World } from '../world.js';
 
 const [forbidden, tooLarge] = ['RAFT_FORBIDDEN notDone', 'RAFT_TOO_LARGE notDone'];

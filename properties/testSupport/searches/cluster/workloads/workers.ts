@@ -9,7 +9,7 @@ import {
   type ActivityWorkerOptions,
   startWorker,
 } from '../../../../../services/replicated/server/client/nodeWorker.js';
-import { check, checkEqual } from '../../../actorSearch/clientWorld.js';
+import { check, checkEqual } from '../../../runs/programChecks.js';
 import { spawnWorker, until, type Workload, type World } from '../world.js';
 
 const interruptionsMax = {

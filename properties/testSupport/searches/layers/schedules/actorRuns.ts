@@ -3,16 +3,16 @@ import { shardOf } from '../../../../../services/replicated/sharding/shardsOfReq
 import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
 import { shardCount } from '../../../../../services/replicated/state/shardMapping.js';
 import type { GroupLoadItem } from '../../../../../sim/groups/groupsSchedule.js';
+import type { Dice } from '../../../runs/dice.js';
 import {
   noteCommand,
   type PeerSchedule,
   startCommand,
   workCommand,
-} from '../../../actorSearch/actorSearch.js';
-import { hazardCommand, hazardCostsMs } from '../../../actorSearch/hazards.js';
-import { idleKeys, peerKeys } from '../../../actorSearch/messagingMachines.js';
-import { repairCommands } from '../../../actorSearch/repairs.js';
-import type { Dice } from '../../../runs/dice.js';
+} from '../../messagingActors/actorSearch.js';
+import { hazardCommand, hazardCostsMs } from '../../messagingActors/hazards.js';
+import { idleKeys, peerKeys } from '../../messagingActors/messagingMachines.js';
+import { repairCommands } from '../../messagingActors/repairs.js';
 import { DirectMoves, ledMs, shortRun } from './shortRun.js';
 
 const readyMs = ledMs + 50;

@@ -13,9 +13,9 @@ import {
   type Replicated,
   replicate,
 } from '../../../../../../services/replicated/replicate.js';
-import { check, checkEqual, outcomeOf, patient } from '../../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../../runs/dice.js';
-import { groupNames } from '../../machineCluster.js';
+import { check, checkEqual, outcomeOf, patient } from '../../../../runs/programChecks.js';
+import { groupNames } from '../../hostCluster.js';
 import { refused, until, type Workload, type World } from '../../world.js';
 
 const hourMs = 3_600_000;

@@ -6,9 +6,9 @@ import type { MachinesClient } from '../../../../../../services/replicated/serve
 import { shardOf } from '../../../../../../services/replicated/sharding/shardsOfRequest.js';
 import type { Instance } from '../../../../../../services/replicated/state/instance.js';
 import { shardCount } from '../../../../../../services/replicated/state/shardMapping.js';
-import { patient, Violated } from '../../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../../runs/dice.js';
-import { groupNames, type MachineCluster } from '../../machineCluster.js';
+import { patient, Violated } from '../../../../runs/programChecks.js';
+import { groupNames, type HostCluster } from '../../hostCluster.js';
 import { deployLaws } from './deployLaws.js';
 import { type DeskContext, payloadFor } from './deskMachines.js';
 import type { Edition } from './editions.js';
@@ -30,7 +30,7 @@ interface Call {
 const contextOf = ({ text }: Instance) => parseState(text).context as unknown as DeskContext;
 
 export class DeskClients {
-  readonly #cluster: MachineCluster;
+  readonly #cluster: HostCluster;
   readonly #dice: Dice;
   readonly #codeOf: (edition: Edition) => Replicated<any>;
   readonly #connection: ActorConnection;
@@ -38,7 +38,7 @@ export class DeskClients {
   readonly #calls: Call[] = [];
   readonly #pending: Promise<unknown>[] = [];
 
-  constructor(cluster: MachineCluster, dice: Dice, codeOf: (edition: Edition) => Replicated<any>) {
+  constructor(cluster: HostCluster, dice: Dice, codeOf: (edition: Edition) => Replicated<any>) {
     this.#cluster = cluster;
     this.#dice = dice;
     this.#codeOf = codeOf;

@@ -17,9 +17,9 @@ import { findUnfitInstances } from '../../../../../../services/replicated/admin/
 import { definitionOf, type Replicated } from '../../../../../../services/replicated/replicate.js';
 import { startWorker } from '../../../../../../services/replicated/server/client/nodeWorker.js';
 import { chartSetOf } from '../../../../../../services/replicated/upgrades/skeleton.js';
-import { Violated } from '../../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../../runs/dice.js';
-import { groupNames, type MachineCluster } from '../../machineCluster.js';
+import { Violated } from '../../../../runs/programChecks.js';
+import { groupNames, type HostCluster } from '../../hostCluster.js';
 import type { Workload, World } from '../../world.js';
 import { deployLaws } from './deployLaws.js';
 import { DeskClients, deskKeys } from './deskClients.js';
@@ -52,7 +52,7 @@ class DeployRun {
   readonly #dice: Dice;
   readonly #editions: readonly Edition[];
   readonly #code: readonly Replicated<any>[];
-  readonly #cluster: MachineCluster;
+  readonly #cluster: HostCluster;
   readonly #clients: DeskClients;
   readonly #admin: ActorAdmin;
   /** The edition of each server process. */
@@ -266,7 +266,7 @@ class DeployRun {
   }
 
   /** Waits for a step of a deploy. Instances may stop fitting a risky edit after its check. */
-  #until(findProblem: Parameters<MachineCluster['until']>[1]): Promise<void> {
+  #until(findProblem: Parameters<HostCluster['until']>[1]): Promise<void> {
     const cluster = this.#cluster;
     return cluster.until(deployLaws.progress, async () => {
       const problem = await findProblem();

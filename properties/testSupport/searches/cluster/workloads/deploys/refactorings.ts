@@ -11,8 +11,8 @@ import { activity } from '../../../../../../services/replicated/activities/activ
 import { actorAdmin } from '../../../../../../services/replicated/admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../../../../../services/replicated/admin/findUnfitInstances.js';
 import { type Replicated, replicate } from '../../../../../../services/replicated/replicate.js';
-import { checkEqual } from '../../../../actorSearch/clientWorld.js';
 import type { Dice } from '../../../../runs/dice.js';
+import { checkEqual } from '../../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../../world.js';
 
 /** Job `a` ends before the deploy, `b` and `c` end after it, and only new charts have `d`. */

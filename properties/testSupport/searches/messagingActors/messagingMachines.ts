@@ -1,0 +1,274 @@
+/**
+ * Defines the replicated machines that `actorSearch.ts` tests, in three versions. A peer does one
+ * job for each `work` event: it waits for a deadline, then invokes a child, which waits too and
+ * then runs an activity. Peers send each other numbered messages, called notes. Each version has
+ * different delays, and version 2 renames a state that has a timer. Each version also has
+ * editions, which are edits without a new version.
+ */
+import * as fc from 'fast-check';
+import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
+import { activity } from '../../../../services/replicated/activities/activity.js';
+import type { Migrate } from '../../../../services/replicated/machineVersions.js';
+import { sendToInstance } from '../../../../services/replicated/messages/sendToInstance.js';
+import {
+  interrupterOption,
+  type Replicated,
+  replicate,
+} from '../../../../services/replicated/replicate.js';
+import type { Interrupter } from '../../../../services/replicated/sandbox/interrupter.js';
+import type { ActivityModel } from '../../../actors/activitySimulator.js';
+import { burn } from '../../actorProbes/simulatedInterrupter.js';
+import { hazardMachine as hazard } from './hazards.js';
+
+export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
+
+/** Peers that are started and get no event, so that only an upgrade itself can adapt them. */
+export const idleKeys = ['i', 'j', 'k'] as const;
+
+/** For each machine version: the name of the state with a timer, and the timer delays. */
+export const peerVersions = {
+  1: { timedState: 'waiting', peerDelayMs: 150, childDelayMs: 40 },
+  2: { timedState: 'pausing', peerDelayMs: 60, childDelayMs: 120 },
+  3: { timedState: 'pausing', peerDelayMs: 240, childDelayMs: 20 },
+} as const;
+
+/**
+ * An edition is a sum of these edits, which every instance fits. The others are in
+ * `../searches/cluster/workloads/deploys`.
+ */
+const edits = { transition: 1, delays: 2, stateOrder: 4, logic: 8 } as const;
+const has = (edition: number, edit: keyof typeof edits): boolean => (edition & edits[edit]) !== 0;
+
+/** Generates the editions of one run. */
+export function peerEditions(): fc.Arbitrary<readonly number[]> {
+  return fc.array(fc.noBias(fc.nat(2 ** Object.keys(edits).length - 1)), {
+    minLength: 3,
+    maxLength: 4,
+  });
+}
+
+/** The edit `delays` adds a state, and this many ms to each delay. */
+export const editedDelayMs = 35;
+export const addedState = 'archived';
+
+const delayIn = (edition: number, ms: number): number =>
+  has(edition, 'delays') ? ms + editedDelayMs : ms;
+
+/** Differs in every evaluation of a step, as a random id does. Each run starts it over. */
+let lastMark = 0;
+
+export type PeerVersion = keyof typeof peerVersions;
+
+/** Asks a peer to do a job. The peer sends a message along `route` at each of its three stages. */
+export interface WorkEvent {
+  readonly type: 'work';
+  readonly job: string;
+  readonly route: readonly string[];
+  /** Added by the step that takes the job. */
+  readonly mark?: number;
+}
+
+export interface PeerContext {
+  readonly key: string;
+  readonly jobs: readonly WorkEvent[];
+  /** For each finished job, the output of its activity, which is the attempt's fencing token. */
+  readonly tokens: readonly number[];
+  /** The number of `paying` events that this peer has received from its child actors. */
+  readonly announced: number;
+  /** The log time at which the peer entered its state. */
+  readonly enteredMs: number;
+  /** The number of `note` messages sent to each peer. */
+  readonly sent: Readonly<Record<string, number>>;
+  /** The sequence numbers of the `note` messages from each peer, in arrival order. */
+  readonly received: Readonly<Record<string, readonly number[]>>;
+}
+
+export interface ChildContext {
+  /** The input of the activity: the peer's key and the position of the job. */
+  readonly invocation: string;
+  readonly enteredMs: number;
+  readonly token?: number;
+}
+
+export function invocationOf(key: string, position: number): string {
+  return `${key}${position}`;
+}
+
+interface PeerArgs {
+  readonly context: PeerContext;
+  readonly event: any;
+}
+
+const pay = activity(() => Promise.reject(new Error('the search replaces this function')), {
+  retry: { attempts: 1_000, delayMs: 20, factor: 1 },
+  timeoutMs: 200,
+  concurrency: 2,
+  interruptionsMax: 1_000,
+});
+
+function createChild(version: PeerVersion, edition: number): AnyStateMachine {
+  return createMachine(
+    {
+      context: ({ input }: { readonly input: unknown }): ChildContext => ({
+        invocation: input as string,
+        enteredMs: Date.now(),
+      }),
+      initial: 'preparing',
+      states: {
+        preparing: { after: { [delayIn(edition, peerVersions[version].childDelayMs)]: 'paying' } },
+        paying: {
+          entry: sendParent({ type: 'paying' }),
+          invoke: {
+            id: 'pay',
+            src: 'pay',
+            input: ({ context }) => context.invocation,
+            onDone: { target: 'paid', actions: assign({ token: ({ event }) => event.output }) },
+          },
+        },
+        paid: { type: 'final' },
+      },
+      output: ({ context }) => context.token,
+    },
+    { actors: { pay } },
+  );
+}
+
+/** Returns the actions that send a numbered `note` message to the first peer of a route. */
+function sendNote(routeOf: (args: PeerArgs) => readonly string[]): any[] {
+  const to = (args: PeerArgs) => routeOf(args)[0]!;
+  const numberOf = (args: PeerArgs) => (args.context.sent[to(args)] ?? 0) + 1;
+  return [
+    sendToInstance('peer', to, (args: PeerArgs) => ({
+      type: 'note',
+      from: args.context.key,
+      number: numberOf(args),
+      route: routeOf(args).slice(1),
+    })),
+    assign((args: PeerArgs) => ({ sent: { ...args.context.sent, [to(args)]: numberOf(args) } })),
+  ];
+}
+
+function createPeer(
+  version: PeerVersion,
+  edition: number,
+  isDeterministic: boolean,
+): AnyStateMachine {
+  const { timedState, peerDelayMs } = peerVersions[version];
+  const update = (change: (args: PeerArgs) => Partial<PeerContext>): any =>
+    assign((args: PeerArgs) => {
+      // This throws, and so fails the peer, if the speculation has not predicted the step.
+      burn(1);
+      return change(args);
+    });
+  const passNote = sendNote(({ event }) => event.route);
+  const noteOnJob = sendNote(({ context }) => context.jobs[context.tokens.length]!.route);
+  const receive = update(({ context: { received }, event: { from, number } }) => ({
+    received: { ...received, [from]: [...(received[from] ?? []), number] },
+  }));
+  return createMachine(
+    {
+      context: ({ input }: { readonly input: unknown }): PeerContext => ({
+        key: (input as { readonly key: string }).key,
+        jobs: [],
+        tokens: [],
+        announced: 0,
+        enteredMs: 0,
+        sent: {},
+        received: {},
+      }),
+      initial: 'idle',
+      on: {
+        ...(has(edition, 'transition') && { ping: {} }),
+        work: {
+          actions: [
+            update(({ context, event }) => ({
+              jobs: [...context.jobs, isDeterministic ? event : { ...event, mark: ++lastMark }],
+            })),
+            ...passNote,
+          ],
+        },
+        note: [
+          { guard: ({ event }) => event.route.length > 0, actions: [receive, ...passNote] },
+          { actions: receive },
+        ],
+        paying: { actions: update(({ context }) => ({ announced: context.announced + 1 })) },
+      },
+      states: {
+        ...(has(edition, 'stateOrder') && ({ working: {}, [timedState]: {} } as object)),
+        ...(has(edition, 'delays') && { [addedState]: {} }),
+        idle: {
+          always: {
+            guard: ({ context }) => context.tokens.length < context.jobs.length,
+            target: timedState,
+          },
+        },
+        [timedState]: {
+          entry: update(() => ({ enteredMs: Date.now() })),
+          after: { [delayIn(edition, peerDelayMs)]: { target: 'working', actions: noteOnJob } },
+        },
+        working: {
+          invoke: {
+            id: 'child',
+            src: 'child',
+            input: ({ context }) => invocationOf(context.key, context.tokens.length),
+            onDone: {
+              target: 'idle',
+              actions: [
+                ...noteOnJob,
+                update(({ context, event }) => ({ tokens: [...context.tokens, event.output] })),
+              ],
+            },
+          },
+        },
+      },
+    },
+    { actors: { ...(has(edition, 'logic') && { pay }), child: createChild(version, edition) } },
+  );
+}
+
+const charts = new Map<string, AnyStateMachine>();
+
+function peerChart(...args: Parameters<typeof createPeer>): AnyStateMachine {
+  if (!charts.has(args.join())) charts.set(args.join(), createPeer(args[0], args[1], args[2]));
+  return charts.get(args.join())!;
+}
+
+const migrate: Migrate = (old) =>
+  old.value === peerVersions[1].timedState ? { ...old, value: peerVersions[2].timedState } : old;
+
+/** The output of `pay` is the attempt's fencing token. The hazards' activity never ends. */
+export const peerActivities: Readonly<Record<string, ActivityModel>> = {
+  pay: { output: ({ token }) => fc.constant(token), delayMs: fc.nat(120) },
+  hang: { delayMs: fc.constant(Number.POSITIVE_INFINITY) },
+};
+
+/**
+ * Returns all three versions. With `editionOf`, each start of a server gets the edition that this
+ * function returns, and steps differ between evaluations.
+ */
+export function peerMachines(
+  createInterrupter: (id: string) => Interrupter,
+  autoUpgrade = false,
+  editionOf?: () => number,
+): Replicated<any> {
+  const indexes = { peer: ['announced', 'key'] };
+  const options = { compareEveryMs: 200, indexes, [interrupterOption]: createInterrupter };
+  const create = (edition: number): Replicated<any> => {
+    const machinesOf = (version: PeerVersion) => ({
+      peer: peerChart(version, edition, !editionOf),
+      hazard,
+    });
+    const first = replicate(machinesOf(1), options);
+    const second = replicate(machinesOf(2), { ...options, version: 2, before: first, migrate });
+    const last = { version: 3, before: second, migrate, autoUpgrade };
+    return replicate(machinesOf(3), { ...options, ...last });
+  };
+  const editions = [create(0)];
+  lastMark = 0;
+  return new Proxy(editions[0]!, {
+    apply(_, __, [id, surroundings]) {
+      const edition = id === undefined ? 0 : (editionOf?.() ?? 0);
+      return (editions[edition] ??= create(edition))(id, surroundings);
+    },
+  });
+}
