@@ -8,6 +8,9 @@ import { filmKv, type KvCase, playKv } from './playKv.js';
 
 const caseOf = (run: number) => drawn(kvSchedules(), 1, run) as KvCase;
 
+/** Runs that reach many situations. They go first, which only saves time. */
+const richRuns = [6, 9, 11, 16, 17, 25, 31, 33, 34, 39, 260];
+
 /** The requests that some situations need. The test saves time by skipping other schedules. */
 const neededRequests: readonly (readonly [situation: RegExp, request: RegExp])[] = [
   [/larger than a chunk/u, /<90000>/u],
@@ -77,7 +80,8 @@ describe('the search of the key-value process', () => {
 
   it('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
-    for (let run = 0; run < 1_000 && missed.size > 0; run++) {
+    for (const run of new Set([...richRuns, ...Array(1_000).keys()])) {
+      if (missed.size === 0) break;
       const testCase = caseOf(run);
       if (![...missed].some((situation) => mayReach(situation, testCase))) continue;
       const { violations, sometimes } = playKv(testCase);

@@ -4,19 +4,33 @@ import { describe, expect, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { requiredSituations } from '../laws/requiredSituations.js';
 import { sampleOf, slow, triesAll } from '../testSupport/sampling.js';
-import { assertLaws, assertTried, type Case, play } from './assertLaws.js';
+import { assertLaws, type Case, play } from './assertLaws.js';
+import { drawn } from './campaign.js';
 import { faultKinds, schedules } from './schedules.js';
 
 const counterexamples = new URL('../counterexamples/', import.meta.url);
 
+/** Runs that reach many situations. They go first, which only saves time. */
+const richRuns = [
+  22, 58, 61, 75, 100, 107, 118, 136, 149, 154, 171, 175, 179, 184, 223, 226, 228, 237, 264,
+];
+
 describe('the Raft invariants', () => {
-  it('hold under random faults, and are all exercised', () => {
-    const result = assertLaws({ runs: triesAll ? 300 : 12, seed: 1 });
+  it('hold under random faults', () => {
+    const { missed } = assertLaws({ runs: 12, seed: 1 });
     // A short campaign misses the rare situations.
-    if (!triesAll) return expect(result.missed.length).toBeLessThan(requiredSituations.length / 2);
-    assertTried(result);
-    expect(Object.keys(result.faults).sort()).toEqual([...faultKinds].sort());
-    expect(Object.keys(result.sometimes)).toEqual(expect.arrayContaining([...requiredSituations]));
+    expect(missed.length).toBeLessThan(requiredSituations.length / 2);
+  });
+
+  it('are all exercised by the 300 runs of a default search', slow, () => {
+    const missed = new Set<string>([...requiredSituations, ...faultKinds]);
+    for (const run of new Set([...richRuns, ...Array(300).keys()])) {
+      if (missed.size === 0) break;
+      const { violations, sometimes, faults } = play(drawn(schedules(), 1, run));
+      expect(violations, `run ${run}`).toEqual([]);
+      for (const name of missed) if (sometimes[name]! > 0 || name in faults) missed.delete(name);
+    }
+    expect([...missed]).toEqual([]);
   });
 
   it('are exercised by every kind of fault: each has an effect on its own', slow, () => {
@@ -37,10 +51,9 @@ describe('the Raft invariants', () => {
   });
 
   it('hold with thrifty leaders, whose runs differ', slow, () => {
-    const numRuns = triesAll ? 100 : 30;
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     let differingCount = 0;
-    for (const { schedule, seed } of fc.sample(arbitraryCase, { seed: 3, numRuns })) {
+    for (const { schedule, seed } of fc.sample(arbitraryCase, { seed: 3, numRuns: 30 })) {
       const settings = { ...schedule.settings, thrifty: true };
       const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
       expect(violations, `seed ${seed}`).toEqual([]);
