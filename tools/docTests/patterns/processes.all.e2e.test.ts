@@ -22,7 +22,8 @@ import {
   type World,
 } from './workloads.fixture.js';
 
-const jobCount = 10_000;
+/** These jobs need the same tree of 1,111 batches as the 10,000 of the guide. */
+const jobCount = 3_000;
 /** The guide's limit for a tenant in one group. */
 const tenantLimit = 25;
 
@@ -107,7 +108,7 @@ it('the patterns give exact results on two groups, through kills and a deploy', 
     (await client.count({ machine: 'job', ...patient })).byState['rendering'] ?? 0;
   await eventually(async () => expect(await renderingCount()).toBe(jobCount));
 
-  // Another tenant's job ends before the first of the 10,000.
+  // Another tenant's job ends before the first of the large batch.
   await (await startBatch(world, 'small', 1))();
   expect(await renderingCount()).toBe(jobCount);
 
