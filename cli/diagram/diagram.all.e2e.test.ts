@@ -19,10 +19,13 @@ const withoutElk = (() => {
   return url(`import { register } from 'node:module'; register(${JSON.stringify(url(hook))});`);
 })();
 
-function run(...args: readonly string[]) {
-  const nodeArgs = ['--import', withoutElk, mainPath, 'diagram', ...args];
+function runWith(flags: readonly string[], args: readonly string[]) {
+  const nodeArgs = [...flags, mainPath, 'diagram', ...args];
   return spawnSync(process.execPath, nodeArgs, { cwd: folder, encoding: 'utf8' });
 }
+
+const run = (...args: readonly string[]) => runWith([], args);
+const runWithoutElk = (...args: readonly string[]) => runWith(['--import', withoutElk], args);
 
 /** Writes a module that exports a machine, followed by `extraCode`. */
 function writeModule(name: string, extraCode = ''): string {
@@ -87,7 +90,11 @@ describe('the options for large charts', () => {
     const card = { initial: 'checking', states: { checking: {} } };
     const paying = { initial: 'card', states: { card } };
     const states = { paying, sent: { invoke: { src: parcel } } };
-    export default createMachine({ id: 'order', initial: 'paying', states });
+    export default createMachine({ id: 'order', initial: 'paying', states });`,
+  );
+  writeFileSync(
+    path.join(folder, 'large.mjs'),
+    `import { createMachine } from '${import.meta.resolve('xstate')}';
     const name = (n) => 's' + (n % 600);
     const many = Array.from({ length: 600 }, (_, n) => [name(n), { on: { go: name(n + 1) } }]);
     const ring = { initial: 's0', states: Object.fromEntries(many) };
@@ -120,10 +127,10 @@ describe('the options for large charts', () => {
   });
 
   it('are suggested when a chart is too large for Mermaid', () => {
-    const { status, stdout, stderr } = run('order.mjs#large', '--format', 'mermaid');
+    const { status, stdout, stderr } = run('large.mjs#large', '--format', 'mermaid');
     expect([status, stdout.split('\n', 1)[0]]).toEqual([0, 'stateDiagram-v2']);
     expect(stderr).toMatch(/too large for Mermaid.*--depth or --state.*--format html\n$/u);
-    expect(run('order.mjs#large', '--format', 'mermaid', '--depth', '1').stderr).toBe('');
+    expect(run('large.mjs#large', '--format', 'mermaid', '--depth', '1').stderr).toBe('');
   });
 
   it('write one offline page with the counts of instances', () => {
@@ -138,20 +145,27 @@ describe('the options for large charts', () => {
 
 describe('raftchart diagram without elkjs', () => {
   it('draws the built-in machines', () => {
-    const { status, stdout } = run('leader', '--active', 'leader.serving', '--theme', 'dark');
+    const { status, stdout } = runWithoutElk(
+      'leader',
+      '--active',
+      'leader.serving',
+      '--theme',
+      'dark',
+    );
     expect(status).toBe(0);
     expect(stdout).toContain('<svg');
   });
 
   it('says in one line what to install for other machines, and still writes text formats', () => {
-    const { status, stdout, stderr } = run(writeModule('m.mjs'));
+    const { status, stdout, stderr } = runWithoutElk(writeModule('m.mjs'));
     expect([status, stdout]).toEqual([1, '']);
     expect(stderr).toMatch(/^raftchart: [^\n]*elkjs is not installed; run `npm install elkjs`\n$/u);
-    expect(run('m.mjs', '--format', 'mermaid').stdout).toContain('m_a --> m_b : go');
+    expect(runWithoutElk('m.mjs', '--format', 'mermaid').stdout).toContain('m_a --> m_b : go');
+    expect(runWithoutElk('m.mjs', '--format', 'dot').stdout).toContain('digraph "m"');
   });
 
   it('rejects an unknown machine in one line, with exit code 2', () => {
-    const { status, stdout, stderr } = run('ledaer');
+    const { status, stdout, stderr } = runWithoutElk('ledaer');
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr.trim().split('\n')).toHaveLength(1);
   });

@@ -1,4 +1,7 @@
-/** Creates the documented number of instances in a cluster, each by its first event. */
+/**
+ * Creates many instances in a cluster, each by its first event. `instancesAtSize.all.test.ts` takes
+ * and restores a snapshot of 100,000.
+ */
 import { expect, it } from 'vitest';
 import { setup } from 'xstate';
 import { bootstrapServer, createServer, type RaftEvent } from '../../actors/server.js';
@@ -6,7 +9,6 @@ import { memoryStore } from '../../actors/store/memoryStore.js';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { triesAll } from '../../properties/testSupport/sampling.js';
 import type { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 
@@ -15,7 +17,7 @@ const turnstile = setup({}).createMachine({
   states: { locked: { on: { coin: 'unlocked' } }, unlocked: { on: { push: 'locked' } } },
 });
 const machines = replicate({ turnstile }, { traps: false });
-const [count, batchSize] = [triesAll ? 100_000 : 5_000, 1_000];
+const [count, batchSize] = [25_000, 1_000];
 
 const clock = systemClock();
 const defer = (run: () => void) => clock.defer(run);

@@ -1,6 +1,5 @@
 /** Runs web clients under random network faults, server crashes and partitions, in virtual time. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../../../properties/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { type Fate, observe, seededRandom, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
@@ -73,9 +72,8 @@ async function run(seed: number) {
 }
 
 describe('under faults, each event is applied and seen once, in order', () => {
-  const seeds = Array.from({ length: 30 }, (_, seed) => seed);
-
-  it.each(sampleOf(seeds, 1))('seed %i', async (seed) => {
+  // The search `cluster/web` checks the same with fresh seeds.
+  it.each([0, 1, 2, 3, 4])('seed %i', async (seed) => {
     const { faultCount, leaderCount } = await run(seed);
     expect(faultCount).toBeGreaterThan(5);
     expect(leaderCount).toBeGreaterThan(1);
