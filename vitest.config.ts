@@ -41,6 +41,8 @@ const longestFiles = [
   /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u,
   /\/(?:backup|billing|instancesInCluster|mapReduceInput|processes|smallHeap|upgrade)\.all\./u,
   /\/(?:assertRaft|hostileCommands|idleTime)\.all\./u,
+  // The other files start by descending size, so these short sources would run last.
+  /\/(?:clusterClients|figureEight|interleavings|overload|savedRuns)\.all\.|\/scenarios\.test\./u,
   /\/(?:raft|tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
 ];
 
