@@ -71,11 +71,6 @@ use_fast_node() {
   unset NODE_EXTRA_CA_CERTS
 }
 
-download_all() {
-  install_programs
-  use_fast_node
-}
-
 # Packs the package as $tarball, installs it in an empty folder, and enters that folder.
 install_package() {
   step 'the package, installed in an empty folder, with an empty home directory'
