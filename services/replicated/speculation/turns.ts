@@ -20,10 +20,8 @@ import type { BackgroundWork } from '../stepRunner.js';
 export const turnMsMax = 100;
 /** The usual turn, in ms. Ordinary work fits into it, and so stays in one entry. */
 const turnMs = 20;
-/** An outbox's turn while clients call, in ms. A call can wait for one from each group. */
+/** The turn of messages from an outbox, in ms. A call can wait for one from each group. */
 const outboxTurnMs = 2;
-/** After this time without a call, outboxes get the usual turn, which needs fewer commits. */
-const quietMs = 1_000;
 const outboxKinds = new Set<unknown>(['flush', 'deliver', 'deliverExtended']);
 
 type Log = Pick<LogAhead<unknown>, 'term' | 'entryAt' | 'clock'>;
@@ -51,7 +49,6 @@ export class Turns {
   #earnedMs = 0;
   #isFromOutbox = false;
   #isFromClient = false;
-  #lastCallMs = Number.NEGATIVE_INFINITY;
   /** The fastest commit in the term of the latest entry. */
   #commit = { term: 0, ms: 0 };
 
@@ -63,10 +60,8 @@ export class Turns {
   beginCommand(command: unknown): void {
     this.#isFromOutbox = outboxKinds.has(storedKindOf(command));
     this.#isFromClient = command !== undefined && isClientCall(command);
-    const nowMs = this.#log.clock.monotonicMs();
-    if (this.#isFromClient) this.#lastCallMs = nowMs;
     this.#messagesMs = this.#isFromOutbox
-      ? this.#refill(this.#earnedMs, nowMs - this.#lastCallMs < quietMs ? outboxTurnMs : turnMs)
+      ? this.#refill(this.#earnedMs, outboxTurnMs)
       : this.#refill(0, turnMs);
   }
 
