@@ -257,7 +257,7 @@ function transitionsOf(
 ): readonly ChartTransition[] {
   const rivals = new Map<string, unknown[]>();
   const firstUnguarded = candidates.findIndex(({ guard }) => !guard);
-  const stateName = countStates(node.machine.root, node.key) > 1 ? node.id : node.key;
+  const stateName = keyCountsOf(node.machine.root).get(node.key)! > 1 ? node.id : node.key;
   return candidates.map((transition, i) => ({
     line: `${stateName}: ${transition.eventType || 'always'} line ${i + 1}`,
     ...transitionOf(node, transition, rivals),
@@ -265,10 +265,18 @@ function transitionsOf(
   }));
 }
 
-/** Counts the states with the given key, among a state and its descendants. */
-function countStates({ key, states }: AnyStateNode, wanted: string): number {
-  const children: readonly AnyStateNode[] = Object.values(states);
-  return children.reduce((sum, child) => sum + countStates(child, wanted), Number(key === wanted));
+const keyCountsByRoot = new WeakMap<AnyStateNode, Map<string, number>>();
+
+/** Returns how many states of a machine have each key. */
+function keyCountsOf(root: AnyStateNode): ReadonlyMap<string, number> {
+  const counts = keyCountsByRoot.get(root) ?? new Map<string, number>();
+  const add = ({ key, states }: AnyStateNode): void => {
+    counts.set(key, (counts.get(key) ?? 0) + 1);
+    for (const child of Object.values<AnyStateNode>(states)) add(child);
+  };
+  if (counts.size === 0) add(root);
+  keyCountsByRoot.set(root, counts);
+  return counts;
 }
 
 function transitionOf(
