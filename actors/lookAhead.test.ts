@@ -1,6 +1,7 @@
 /** Tests what a server promises to a state machine that reads ahead in the log. */
 
 import { describe, expect, it, vi } from 'vitest';
+import { proposal } from '../machines/entry.js';
 import { appendEntries, appended } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './applying/leaderContext.js';
@@ -217,4 +218,21 @@ describe('a timer that is due', () => {
     s1.clock.advance(1);
     expect(s1.log.entryAt(5)?.kind).toBe('tick');
   });
+});
+
+it.each([
+  [300, true],
+  [100_000, false],
+])('a follower that is writing applies %i bytes, at once: %s', (size, isPrompt) => {
+  const { s1, log } = start();
+  log.beforeAppend(() => {});
+  const { lastIndex: prevLogIndex, term, snapshot } = s1.asFollower().actor;
+  const fields = { ...proposal('command', new Uint8Array(size)), term: term + 1, stampMs: 0 };
+  const entries = [1, 2].map((n) => ({ ...fields, index: prevLogIndex + n }));
+  const previous = { prevLogIndex, prevLogTerm: snapshot!.context.log.termAt(prevLogIndex)! };
+  const leaderCommit = prevLogIndex + 1;
+  s1.receives({ ...appendEntries({ term: term + 1 }), ...previous, entries, leaderCommit });
+  expect(s1.actor.lastApplied === leaderCommit).toBe(isPrompt);
+  s1.clock.advance(10);
+  expect(s1.actor.lastApplied).toBe(leaderCommit);
 });
