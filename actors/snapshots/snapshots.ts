@@ -93,6 +93,8 @@ const stepsPerSnapshotByte = 4;
 /** At this pace, a snapshot ends within a quarter of the log that makes the next one due. */
 const snapshotBytesPerLogByte = 4;
 const unlimited: LogBudget = { entries: Infinity, bytes: Infinity };
+/** A server without state serves no requests, so it can restore with fewer and longer ticks. */
+const firstRestoreChunkBytes = 1_024 * 1_024;
 
 export class Snapshots {
   readonly purge: LogPurge;
@@ -440,7 +442,9 @@ export class Snapshots {
       store,
       stateMachine,
       base,
-      chunkBytes: turnLimits?.restoredBytesPerTurnMax,
+      chunkBytes:
+        turnLimits?.restoredBytesPerTurnMax ??
+        (this.#options.applier.lastApplied === 0 ? firstRestoreChunkBytes : undefined),
       defer: (run: () => void) => clock.defer(run),
       isCancelled: () => this.#isStopped,
     };

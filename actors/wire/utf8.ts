@@ -22,3 +22,11 @@ export const decoder: InstanceType<typeof TextDecoder> = new classes.TextDecoder
 const strictOptions = { fatal: true, ignoreBOM: true };
 /** Rejects invalid UTF-8, and keeps a leading U+FEFF instead of dropping it. */
 export const strictDecoder: typeof decoder = new classes.TextDecoder('utf-8', strictOptions);
+
+let scratch = new Uint8Array(0);
+
+/** Returns a text's UTF-8 without allocating a buffer. The result is valid until the next call. */
+export function transientUtf8Of(text: string): Uint8Array {
+  if (scratch.length < 3 * text.length) scratch = new Uint8Array(4 * text.length);
+  return scratch.subarray(0, encoder.encodeInto(text, scratch).written);
+}

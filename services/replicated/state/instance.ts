@@ -2,7 +2,7 @@
  * Defines an instance: the state of one machine for one key. Instances are immutable, so a snapshot
  * can refer to them without copying.
  */
-import { encoder } from '../../../actors/wire/utf8.js';
+import { encoder, transientUtf8Of } from '../../../actors/wire/utf8.js';
 import type { ErrorDescription, InstanceCondition } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
 import type { Link } from '../packing/packedState.js';
@@ -383,8 +383,11 @@ export function digestOf(header: string, text: string): StateDigest {
   let high = 0x41c6ce57;
   for (let round = 0; round < 2; round++) {
     const part = round === 0 ? header : text;
-    for (let index = 0; index < part.length; index++) {
-      const code = part.charCodeAt(index);
+    // The bytes of a long ASCII text are much faster to read than its characters.
+    const bytes = part.length > 100 ? transientUtf8Of(part) : undefined;
+    const ascii = bytes?.length === part.length ? bytes : undefined;
+    for (let index = 0, { length } = part; index < length; index++) {
+      const code = ascii === undefined ? part.charCodeAt(index) : ascii[index]!;
       low = Math.imul(low ^ code, 0x01000193);
       high = Math.imul(high ^ code, 0x5bd1e995);
     }

@@ -1,5 +1,5 @@
 /** The memory of an instance, for `maxmemory`: exact for a long state, and estimated otherwise. */
-import { encoder } from '../../../actors/wire/utf8.js';
+import { transientUtf8Of } from '../../../actors/wire/utf8.js';
 import { IdleInstance, idleLengthMin } from './idleInstances.js';
 import type { Activity, Instance, Timer } from './instance.js';
 
@@ -24,7 +24,7 @@ export function bytesOf(instance: SizedInstance | undefined): number {
   const textBytes =
     instance instanceof IdleInstance
       ? instance.stored.byteLength
-      : encoder.encode(instance.text).length;
+      : transientUtf8Of(instance.text).length;
   return recordBytesOf(instance) + textBytes;
 }
 

@@ -162,6 +162,10 @@ export interface QueuedTimer {
   readonly timer: Timer;
 }
 
+interface HeapEntry extends QueuedTimer {
+  position: number;
+}
+
 /**
  * A priority queue of the timers of all instances, ordered by deadline and then by sequence number,
  * so the order is the same on every server.
@@ -170,8 +174,8 @@ export interface QueuedTimer {
  * immediately.
  */
 export class TimerQueue {
-  readonly #heap: QueuedTimer[] = [];
-  readonly #positions = new Map<number, number>();
+  readonly #heap: HeapEntry[] = [];
+  readonly #byNumber = new Map<number, HeapEntry>();
 
   get length(): number {
     return this.#heap.length;
@@ -187,7 +191,7 @@ export class TimerQueue {
     for (let next = this.earliest; next !== undefined; next = frontier.earliest) {
       yield next;
       frontier.#remove(next.timer);
-      const left = 2 * this.#positions.get(next.timer.number)! + 1;
+      const left = 2 * this.#byNumber.get(next.timer.number)!.position + 1;
       for (const child of this.#heap.slice(left, left + 2)) frontier.#add(child);
     }
   }
@@ -198,19 +202,21 @@ export class TimerQueue {
     if (oldTimers === newTimers) return;
     for (const timer of missingFrom(newTimers, oldTimers)) this.#remove(timer);
     for (const timer of newTimers) {
-      if (!this.#positions.has(timer.number)) this.#add({ address: after!.address, timer });
+      if (!this.#byNumber.has(timer.number)) this.#add({ address: after!.address, timer });
     }
   }
 
-  #add(entry: QueuedTimer): void {
+  #add({ address, timer }: QueuedTimer): void {
+    const entry = { address, timer, position: this.#heap.length };
     this.#heap.push(entry);
-    this.#siftUp(entry, this.#heap.length - 1);
+    this.#byNumber.set(timer.number, entry);
+    this.#siftUp(entry, entry.position);
   }
 
   #remove({ number }: Timer): void {
-    const position = this.#positions.get(number);
+    const position = this.#byNumber.get(number)?.position;
     if (position === undefined) return;
-    this.#positions.delete(number);
+    this.#byNumber.delete(number);
     const last = this.#heap.pop()!;
     if (last.timer.number === number) return;
     const parent = this.#heap[(position - 1) >> 1];
@@ -218,7 +224,7 @@ export class TimerQueue {
     else this.#siftDown(last, position);
   }
 
-  #siftUp(entry: QueuedTimer, from: number): void {
+  #siftUp(entry: HeapEntry, from: number): void {
     let position = from;
     while (position > 0) {
       const parentPosition = (position - 1) >> 1;
@@ -230,7 +236,7 @@ export class TimerQueue {
     this.#put(entry, position);
   }
 
-  #siftDown(entry: QueuedTimer, from: number): void {
+  #siftDown(entry: HeapEntry, from: number): void {
     let position = from;
     for (;;) {
       const left = 2 * position + 1;
@@ -245,9 +251,9 @@ export class TimerQueue {
     this.#put(entry, position);
   }
 
-  #put(entry: QueuedTimer, position: number): void {
+  #put(entry: HeapEntry, position: number): void {
     this.#heap[position] = entry;
-    this.#positions.set(entry.timer.number, position);
+    entry.position = position;
   }
 }
 

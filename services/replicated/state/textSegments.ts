@@ -7,7 +7,7 @@
  *
  * Invariant: a `StoredText` always reads the same. A released one has a copy of its own.
  */
-import { encoder, strictDecoder } from '../../../actors/wire/utf8.js';
+import { encoder, strictDecoder, transientUtf8Of } from '../../../actors/wire/utf8.js';
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -34,7 +34,6 @@ const gapFractionMax = 1 / 8;
 const quote = 0x22;
 const loneSurrogate = /\p{Surrogate}/u;
 
-let scratch = new Uint8Array(0);
 /** The latest text that was added or read, because a step reads its state several times. */
 let latest: { readonly stored: StoredText; readonly text: string } | undefined;
 
@@ -64,11 +63,10 @@ function bytesOf({ source, offset, byteLength }: StoredText): Uint8Array {
 
 /** The result is valid until the next call. UTF-8 lacks lone surrogates, so JSON quotes them. */
 function encode(text: string): Uint8Array {
-  if (scratch.length < 3 * text.length) scratch = new Uint8Array(4 * text.length);
-  const { written } = encoder.encodeInto(text, scratch);
-  const isLossy = written > text.length && !isWellFormed(text);
+  const bytes = transientUtf8Of(text);
+  const isLossy = bytes.length > text.length && !isWellFormed(text);
   if (isLossy || text.startsWith('"')) return encoder.encode(JSON.stringify(text));
-  return scratch.subarray(0, written);
+  return bytes;
 }
 
 function isWellFormed(text: string): boolean {
