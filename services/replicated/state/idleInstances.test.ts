@@ -79,7 +79,8 @@ it('only the latest 10,000 changes keep their strings', () => {
   const [asked, text] = [[] as string[], textOf('a')];
   const idle = new IdleInstances({ get: (address: string) => void asked.push(address) } as never);
   idle.lengthMax = Infinity;
-  for (let n = 0; n < 20_002; n++) idle.change(undefined, { address: `${n}`, text } as never);
+  for (let n = 0; n < 20_002; n++)
+    idle.change(undefined, { address: `${n}`, text, activities: [] } as never);
   expect([asked.length, asked.every((address, n) => address === `${n}`)]).toEqual([10_002, true]);
 });
 
