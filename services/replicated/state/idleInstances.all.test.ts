@@ -5,7 +5,7 @@ import type { Instance } from './instance.js';
 
 it('the queue of recent changes stays bounded after it was emptied at once', () => {
   const instanceOf = (address: string, length: number) =>
-    ({ address, version: 1, text: 'x'.repeat(length) }) as Instance;
+    ({ address, version: 1, text: 'x'.repeat(length), activities: [] }) as unknown as Instance;
   const [short, long] = [instanceOf('m/busy', 1), instanceOf('m/busy', idleLengthMin)];
   const oversized = instanceOf('m/oversized', 2 * idleLengthMin);
   const idle = new IdleInstances({

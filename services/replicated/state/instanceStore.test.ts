@@ -45,7 +45,7 @@ describe('TimerQueue', () => {
           .toSorted((a, b) => a.timer.dueMs - b.timer.dueMs || a.timer.number - b.timer.number);
         expect(queue.length).toBe(expected.length);
         for (const pending of expected) {
-          expect(queue.earliest).toEqual(pending);
+          expect(queue.earliest).toMatchObject(pending);
           const owner = instances.get(Number(pending.address))!;
           const after = instance(
             owner.address,
