@@ -200,7 +200,7 @@ function searchInChildProcess(
 }
 
 /** The test files that remove each statechart part in turn, and expect a unit test to fail. */
-export const removalTests = [
+const removalTests = [
   'properties/testSupport/mutants/removal.all.test.ts',
   'machines/progress.test.ts',
   'machines/snapshotInstallation.test.ts',

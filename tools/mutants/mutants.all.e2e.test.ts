@@ -64,7 +64,6 @@ describe('the mutants', () => {
   it.each([
     [['--ids', 'B999'], 'mutants: --ids: there is no mutant B999\n'],
     [['--seeds', '0'], 'mutants: --seeds: 0 is not a positive integer\n'],
-    [['--write', '--fast'], /--write needs a full search/u],
   ])('are not run with %j', (options, message) => {
     const { status, stderr } = run(...options);
     expect(status).toBe(2);

@@ -1,7 +1,8 @@
 /**
  * `npm run test:mutants`: mutation testing. Injects known bugs one at a time, and checks that the
- * search finds them. Prints one line of JSON per mutant, and a table at the end. Then removes each
- * part of each statechart in turn, and checks that a unit test fails.
+ * search finds them. Prints one line of JSON per mutant, and a table at the end, which it also
+ * writes to `reports/mutants.md`. Then removes each part of each statechart in turn, and checks
+ * that a unit test fails.
  *
  * Options:
  * - `--fast`: use a mutant's pinned schedule or unit test, if it has one, and skip the removal of
@@ -10,7 +11,6 @@
  * - `--seeds N` (3); `--runs N` (1,000) and `--seconds N` (20): the search budget per seed
  * - `--at-once N` (2): the number of concurrent processes
  * - `--check`: only check that each change matches
- * - `--write`: update the rows of the tried mutants in docs/internals/mutants.md
  *
  * Mechanical mutants, one at a time (docs/internals/search-strength.md):
  * - `--sample N`: draw N of them; or `--ids FILE@KEY,…`: try these again
@@ -20,7 +20,7 @@
  *
  * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
@@ -28,7 +28,7 @@ import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
 import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import { selectWorkloads } from '../../properties/testSupport/searches/allSearches.js';
 import { drawMutants, sampledMutant } from './mutantSample.js';
-import { defaultBudget, mutantPage, mutantTable } from './mutantTable.js';
+import { mutantTable } from './mutantTable.js';
 import {
   judgeMutant,
   judgeQuickly,
@@ -38,7 +38,7 @@ import {
 } from './mutantVerdict.js';
 import { judgeSample, sampleStages } from './sampleVerdict.js';
 
-const pagePath = path.join('docs', 'internals', 'mutants.md');
+const reportPath = path.join('reports', 'mutants.md');
 /** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
 const shrinkRunsMax = 100;
 
@@ -58,9 +58,10 @@ async function main(options: ReturnType<typeof parseOptions>): Promise<number> {
   const judge = (mutant: Mutant) => (isFast ? judgeQuickly(mutant) : judgeMutant(mutant, limits));
   const verdicts = await judgeAll(mutants, options.concurrency, judge);
   const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
-  if (options.shouldWrite)
-    writeFileSync(pagePath, mutantPage(verdicts, readFileSync(pagePath, 'utf8')));
-  else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
+  const table = `${mutantTable(mutants, verdicts)}\n`;
+  process.stderr.write(`\n${table}`);
+  mkdirSync(path.dirname(reportPath), { recursive: true });
+  writeFileSync(reportPath, table);
   const removalFailure = options.isAllMutants && !isFast ? await runRemovalTests() : undefined;
   if (removalFailure !== undefined)
     process.stderr.write(`The statechart removal tests failed: ${removalFailure}\n`);
@@ -140,7 +141,6 @@ function parseFlags(args: string[]) {
       tests: stringOption,
       fast: flag,
       check: flag,
-      write: flag,
     },
   });
   return values;
@@ -148,18 +148,14 @@ function parseFlags(args: string[]) {
 
 function parseOptions(values: Flags) {
   const mutants = selectMutants(values.ids);
-  if (values.write && (values.fast || values.runs !== undefined)) {
-    throw new RangeError('--write needs a full search; omit --fast and --runs');
-  }
   return {
     mutants,
     seeds: parseCount('seeds', values.seeds, 3),
-    runs: parseCount('runs', values.runs, defaultBudget.runs),
-    seconds: parseCount('seconds', values.seconds, defaultBudget.seconds),
+    runs: parseCount('runs', values.runs, 1_000),
+    seconds: parseCount('seconds', values.seconds, 20),
     concurrency: parseCount('at-once', values['at-once'], 2),
     isFast: values.fast,
     isCheck: values.check,
-    shouldWrite: values.write,
     isAllMutants: values.ids === undefined,
   };
 }
