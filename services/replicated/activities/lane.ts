@@ -5,6 +5,13 @@
  * also covers the work from before its deploy, and needs no feature level.
  *
  * Invariant: a lane has no room while the key of one of its tasks is unknown.
+ * So no attempt starts while a deploy converts the activity's inputs, or renames it.
+ *
+ * The oldest task of a key starts first, within these limits:
+ * - Attempts that get their slots together may begin in any order, and none is preempted.
+ * - Ages from different groups are only as exact as the clocks of their leaders.
+ * - The tasks of a lost worker keep their slots, and others pass them until the loss is noticed.
+ * - Machines that share an activity take turns for the slots of workers.
  */
 import type { AnyActorLogic } from 'xstate';
 import { isPromiseLogic } from '../../../machines/xstateInternals.js';

@@ -6,6 +6,10 @@
  * Invariants:
  * - The event and the checkpoint of one report are stored in one change of the instance.
  * - A stored checkpoint has the version of its instance, even if older code has saved it.
+ *
+ * If the machine throws on an event, the instance fails with that event's checkpoint. If the
+ * conversion of a checkpoint throws, it fails without either. A worker of release 0.5.0 gets no
+ * activity that has a checkpoint.
  */
 import type { AnyActorRef, AnyEventObject } from 'xstate';
 import { hostedActor } from '../../../machines/xstateInternals.js';

@@ -1,4 +1,9 @@
-/** Saves what can be saved of an activity's result that cannot be stored as it is. */
+/**
+ * Saves what can be saved of an activity's result that cannot be stored as it is.
+ *
+ * An object of a class becomes the result of its `toJSON`, or else its own primitive fields. A
+ * result that is too large loses its longest fields.
+ */
 import { copyJson, type Packed, pack } from '../packing/pack.js';
 import { limits } from '../sandbox/limits.js';
 

@@ -1,4 +1,10 @@
-/** The leader's side of workers: it assigns activities to those that have a lease. */
+/**
+ * The leader's side of workers: it assigns activities to those that have a lease.
+ *
+ * What a silent worker has not begun goes to another, and does not count as an attempt. If the
+ * remaining workers lack a lost worker's activity, its attempts are treated like new ones, unless
+ * they have lost a process before.
+ */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { supports } from '../../../actors/capabilities.js';

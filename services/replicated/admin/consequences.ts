@@ -1,6 +1,10 @@
 /**
  * Counts what a deploy would do, by comparing each instance with its adapted copy. Timers and
  * children that go on keep their numbers, whatever their new names are.
+ *
+ * Limits: the transition of a timer that becomes due is not included, and the move of a failed
+ * instance appears as a timer. Inputs are not stored, so a `context` function gets the value of the
+ * option `input`, or else a stand-in. If it throws on both, no missing field is named.
  */
 import type { AnyStateMachine } from 'xstate';
 import { isInline, parseBuiltInEvent } from '../../../machines/xstateInternals.js';

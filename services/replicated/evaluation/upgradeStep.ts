@@ -1,6 +1,9 @@
 /**
  * What the step of an upgrade needs besides the actors. Such a step has no cause, so code that
  * reads the data of its event must not compute anything from `undefined`.
+ *
+ * The step has the event `xstate.init`. An `always` whose guard reads the event's data waits for
+ * the next event. If other code of the step reads it, the instance does not fit.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 'xstate';
 import {

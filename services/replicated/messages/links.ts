@@ -18,6 +18,12 @@
  * A cancellation can cross the child's output. The parent then finds no running actor for that
  * output, and receives it as the bounce of the cancellation. The child itself could not send that
  * bounce, because it may have been removed by the time that the cancellation arrives.
+ *
+ * Any other outcome that the parent does not await is an ignored event in its history. One `retry`
+ * of a parent counts for all children that have failed so far, and repeats a failed start with its
+ * original key and input. A child that one step both creates and stops never starts. One that is
+ * spawned in the parent's last step starts, and is cancelled. If `migrate` ends a child, the parent
+ * gets the `output` that it returns, and any end other than `done` is a failure.
  */
 import type { AnyEventObject } from 'xstate';
 import type { LinkDefinition } from '../../../machines/replicatedParts.js';

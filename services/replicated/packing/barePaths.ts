@@ -2,6 +2,9 @@
  * Keeps the tag of objects without a prototype ("bare" ones) from programs that read packed data as
  * JSON: custom connections, and the tools of operators. A client's command has plain objects, and
  * lists their paths in the field `bare`. Servers ignore that field below feature level 7.
+ *
+ * Limit: a bare object becomes an ordinary one if its only key starts with `$`, or if it is a whole
+ * event, input or output and has a string `type`.
  */
 import { hasFieldAnywhere, ownField, type Path } from './bufferPaths.js';
 import { copyPacked, fieldsOf, looksTagged } from './pack.js';

@@ -12,6 +12,9 @@
  *
  * Limits: outside Linux, the processor time is that of the whole process. A worker thread, Bun and
  * Deno have no such inspector; they use `node:vm`, with the limit for blocked steps.
+ * So does a Node without the inspector, or under its permission model. No listener of `process`
+ * sees an interruption, but a callback of `setUncaughtExceptionCaptureCallback` gets an error if
+ * the step had entered another async context.
  */
 
 import { systemClock } from '../../../actors/time/clock.js';

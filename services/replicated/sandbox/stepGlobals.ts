@@ -1,6 +1,10 @@
 /**
  * The clocks, time zone and random sources that a step sees in place of the platform's. Each reads
  * the running step from `stepContext.ts`.
+ *
+ * A formatter that a step creates uses the server's zone outside steps, so a library may cache it.
+ * One that was created outside a step always uses the server's zone, and a library that asks for
+ * the default locale gets the server's.
  */
 import { type Patch, patchesFor } from './patches.js';
 import { onDate, running } from './stepContext.js';

@@ -4,6 +4,10 @@
  * No hook reaches the clock of `new Date()`, so the global constructor must be replaced. Libraries
  * recognize a date by its constructor in two ways, and both keep working: they compare it with the
  * global `Date` (dequal), or look it up in a Map or Set that they filled at load (rfdc).
+ *
+ * Limits: a reference that a module took earlier, as in `const D = Date` or `class extends Date`,
+ * keeps the platform's clock and zone, and `date.constructor === D` is false. So is
+ * `date.constructor === Date` for a cached date, until the step has created or received a date.
  */
 import { type Patch, patchesFor } from './patches.js';
 

@@ -14,6 +14,11 @@
  * channels, in that instance's shard.
  *
  * Invariant: the receiver applies each channel's messages once and in order.
+ *
+ * Backpressure: while the outbox is full, a step waits if it sends to a shard with a backlog. A
+ * timer is tried again with backoff, and holds up its instance's later timers and events. An
+ * activity's report is proposed again. The step of a message or of a plain action's event has a
+ * higher limit, beyond which the message waits and the event is dropped.
  */
 import { invariant } from '../../../machines/invariant.js';
 import type { Packed } from '../packing/pack.js';

@@ -7,6 +7,10 @@
  * 2. Finished work is not done again while its state is active (`../evaluation/finishedWork.ts`).
  * 3. Adapting is a step, which takes the enabled `always` and `onDone` transitions. An instance
  *    that would then wait for something past does not fit (`reactions.ts`).
+ *
+ * A paused or failed instance takes those transitions after its repair, and does not fit if it
+ * would skip a new child machine or instance. A child whose id a later spawn has taken appears to
+ * `migrate` under its `sessionId`, and keeps running if `migrate` leaves it out.
  */
 
 import type { AnyStateNode, EventObject } from 'xstate';

@@ -5,6 +5,10 @@
  * state. All else carries its version, and is converted in the step that receives it.
  *
  * Invariant: a payload passes through each version's function at most once.
+ *
+ * If a function throws for a stored payload, the instance does not fit. Any other such error counts
+ * as the machine's. An operator's payload has the active version. A running promise keeps its old
+ * code and input, whereas a callback or an observable starts again.
  */
 import { isPromiseLogic, parseBuiltInEvent } from '../../../machines/xstateInternals.js';
 import {

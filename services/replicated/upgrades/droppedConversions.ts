@@ -6,6 +6,11 @@
  * receives.
  *
  * Limit: a deploy can rename activities, so one dropped function counts for all of its machine.
+ *
+ * A refused call is `unfit`, and a message returns as `threw`. An outcome or an `@undelivered`
+ * event fails its instance, until the function is back and an operator retries it. A group cannot
+ * remember a version that it has missed, so the check also refuses to drop a function while some
+ * group is below its version.
  */
 import { parseBuiltInEvent } from '../../../machines/xstateInternals.js';
 import { type MachineRelease, type Migrations, storedNameOf } from '../machineVersions.js';

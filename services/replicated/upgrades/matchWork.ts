@@ -2,6 +2,18 @@
  * Decides which timer or child of a new chart continues which of the old one. Names identify work:
  * its state, and its `id`, `src` or delay. Siblings of one name keep their places. The text of a
  * function never pairs anything, because it varies with the compiler. It can only raise a doubt.
+ *
+ * Limits:
+ * - Unnamed siblings are ambiguous if their number changes, or if the text of one appears in the
+ *   place of another, which a minifier can cause. A swap goes unnoticed if their texts are equal,
+ *   or all change.
+ * - Inline logic needs an `id` to follow a move to another state, a rename of several regions, or a
+ *   rename that also changes its state's parents or children. Pending timers follow if their delays
+ *   stay, and else start anew. Equal delays and complete states are ambiguous there.
+ * - A spawned child needs an `id` to outlive a new name of the event or state that started it. It
+ *   is ambiguous if two places have shared its logic, and only one of them changes.
+ * - A finished invocation that keeps its `id` stays finished under another `src`, unless `migrate`
+ *   removes the child. Removed work that a later deploy adds under another name is new work.
  */
 import type { AnyStateNode } from 'xstate';
 import { type Invocation, isInline } from '../../../machines/xstateInternals.js';
