@@ -1,4 +1,4 @@
-/** Tests a worker's peak memory. docs/pictures/mapreduce-memory.svg shows longer runs. */
+/** Tests a worker's peak memory. `npm run bench -- mapReduceMemory` makes longer runs. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
