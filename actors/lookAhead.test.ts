@@ -220,19 +220,42 @@ describe('a timer that is due', () => {
   });
 });
 
-it.each([
-  [300, true],
-  [100_000, false],
-])('a follower that is writing applies %i bytes, at once: %s', (size, isPrompt) => {
-  const { s1, log } = start();
-  log.beforeAppend(() => {});
-  const { lastIndex: prevLogIndex, term, snapshot } = s1.asFollower().actor;
-  const fields = { ...proposal('command', new Uint8Array(size)), term: term + 1, stampMs: 0 };
-  const entries = [1, 2].map((n) => ({ ...fields, index: prevLogIndex + n }));
-  const previous = { prevLogIndex, prevLogTerm: snapshot!.context.log.termAt(prevLogIndex)! };
-  const leaderCommit = prevLogIndex + 1;
-  s1.receives({ ...appendEntries({ term: term + 1 }), ...previous, entries, leaderCommit });
-  expect(s1.actor.lastApplied === leaderCommit).toBe(isPrompt);
-  s1.clock.advance(10);
-  expect(s1.actor.lastApplied).toBe(leaderCommit);
+describe('a follower that is writing new entries', () => {
+  function commit(size: number) {
+    const { s1, log } = start();
+    log.beforeAppend(() => {});
+    const { lastIndex: prevLogIndex, term, snapshot } = s1.asFollower().actor;
+    const fields = { ...proposal('command', new Uint8Array(size)), term: term + 1, stampMs: 0 };
+    const entries = [1, 2].map((n) => ({ ...fields, index: prevLogIndex + n }));
+    const previous = { prevLogIndex, prevLogTerm: snapshot!.context.log.termAt(prevLogIndex)! };
+    const index = prevLogIndex + 1;
+    const send = (leaderCommit: number) =>
+      s1.receives({ ...appendEntries({ term: term + 1 }), ...previous, entries, leaderCommit });
+    return { s1, index, send };
+  }
+
+  it.each([300, 100_000])('applies %i committed bytes within a heartbeat', (size) => {
+    const { s1, index, send } = commit(size);
+    send(index);
+    expect(s1.actor.lastApplied).toBeLessThan(index);
+    s1.clock.advance(50);
+    expect(s1.actor.lastApplied).toBe(index);
+  });
+
+  it('applies at once when its whole log is committed', () => {
+    const { s1, index, send } = commit(300);
+    send(index);
+    send(index + 1);
+    expect(s1.actor.lastApplied).toBe(index + 1);
+  });
+
+  it.each(['before', 'after'])('delays no read that arrives %s the commit', (order) => {
+    const { s1, index, send } = commit(300);
+    const done = vi.fn();
+    if (order === 'after') send(index);
+    s1.actor.whenApplied(index, done);
+    if (order === 'before') send(index);
+    s1.clock.advance(0);
+    expect(done).toHaveBeenCalledExactlyOnceWith(undefined);
+  });
 });

@@ -14,7 +14,7 @@ import { Mailbox } from './mailbox.js';
 import { FeatureLevels } from './membership/featureLevels.js';
 import type { AdmittedCommands } from './overload/admittedCommands.js';
 import { GroupCommit } from './pending/groupCommit.js';
-import type { Clock } from './time/clock.js';
+import type { Cancel, Clock } from './time/clock.js';
 
 export interface LookAheadOptions extends Pick<LogAhead<Uint8Array>, 'hasPeers' | 'pollVersions'> {
   readonly server: {
@@ -44,7 +44,9 @@ const announceDelayMs = 2;
 /** Applying a batch of this size takes about as long as a write to a fast disk. */
 const largeBatchBytesMin = 4 * 1024;
 /** The time that a follower gets to write and acknowledge entries before such a batch, in ms. */
-const applyDelayMs = 3;
+const writeDelayMs = 3;
+/** The longest time for which a follower collects small batches, in ms. */
+const collectDelayMs = 20;
 
 export class LookAhead {
   readonly #options: LookAheadOptions;
@@ -55,6 +57,9 @@ export class LookAhead {
   #decidedAfter = -1;
   /** Whether the state machine has proposed an entry whose commit followers may not know of. */
   #isCommitUnannounced = false;
+  /** The highest index for which a request has waited on this server. */
+  #awaitedIndex = 0;
+  #cancelCollecting: Cancel | undefined;
 
   constructor(options: LookAheadOptions) {
     this.#options = options;
@@ -142,14 +147,31 @@ export class LookAhead {
 
   /**
    * Applies the committed entries. With group commit, the leader is idle until a follower has
-   * acknowledged its new entries, so a follower lets those go ahead of a large batch.
+   * acknowledged its new entries, so a follower lets those go first. Small batches cost less
+   * together, so it collects them while new entries keep coming and no request waits for them.
    */
   applyCommitted(): void {
     const { server, clock, applyLoop } = this.#options;
     const isWriting = this.isActive && !server.isLeader && server.lastIndex > server.commitIndex;
-    if (isWriting && this.#isBatchLarge()) clock.schedule(applyDelayMs, () => applyLoop().resume());
+    if (isWriting && this.#isBatchLarge()) clock.schedule(writeDelayMs, this.#applyCollected);
+    else if (isWriting && this.#awaitedIndex <= server.lastApplied)
+      this.#cancelCollecting ??= clock.schedule(collectDelayMs, this.#applyCollected);
     else applyLoop().run();
   }
+
+  /** Call this when a request begins to wait until `index` is applied. */
+  onAwaited(index: number): void {
+    const { server, clock } = this.#options;
+    this.#awaitedIndex = Math.max(this.#awaitedIndex, index);
+    if (this.#cancelCollecting !== undefined && index > server.lastApplied)
+      clock.defer(this.#applyCollected);
+  }
+
+  readonly #applyCollected = (): void => {
+    this.#cancelCollecting?.();
+    this.#cancelCollecting = undefined;
+    this.#options.applyLoop().resume();
+  };
 
   #isBatchLarge(): boolean {
     const { log, commitIndex } = this.#context;

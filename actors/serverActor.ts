@@ -186,11 +186,8 @@ export class ServerActor {
       isLeader: () => this.isLeader,
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
       onTickDue: () => {
-        // While a tick waits for its decision, further ones would only cost commits.
-        if (this.#lookAhead.isActive && this.#lastTickIndex > this.lastApplied) return;
-        const event = { type: 'tickDue', atMs: clock.monotonicMs() } as const;
-        if (this.#lookAhead.isActive) this.#mailbox.postSoon(event);
-        else this.#mailbox.post(event);
+        if (this.groupCommit.isHolding) this.groupCommit.hold(() => this.#postTick());
+        else this.#postTick();
       },
       runGuarded: (run) => this.#runGuarded(run),
     });
@@ -214,7 +211,7 @@ export class ServerActor {
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
       pollVersions: (done) => this.pollVersions(done),
-      propose: (proposal, settle) => this.#proposeInGroup(proposal, settle),
+      propose: (proposal, settle) => this.#proposeWithGroupCommit(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
       clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
@@ -458,7 +455,7 @@ export class ServerActor {
   }
 
   /** Like `#proposeAfterPause`, but first waits for the next group commit. */
-  #proposeInGroup(proposal: ProposedEntry, settle: SettleCallback): boolean {
+  #proposeWithGroupCommit(proposal: ProposedEntry, settle: SettleCallback): boolean {
     this.#lookAhead.onOwnProposal();
     if (!this.groupCommit.isHolding) return this.#proposeAfterPause(proposal, settle);
     this.groupCommit.hold(() => {
@@ -466,6 +463,14 @@ export class ServerActor {
         settle({ type: 'notDone', reason: `server ${this.id} has rejected the proposal` });
     });
     return true;
+  }
+
+  #postTick(): void {
+    const event = { type: 'tickDue', atMs: this.#time.clock.monotonicMs() } as const;
+    if (!this.#lookAhead.isActive) this.#mailbox.post(event);
+    // While a tick waits for its decision, further ones would only cost commits.
+    else if (this.isLeader && this.#lastTickIndex <= this.lastApplied)
+      this.#mailbox.postSoon(event);
   }
 
   /** Appends the queued proposals now, for callers that do their own batching. */
@@ -482,6 +487,7 @@ export class ServerActor {
 
   /** Calls `done` once `index` is applied or the server stops. Returns a cancel function. */
   whenApplied(index: number, done: ReadCallback): () => void {
+    this.#lookAhead.onAwaited(index);
     if (!this.#isStopped) return this.#applyWaiters.add(index, done);
     done('the server stopped');
     return () => {};

@@ -95,7 +95,8 @@ export function claimActivities(
   const { lastNumber } = store;
   for (const { instance, activities, version } of byAddress.values()) {
     if (version === 0) continue;
-    store.change({ lastNumber, ...instance, activities: [...activities.values()] }, version);
+    const next = { lastNumber, activities: [...activities.values()] };
+    store.change(Object.assign({}, instance, next), version);
   }
   return claims.map(([address, activity]) => ({ instance: store.get(address)!, activity }));
 }

@@ -288,7 +288,7 @@ export class ActorSystem implements SystemHost {
 
   #hasStayedIn(actorNumber: number, stateId: string): boolean {
     const { actor } = this.#members.get(actorNumber)!;
-    const taken = this.#taken!.flatMap(([owner, it]) => (owner === actor ? [it] : []));
+    const taken = this.#taken!.filter(([owner]) => owner === actor).map(([, it]) => it);
     return hasStayedIn(actor.getSnapshot(), stateId, taken);
   }
 

@@ -101,8 +101,8 @@ describe('a seal', () => {
   const sized = (bytes: number) => call([{ value: 'x'.repeat(bytes - bytesOf('')) }]);
 
   it.each([
-    ['at the end of the log', [call([{ ms: 20 }]), call()], 2],
-    ['after its slice of time', [call([{ ms: 21 }]), call()], 1],
+    ['at the end of the log', [call([{ ms: 40 }]), call()], 2],
+    ['after its slice of time', [call([{ ms: 41 }]), call()], 1],
     ['before an upgrade', [call(), call([], { duty: 'upgrade' })], 1],
     ['at 512 KiB', [sized(2 ** 18), sized(2 ** 18), call()], 2],
     ['at 1,024 entries', times(1_025, call([])), 1_024],
@@ -127,8 +127,8 @@ describe('a seal', () => {
     ['15 entries without steps', times(15, heartbeat), 1],
     ['16 entries without steps', times(16, heartbeat), 0],
     ['a barrier', [{ ...heartbeat, isBarrier: true }], 0],
-    ['steps that fill the slice', [call([{ ms: 20 }, {}])], 1],
-    ['steps that exceed the slice', [call([{ ms: 21 }, {}])], 0],
+    ['steps that fill the slice', [call([{ ms: 40 }, {}])], 1],
+    ['steps that exceed the slice', [call([{ ms: 41 }, {}])], 0],
   ])('is appended early only if that is cheap, for an event behind %s', (_, before, count) => {
     const { sealEarly, decisions } = lead([...before, call()]);
     sealEarly();
@@ -143,14 +143,14 @@ describe('a seal', () => {
   });
 
   it('reuses the steps that the previous slice has run', () => {
-    const { sealEarly, decisions, interrupter } = lead([call(), call([{ ms: 21 }, {}])]);
+    const { sealEarly, decisions, interrupter } = lead([call(), call([{ ms: 41 }, {}])]);
     for (const index of [1, 2]) sealEarly(index);
     expect([decisions.length, interrupter.stepCount]).toEqual([2, 3]);
   });
 });
 
 it('after an election, each slice waits for a committed warning of its own', () => {
-  const { seal, sealEarly, log, getStore, decisions, interrupter } = lead([call([{ ms: 21 }, {}])]);
+  const { seal, sealEarly, log, getStore, decisions, interrupter } = lead([call([{ ms: 41 }, {}])]);
   getStore().reserveVersion();
   log.hasPeers = () => true;
   const stepCounts = [0, 1, 1, 2, 3].map((commitIndex) => {
@@ -175,7 +175,7 @@ it.each([
   ['a late call of a router', 'wait!', { ...call([late], why), isDivisible: true }],
   ['a late transaction', 'ok ok', twice(call([late], why))],
   ['a timer before a late call', 'ok', call([{ ...late, isTimer: true }], why)],
-  ['a call that is late after its slice', 'ok ok wait', call([{ ms: 21 }, {}, late], why)],
+  ['a call that is late after its slice', 'ok ok wait', call([{ ms: 41 }, {}, late], why)],
   ['a costly transaction', 'ok ok', costly],
   ['a costly batch of a router', 'ok', { ...costly, isDivisible: true }],
 ])('the steps of %s end as "%s"', (_, outcomes, entry) => {
@@ -216,9 +216,9 @@ describe('a sweep', () => {
   });
 
   it('shares its time with the ticks that are in the log when it begins', () => {
-    const { seal, entries } = lead([tick, tick], steps({ isSweep: true }));
-    expect([seal(1), seal(2)]).toEqual(['ok ok ok wait', 'wait wait wait wait']);
-    expect(seal(entries.push(tick))).toBe('ok ok ok wait');
+    const { seal, entries } = lead([tick, tick], steps({ isSweep: true, ms: 45 }));
+    expect([seal(1), seal(2)]).toEqual(['ok ok wait wait', 'wait wait wait wait']);
+    expect(seal(entries.push(tick))).toBe('ok ok wait wait');
   });
 
   it('goes on from the position of the real state, with its hooks', () => {

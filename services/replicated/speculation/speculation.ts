@@ -33,7 +33,7 @@ export interface SpeculationHost extends LogHost {
 }
 
 /** The time after which a speculation starts no further step, in ms. It is below a heartbeat. */
-const sliceMs = 20;
+const sliceMs = 40;
 const entriesMax = 1_024;
 /** The bookkeeping draws no random numbers. */
 const random = (): number => 0;
