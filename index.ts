@@ -158,7 +158,7 @@ export type {
   ReplicatedLogic,
   StartResult,
 } from './services/replicated/client/replicatedLogic.js';
-export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
+export type { InstanceCounts } from './services/replicated/listing/scanInstances.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
 export { instance } from './services/replicated/messages/instanceLogic.js';
 export { reply, type WithReply } from './services/replicated/messages/reply.js';

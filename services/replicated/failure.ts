@@ -9,14 +9,11 @@ import type { FailedInstance, Failures } from '../../actors/failedActors.js';
 import { type Migrations, publicAddressOf } from './machineVersions.js';
 import { packErrorData } from './packing/errorData.js';
 import { packError, parseState, unpackError } from './packing/packedState.js';
-import { Rejection } from './rejection.js';
+import { Rejection, UnhandledActivityError } from './rejection.js';
 import { type Activity, type Instance, type InstanceFailure } from './state/instance.js';
 import { instanceEndedMessage } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Delivery } from './stepResult.js';
-
-/** The error for an activity that failed when its machine has no `onError` for it. */
-export class UnhandledActivityError extends Error {}
 
 /** Returns the error for an activity that has succeeded with a result that cannot be stored. */
 export function unstorableResult(problem: string): Error {

@@ -46,7 +46,7 @@ import {
   type Watchable,
 } from './changes/watchable.js';
 import { EntryGates } from './entryGates.js';
-import { describeFailure, listFailures, UnhandledActivityError } from './failure.js';
+import { describeFailure, listFailures } from './failure.js';
 import type { InstanceViews, ViewsOptions } from './instanceViews.js';
 import { Interruptions } from './interruptions.js';
 import { type ActionErrorListener, LeaderTasks } from './leaderTasks.js';
@@ -57,6 +57,7 @@ import { publicNameOf } from './machineVersions.js';
 import { type GroupOf, type RouteCommand } from './messages/outboxSender.js';
 import { withBufferPaths } from './packing/bufferPaths.js';
 import { Queries, type WireQuery } from './queries.js';
+import { UnhandledActivityError } from './rejection.js';
 import { Replica } from './replica.js';
 import { attachSearch, type SearchHooks } from './searchHooks.js';
 import { newestRules, rulesUpgradeCommand } from './semanticsVersions.js';

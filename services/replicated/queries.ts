@@ -14,7 +14,7 @@ import { withoutBareTags } from './packing/barePaths.js';
 import { encodeRejection } from './rejectionCodec.js';
 import type { Replica } from './replica.js';
 import type { InstanceQuery, RequestOptions } from './state/instanceCommand.js';
-import type { UpgradeQuery } from './upgrades/requestUpgrade.js';
+import type { UpgradeQuery } from './upgrades/fitCheck.js';
 
 /** A query as every release sends it: without a tag. */
 export type WireQuery = RequestOptions &

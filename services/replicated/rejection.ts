@@ -32,3 +32,6 @@ const temporaryReasons: ReadonlySet<RejectionReason> = new Set([
 export function isTemporary(reason: RejectionReason): boolean {
   return temporaryReasons.has(reason);
 }
+
+/** The error for an activity that failed when its machine has no `onError` for it. */
+export class UnhandledActivityError extends Error {}

@@ -1,11 +1,10 @@
 /** Converts an error to the form that replies and receipts have, and that to a caller's error. */
 import { asError, RaftError } from '../../actors/raftError.js';
 import { overloadRefusal } from '../../machines/outcome.js';
-import { UnhandledActivityError } from './failure.js';
 import { reasonOfText } from './legacy/rejectionTexts.js';
 import { packErrorData } from './packing/errorData.js';
 import { unpackError } from './packing/packedState.js';
-import { isTemporary, Rejection } from './rejection.js';
+import { isTemporary, Rejection, UnhandledActivityError } from './rejection.js';
 import type { Rejected } from './state/instanceCommand.js';
 
 export function encodeRejection(thrown: unknown): Rejected {

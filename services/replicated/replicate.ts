@@ -55,9 +55,8 @@ import type { ReplicatedLogic } from './client/replicatedLogic.js';
 import { HostedMachine } from './evaluation/hostedMachine.js';
 import { Instances } from './instances.js';
 import { NotDeterministic } from './legacy/nondeterminismGuards.js';
-import type { InstanceCounts } from './listing/listInstances.js';
 import { warnOnce } from './listing/listWarnings.js';
-import type { InstanceFilter } from './listing/scanInstances.js';
+import type { InstanceCounts, InstanceFilter } from './listing/scanInstances.js';
 import {
   type MachineRelease,
   type Migrate,

@@ -14,7 +14,7 @@ import type {
 } from 'xstate';
 import type { ActorConnection } from './changes/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
-import type { InstanceCounts } from './listing/listInstances.js';
+import type { InstanceCounts } from './listing/scanInstances.js';
 import type { OldInstance } from './machineVersions.js';
 import { type Computed, type MessageOptions, sendToInstance } from './messages/sendToInstance.js';
 import {

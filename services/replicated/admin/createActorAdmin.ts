@@ -42,13 +42,8 @@ import {
   obstacleOf,
   type RepairReply,
 } from '../listing/instanceSummary.js';
-import {
-  countStates,
-  listInstances,
-  summarize,
-  withClearerMessage,
-} from '../listing/listInstances.js';
-import { type InstanceFilter, listLimitMax } from '../listing/scanInstances.js';
+import { countStates, listInstances, withClearerMessage } from '../listing/listInstances.js';
+import { type InstanceFilter, listLimitMax, summarize } from '../listing/scanInstances.js';
 import { copyJson, type Packed } from '../packing/pack.js';
 import { isUnsupported, sendRequest } from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';

@@ -3,7 +3,6 @@
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { asError } from '../../../actors/raftError.js';
 import { parseBuiltInEvent } from '../../../machines/xstateInternals.js';
-import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { publicAddressOf } from '../machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome } from '../messages/links.js';
 import type { UndeliveredEvent } from '../messages/sendToInstance.js';
@@ -25,6 +24,7 @@ import {
   watermarksOf,
 } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';
+import { statusAndValueOf } from '../state/stateText.js';
 import { type Delivery, type Draft, madeBy } from '../stepResult.js';
 import { inboxEvent } from '../stepRunner.js';
 import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';

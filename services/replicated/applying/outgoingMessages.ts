@@ -1,6 +1,5 @@
 /** Collects the messages that the steps of one log entry send or return. */
 
-import { UnhandledActivityError } from '../failure.js';
 import { publicAddressOf } from '../machineVersions.js';
 import { encodeMessage } from '../messages/encodeMessage.js';
 import { cancellationsBetween, isNotice, type LinkOutcome, successOf } from '../messages/links.js';
@@ -8,6 +7,7 @@ import { type MessageEvent, type UndeliveredEvent } from '../messages/sendToInst
 import { type Packed, pack } from '../packing/pack.js';
 import { plainDataExtension } from '../packing/packExtensions.js';
 import { parseState } from '../packing/packedState.js';
+import { UnhandledActivityError } from '../rejection.js';
 import { addressOf, type Instance, type ParentLink } from '../state/instance.js';
 import { createMessage, lengthOf, type Message, messageLimits } from '../state/outbox.js';
 import { shardOfAddress } from '../state/shardMapping.js';

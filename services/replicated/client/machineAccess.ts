@@ -7,14 +7,14 @@ import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
 import type { ActorConnection } from '../changes/followChanges.js';
-import {
-  countInstances,
-  type InstanceCounts,
-  type ListedState,
-  listInstances,
-} from '../listing/listInstances.js';
+import { countInstances, type ListedState, listInstances } from '../listing/listInstances.js';
 import { checkListOptions } from '../listing/listWarnings.js';
-import { type InstanceFilter, listLimitMax, validateFilter } from '../listing/scanInstances.js';
+import {
+  type InstanceCounts,
+  type InstanceFilter,
+  listLimitMax,
+  validateFilter,
+} from '../listing/scanInstances.js';
 import {
   type Migrations,
   publicAddressOf,

@@ -2,12 +2,13 @@
  * The parts of a step that have changed between versions of the semantics, and their current form.
  * `legacy/legacySteps.ts` has the earlier forms.
  */
-import { UnhandledActivityError } from '../failure.js';
+
 import { migrateState } from '../machineVersions.js';
 import { packErrorData, withErrorData } from '../packing/errorData.js';
 import { copyPacked, unpack } from '../packing/pack.js';
 import { withErrors } from '../packing/packExtensions.js';
 import { type PackedState, unpackError } from '../packing/packedState.js';
+import { UnhandledActivityError } from '../rejection.js';
 import { enterSandbox } from '../sandbox/sandbox.js';
 import {
   type Activity,

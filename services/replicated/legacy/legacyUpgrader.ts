@@ -6,8 +6,8 @@ import { supports } from '../../../actors/capabilities.js';
 import type { MachineRelease } from '../machineVersions.js';
 import type { Instance } from '../state/instance.js';
 import type { Draft } from '../stepResult.js';
+import type { UpgradeCheckResult, UpgradeQuery } from '../upgrades/fitCheck.js';
 import { payloadLevelProblem } from '../upgrades/payloadVersions.js';
-import type { UpgradeCheckResult, UpgradeQuery } from '../upgrades/requestUpgrade.js';
 import { Upgrader } from '../upgrades/upgrader.js';
 import { olderServerReason } from './singleActorStepper.js';
 

@@ -10,8 +10,7 @@ import type {
 import type { InstanceViews } from '../instanceViews.js';
 import { publicNameOf } from '../machineVersions.js';
 import { followUpEventsOf } from './followUpEvents.js';
-import { summarize } from './listInstances.js';
-import { scanInstances } from './scanInstances.js';
+import { scanInstances, summarize } from './scanInstances.js';
 
 /**
  * Returns each machine's chart and instance counts. The counts are partial if a single bounded scan

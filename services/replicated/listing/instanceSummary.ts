@@ -7,10 +7,10 @@ import type {
   RepairOperation,
 } from '../../operations/admin/actorAdmin.js';
 import type { Packed } from '../packing/pack.js';
-import { type PackedState, unpackError } from '../packing/packedState.js';
+import { unpackError } from '../packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../state/instance.js';
 import type { Backlog } from '../state/instanceCommand.js';
-import { labelOfInstance } from '../state/instanceIndex.js';
+import { statusAndValueOf } from '../state/stateText.js';
 
 /** Error messages in summaries, histories and activities are cut to this many characters. */
 export const errorLengthMax = 500;
@@ -18,12 +18,6 @@ export const errorLengthMax = 500;
 /** Returns the start of an error's message. A machine may have set that to any value. */
 export function shortMessageOf({ message }: { readonly message: unknown }): string {
   return typeof message === 'string' ? message.slice(0, errorLengthMax) : 'unknown';
-}
-
-type StatusAndValue = Pick<PackedState, 'status' | 'value'>;
-
-export function statusAndValueOf(instance: Instance): StatusAndValue {
-  return JSON.parse(`${labelOfInstance(instance)}}`) as StatusAndValue;
 }
 
 /** `state` is given if the stored state needs a migration. */

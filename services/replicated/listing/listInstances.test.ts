@@ -3,9 +3,9 @@ import { createMachine } from 'xstate';
 import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
-import { countInstances, listInstances, summarize } from './listInstances.js';
+import { countInstances, listInstances } from './listInstances.js';
 import type { ScanQuery } from './scanInstances.js';
-import { validateFilter } from './scanInstances.js';
+import { summarize, validateFilter } from './scanInstances.js';
 
 const shards = Array.from({ length: shardCount }, (_, shard) => shard);
 const counts = [{ machine: 'm', value: 'a', status: 'active', count: 2 }];

@@ -1,6 +1,5 @@
 /** Lists and counts instances across all groups. Each shard counts once, even while it migrates. */
 
-import type { StateValue } from 'xstate';
 import { Deadline } from '../../../actors/client/deadline.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
@@ -14,10 +13,12 @@ import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.
 import { warnOnce } from './listWarnings.js';
 import {
   allShards,
+  type InstanceCounts,
   type InstanceFilter,
   type ScanQuery,
   type ScanResult,
   type StateCount,
+  summarize,
 } from './scanInstances.js';
 
 export interface ListedState extends ReleaseTag {
@@ -25,20 +26,6 @@ export interface ListedState extends ReleaseTag {
   readonly snapshot: PackedState;
   /** Replaces `snapshot` if the query has `isSummary`. */
   readonly summary?: InstanceSummary;
-}
-
-export interface InstanceCounts {
-  readonly total: number;
-  /**
-   * The number of instances in each state, by dotted path. An instance in `{ paying: 'card' }`
-   * counts for both `paying` and `paying.card`.
-   */
-  readonly byState: Readonly<Record<string, number>>;
-  /** The number of instances that are running, have finished (`done`), or have failed (`error`). */
-  readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
-  readonly byMachine: Readonly<Record<string, number>>;
-  /** Set if some instances were counted by their state and context from before a migration. */
-  readonly isMigrating?: true;
 }
 
 const timeoutMsDefault = 5_000;
@@ -109,30 +96,6 @@ export async function countStates(
   };
   await scan({ ...filter, scan: 'count' });
   return { counts, isMigrating };
-}
-
-export function summarize(counts: readonly StateCount[]): InstanceCounts {
-  const sumBy = (namesOf: (count: StateCount) => readonly string[]) => {
-    const sums = new Map<string, number>();
-    for (const count of counts) {
-      for (const name of namesOf(count)) sums.set(name, (sums.get(name) ?? 0) + count.count);
-    }
-    return Object.fromEntries([...sums].sort(([a], [b]) => (a < b ? -1 : 1)));
-  };
-  return {
-    total: counts.reduce((sum, { count }) => sum + count, 0),
-    byState: sumBy(({ value }) => pathsOf(value)),
-    byStatus: { active: 0, done: 0, error: 0, ...sumBy(({ status }) => [status]) },
-    byMachine: sumBy(({ machine }) => [machine]),
-  };
-}
-
-function pathsOf(value: StateValue): string[] {
-  if (typeof value === 'string') return [value];
-  return Object.entries(value).flatMap(([name, child = {}]) => [
-    name,
-    ...pathsOf(child).map((path) => `${name}.${path}`),
-  ]);
 }
 
 /**

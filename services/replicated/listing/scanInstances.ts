@@ -294,3 +294,41 @@ class Scan {
     return undefined;
   }
 }
+
+export interface InstanceCounts {
+  readonly total: number;
+  /**
+   * The number of instances in each state, by dotted path. An instance in `{ paying: 'card' }`
+   * counts for both `paying` and `paying.card`.
+   */
+  readonly byState: Readonly<Record<string, number>>;
+  /** The number of instances that are running, have finished (`done`), or have failed (`error`). */
+  readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
+  readonly byMachine: Readonly<Record<string, number>>;
+  /** Set if some instances were counted by their state and context from before a migration. */
+  readonly isMigrating?: true;
+}
+
+export function summarize(counts: readonly StateCount[]): InstanceCounts {
+  const sumBy = (namesOf: (count: StateCount) => readonly string[]) => {
+    const sums = new Map<string, number>();
+    for (const count of counts) {
+      for (const name of namesOf(count)) sums.set(name, (sums.get(name) ?? 0) + count.count);
+    }
+    return Object.fromEntries([...sums].sort(([a], [b]) => (a < b ? -1 : 1)));
+  };
+  return {
+    total: counts.reduce((sum, { count }) => sum + count, 0),
+    byState: sumBy(({ value }) => pathsOf(value)),
+    byStatus: { active: 0, done: 0, error: 0, ...sumBy(({ status }) => [status]) },
+    byMachine: sumBy(({ machine }) => [machine]),
+  };
+}
+
+function pathsOf(value: StateValue): string[] {
+  if (typeof value === 'string') return [value];
+  return Object.entries(value).flatMap(([name, child = {}]) => [
+    name,
+    ...pathsOf(child).map((path) => `${name}.${path}`),
+  ]);
+}

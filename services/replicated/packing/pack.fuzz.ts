@@ -11,10 +11,9 @@ import {
   times,
   withLimits,
 } from '../../../properties/testSupport/searches/components/draws.js';
-import { UnhandledActivityError } from '../failure.js';
 import { legacyEncodingOf } from '../legacy/legacyEncodings.js';
 import { clipEvent } from '../listing/instanceSummary.js';
-import { Rejection } from '../rejection.js';
+import { Rejection, UnhandledActivityError } from '../rejection.js';
 import { decodeStep, recordStep } from '../results/loggedStep.js';
 import { Backpressure, MissingState, StepTimeout } from '../stepRunner.js';
 import { stateJson } from '../testSupport/stores.fixture.js';

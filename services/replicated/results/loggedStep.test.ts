@@ -1,7 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { UnhandledActivityError } from '../failure.js';
-import { Rejection } from '../rejection.js';
+import { Rejection, UnhandledActivityError } from '../rejection.js';
 import type { Step } from '../stepRunner.js';
 import { Backpressure, MissingState, StepTimeout } from '../stepRunner.js';
 import { stateJson } from '../testSupport/stores.fixture.js';

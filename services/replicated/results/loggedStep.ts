@@ -6,11 +6,10 @@
 import type { EventObject } from 'xstate';
 import type { RejectionReason } from '../../../actors/raftError.js';
 import { encoder } from '../../../actors/wire/utf8.js';
-import { UnhandledActivityError } from '../failure.js';
 import { packErrorData, withErrorData } from '../packing/errorData.js';
 import { type Packed, pack, unpack } from '../packing/pack.js';
 import { applyPatch, createPatch, type TextPatch } from '../packing/textPatch.js';
-import { Rejection } from '../rejection.js';
+import { Rejection, UnhandledActivityError } from '../rejection.js';
 import { limits } from '../sandbox/limits.js';
 import { type Activity, emptyList, type Timer } from '../state/instance.js';
 import { headOf } from '../state/stateText.js';

@@ -1,7 +1,9 @@
 /** Reads the stored JSON of a state without parsing its context, which few readers need. */
+
 import { JsonText, rawJson } from '../../../actors/wire/rawJson.js';
 import { type PackedState, parseState } from '../packing/packedState.js';
-import { labelOf } from './instanceIndex.js';
+import type { Instance } from './instance.js';
+import { labelOf, labelOfInstance } from './instanceIndex.js';
 
 export type StateHead = Pick<PackedState, 'status' | 'value'>;
 
@@ -35,4 +37,8 @@ export function resultStateOf(text: string): PackedState {
 /** Returns a state for a result that is only ever encoded as JSON. It has no readable fields. */
 export function unparsedStateOf(text: string): PackedState {
   return new JsonText(text.trimEnd()) as unknown as PackedState;
+}
+
+export function statusAndValueOf(instance: Instance): StateHead {
+  return JSON.parse(`${labelOfInstance(instance)}}`) as StateHead;
 }

@@ -8,10 +8,10 @@
 
 import type { Clock } from '../../../actors/time/clock.js';
 import type { MemorySize } from '../../operations/memory/processMemory.js';
-import { statusAndValueOf } from '../listing/instanceSummary.js';
 import { MigrationTimeout } from '../sandbox/timeLimit.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { statusAndValueOf } from '../state/stateText.js';
 import { MissingState } from '../stepRunner.js';
 import { addGrowth, describeShortage, noGrowth, type Room } from './migrationGrowth.js';
 
@@ -243,4 +243,20 @@ export class BackgroundCheck extends FitCheck {
     this.host.onPassEnded();
     this.update(false);
   }
+}
+
+/** A query that scans one batch of the instance table for instances that block an upgrade. */
+export interface UpgradeQuery {
+  readonly upgrade: number;
+  /** The page of the instance table to start at: 0, or `next` from the previous response. */
+  readonly page: number;
+}
+
+export interface UpgradeCheckResult extends Findings {
+  /** The sequence number of the latest change to any instance, at the time of this response. */
+  readonly version: number;
+  /** The page at which the next query starts. Absent once the whole table has been scanned. */
+  readonly next?: number;
+  /** Set if the log is already at the new version, but some instances are not yet upgraded. */
+  readonly isAdapting?: true;
 }

@@ -6,10 +6,10 @@
  */
 import type { StateValue } from 'xstate';
 import { parseBuiltInEvent } from '../../../machines/xstateInternals.js';
-import { statusAndValueOf } from '../listing/instanceSummary.js';
 import type { Instance } from '../state/instance.js';
 import { labelOfInstance } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { statusAndValueOf } from '../state/stateText.js';
 import type { ChartSet, ChartSkeleton, StateConfig, StoredChart } from '../state/storedCharts.js';
 
 const shapesMax = 10_000;

@@ -8,23 +8,7 @@ import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import { decodeRejection } from '../rejectionCodec.js';
 import { rejectionTextOf, sendRequest } from '../sendRequest.js';
 import { toStored } from '../state/commandCodec.js';
-import { type Findings, FitCheck } from './fitCheck.js';
-
-/** A query that scans one batch of the instance table for instances that block an upgrade. */
-export interface UpgradeQuery {
-  readonly upgrade: number;
-  /** The page of the instance table to start at: 0, or `next` from the previous response. */
-  readonly page: number;
-}
-
-export interface UpgradeCheckResult extends Findings {
-  /** The sequence number of the latest change to any instance, at the time of this response. */
-  readonly version: number;
-  /** The page at which the next query starts. Absent once the whole table has been scanned. */
-  readonly next?: number;
-  /** Set if the log is already at the new version, but some instances are not yet upgraded. */
-  readonly isAdapting?: true;
-}
+import { FitCheck, type UpgradeCheckResult, type UpgradeQuery } from './fitCheck.js';
 
 /**
  * Upgrades all groups to a new machine version. First checks their instances in small batches, so

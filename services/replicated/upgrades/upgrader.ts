@@ -28,9 +28,9 @@ import {
 } from '../stepRunner.js';
 import { hostedMachineOf, upgradeDraft } from './adaptInstance.js';
 import { assertKeepsConversions, type ParkedEvent, parkedEventsOf } from './droppedConversions.js';
+import type { UpgradeCheckResult, UpgradeQuery } from './fitCheck.js';
 import { FitCheck, reasonOf, type StoredInstance } from './fitCheck.js';
 import { growthOf } from './migrationGrowth.js';
-import type { UpgradeCheckResult, UpgradeQuery } from './requestUpgrade.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
 /** How many instances one log entry upgrades. Rounded up to whole pages. */

@@ -8,7 +8,7 @@ import { readCatalog } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../changes/followChanges.js';
 import { MachineAccess } from '../../client/machineAccess.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import type { InstanceCounts } from '../../listing/listInstances.js';
+import type { InstanceCounts } from '../../listing/scanInstances.js';
 import type { ListOptions, MachinesByName } from '../../replicate.js';
 import type { RemoteGroups } from './remoteGroups.js';
 
