@@ -100,12 +100,12 @@ export type { ServerVersions, VersionStatus } from './actors/versionStatus.js';
 export type { SkippedEntry } from './actors/wire/skippedEntries.js';
 export { foundServer, type LeaveOffice, now, type Office } from './exports/deprecated.js';
 export type { ClientSettings } from './machines/client/clientContext.js';
-export type { DiskCondition } from './machines/context.js';
-export type { Entry, EntryKind, ServerId } from './machines/entry.js';
-export type { LogBase } from './machines/log.js';
-export type { Message } from './machines/messages.js';
-export type { FailureType, OutcomeType, RequestOutcome } from './machines/outcome.js';
-export { defaultSettings, type Settings } from './machines/settings.js';
+export type { DiskCondition } from './machines/state/context.js';
+export type { Entry, EntryKind, ServerId } from './machines/state/entry.js';
+export type { LogBase } from './machines/state/log.js';
+export type { Message } from './machines/state/messages.js';
+export type { FailureType, OutcomeType, RequestOutcome } from './machines/state/outcome.js';
+export { defaultSettings, type Settings } from './machines/state/settings.js';
 export type {
   ActorAdmin,
   AdminFilter,
@@ -132,14 +132,6 @@ export {
   type BackupGroup,
   type BackupHeader,
 } from './services/operations/backup/backupFormat.js';
-export {
-  type ActivityCall,
-  type ActivityOptions,
-  type ActivityWork,
-  activity,
-  type ProgressCall,
-  type RetryOptions,
-} from './services/replicated/activities/activity.js';
 export type { DeployConsequence } from './services/replicated/admin/consequences.js';
 export { actorAdmin } from './services/replicated/admin/createActorAdmin.js';
 export {
@@ -147,9 +139,8 @@ export {
   findUnfitInstances,
   type UnfitInstance,
 } from './services/replicated/admin/findUnfitInstances.js';
-export type { HistoryOptions } from './services/replicated/admin/historyRecorder.js';
-export type { ActorConnection } from './services/replicated/changes/followChanges.js';
 export type { EventOptions } from './services/replicated/client/eventOptions.js';
+export type { ActorConnection } from './services/replicated/client/followChanges.js';
 export type {
   CompactedEvent,
   ExecuteOptions,
@@ -158,15 +149,8 @@ export type {
   ReplicatedLogic,
   StartResult,
 } from './services/replicated/client/replicatedLogic.js';
-export type { InstanceCounts } from './services/replicated/listing/scanInstances.js';
-export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
-export { instance } from './services/replicated/messages/instanceLogic.js';
-export { reply, type WithReply } from './services/replicated/messages/reply.js';
-export {
-  type MessageOptions,
-  sendToInstance,
-  type UndeliveredEvent,
-} from './services/replicated/messages/sendToInstance.js';
+export type { HistoryOptions } from './services/replicated/log/applying/historyRecorder.js';
+export type { InstanceCounts } from './services/replicated/reads/listing/scanInstances.js';
 export {
   type InstancePage,
   type ListedInstance,
@@ -177,6 +161,23 @@ export {
 } from './services/replicated/replicate.js';
 export { random } from './services/replicated/sandbox/stepContext.js';
 export {
+  type ActivityCall,
+  type ActivityOptions,
+  type ActivityWork,
+  activity,
+  type ProgressCall,
+  type RetryOptions,
+} from './services/replicated/step/activity.js';
+export type { Migrate, OldChild, OldInstance } from './services/replicated/step/machineVersions.js';
+export { instance } from './services/replicated/step/messages/instanceLogic.js';
+export { reply, type WithReply } from './services/replicated/step/messages/reply.js';
+export {
+  type MessageOptions,
+  sendToInstance,
+  type UndeliveredEvent,
+} from './services/replicated/step/messages/sendToInstance.js';
+export { NotReplicable } from './services/replicated/step/validation/notReplicable.js';
+export {
   type InstanceOf,
   type LogicWithInput,
   replicateStrict,
@@ -185,7 +186,6 @@ export {
   type StrictReplicated,
   typedSendToInstance,
 } from './services/replicated/strictTypes.js';
-export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { boundMembers } from './services/sharding/shardable/delegateMembers.js';
 export type { ShardHolder } from './services/sharding/shardable/shardable.js';
 export {

@@ -1,7 +1,7 @@
 /** Tests when a leader that cannot commit refuses proposals. */
 
 import { expect, it, vi } from 'vitest';
-import { proposal } from '../machines/entry.js';
+import { proposal } from '../machines/state/entry.js';
 import { appended } from '../properties/testSupport/charts/script.js';
 import { ActorHarness } from '../properties/testSupport/harnesses/actorHarness.js';
 import { AdmissionControl } from './admissionControl.js';

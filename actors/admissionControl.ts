@@ -4,9 +4,9 @@
  * The commands of clients first pass `overload/admissionQueue.ts`.
  */
 
-import type { ServerContext } from '../machines/context.js';
-import type { ServerId } from '../machines/entry.js';
-import type { Leadership } from '../machines/leadership.js';
+import type { ServerContext } from '../machines/state/context.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { Leadership } from '../machines/state/leadership.js';
 import type { SettleCallback } from './outcome.js';
 import type { RaftErrorCode } from './raftError.js';
 import type { Clock } from './time/clock.js';

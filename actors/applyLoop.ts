@@ -3,8 +3,8 @@
  * statechart when an entry blocks the thread.
  */
 
-import type { ServerContext, ServerEvent } from '../machines/context.js';
-import { invariant } from '../machines/invariant.js';
+import { invariant } from '../machines/basics/invariant.js';
+import type { ServerContext, ServerEvent } from '../machines/state/context.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import { asError } from './raftError.js';

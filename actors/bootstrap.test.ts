@@ -1,7 +1,7 @@
 /** Tests the initialization of a store, for an initial member and for a joining server. */
 import { describe, expect, it } from 'vitest';
-import { configuration, decodeConfiguration } from '../machines/configuration.js';
-import { noSnapshot } from '../machines/context.js';
+import { configuration, decodeConfiguration } from '../machines/state/configuration.js';
+import { noSnapshot } from '../machines/state/context.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
 import {
   bootstrapFingerprint,

@@ -8,9 +8,9 @@ import {
   decodeConfiguration,
   encodeConfiguration,
   type Member,
-} from '../machines/configuration.js';
-import type { Snapshot } from '../machines/context.js';
-import { type Entry, proposal, type ServerId } from '../machines/entry.js';
+} from '../machines/state/configuration.js';
+import type { Snapshot } from '../machines/state/context.js';
+import { type Entry, proposal, type ServerId } from '../machines/state/entry.js';
 import { RaftError } from './raftError.js';
 import { type Random, systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';

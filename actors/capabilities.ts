@@ -8,7 +8,7 @@
  * with a number. Levels are stored and sent, so a released row never changes.
  * `docs/3-reference/compatibility.md` describes what users see at each level.
  */
-import { membershipFeatureLevel } from '../machines/membershipChange.js';
+import { membershipFeatureLevel } from '../machines/state/membershipChange.js';
 
 /** The feature level that added each capability. */
 export const capabilities = {

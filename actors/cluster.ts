@@ -3,8 +3,8 @@
  * own durability. It runs the production servers with an in-memory transport and store.
  */
 import type { Observable, SchedulerLike } from 'rxjs';
-import type { ServerId } from '../machines/entry.js';
-import type { Settings } from '../machines/settings.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { Settings } from '../machines/state/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
 import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import { copyValue } from './client/copyValue.js';

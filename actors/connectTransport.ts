@@ -4,9 +4,9 @@
  * store ids and removal go to their handlers.
  */
 import type { Unsubscribable } from 'rxjs';
-import type { ServerContext, ServerEvent } from '../machines/context.js';
-import type { ServerId } from '../machines/entry.js';
-import type { Message } from '../machines/messages.js';
+import type { ServerContext, ServerEvent } from '../machines/state/context.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { Message } from '../machines/state/messages.js';
 import { clockScheduler } from './observing/clockScheduler.js';
 import { type Link, Links } from './observing/linkOperators.js';
 import type { OutboundRpc, RpcStreams } from './observing/rpcs.js';

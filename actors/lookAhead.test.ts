@@ -1,7 +1,7 @@
 /** Tests what a server promises to a state machine that reads ahead in the log. */
 
 import { describe, expect, it, vi } from 'vitest';
-import { proposal } from '../machines/entry.js';
+import { proposal } from '../machines/state/entry.js';
 import { appendEntries, appended } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './applying/leaderContext.js';

@@ -3,9 +3,9 @@
  * leader before they commit, and log its decisions about them.
  */
 
-import type { ServerContext } from '../machines/context.js';
-import type { Entry, ProposedEntry, ServerId } from '../machines/entry.js';
 import { toEntries } from '../machines/rules/leading.js';
+import type { ServerContext } from '../machines/state/context.js';
+import type { Entry, ProposedEntry, ServerId } from '../machines/state/entry.js';
 import type { AdmissionControl } from './admissionControl.js';
 import { Applier, entryOverheadBytes } from './applying/applier.js';
 import { decisionEntry, isDecision, type LogAhead } from './applying/logAhead.js';

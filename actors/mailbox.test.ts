@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { ServerEvent } from '../machines/context.js';
-import { proposal } from '../machines/entry.js';
+import type { ServerEvent } from '../machines/state/context.js';
+import { proposal } from '../machines/state/entry.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
 import { Mailbox } from './mailbox.js';
 

@@ -9,11 +9,11 @@
  * reach the statechart ahead of a queued proposal, whichever step has queued it.
  */
 
-import type { ServerContext, ServerEvent } from '../machines/context.js';
-import type { Effect } from '../machines/effects.js';
-import type { ProposedEntry } from '../machines/entry.js';
-import { invariant } from '../machines/invariant.js';
+import { invariant } from '../machines/basics/invariant.js';
 import type { ServerSnapshot } from '../machines/server.js';
+import type { ServerContext, ServerEvent } from '../machines/state/context.js';
+import type { Effect } from '../machines/state/effects.js';
+import type { ProposedEntry } from '../machines/state/entry.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { ReadQueue } from './pending/readQueue.js';
 import type { ServerTime } from './serverTime.js';

@@ -1,5 +1,5 @@
 /** Encodes membership requests and reports. They are rare and small, so they use readable JSON. */
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
 import type { VersionStatus } from './versionStatus.js';
 

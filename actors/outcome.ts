@@ -1,6 +1,6 @@
 /** The outcome of a proposed entry. */
 
-import type { RequestOutcome } from '../machines/outcome.js';
+import type { RequestOutcome } from '../machines/state/outcome.js';
 import type { CachedResult } from './applying/sessions.js';
 
 export type EntryOutcome =

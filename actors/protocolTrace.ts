@@ -6,12 +6,13 @@
  * its trace lacks. Commands appear only as checksums. Times, the hints of a rejection and the
  * offsets of snapshot chunks are left out, because the specification has none.
  */
-import { type Configuration, decodeConfiguration } from '../machines/configuration.js';
-import type { ServerEvent } from '../machines/context.js';
-import type { Effect, Persist } from '../machines/effects.js';
-import type { Entry, ServerId } from '../machines/entry.js';
-import type { Message } from '../machines/messages.js';
+
 import { type Role, roleOf, type ServerSnapshot } from '../machines/server.js';
+import { type Configuration, decodeConfiguration } from '../machines/state/configuration.js';
+import type { ServerEvent } from '../machines/state/context.js';
+import type { Effect, Persist } from '../machines/state/effects.js';
+import type { Entry, ServerId } from '../machines/state/entry.js';
+import type { Message } from '../machines/state/messages.js';
 import { crc32 } from './wire/crc32.js';
 
 export interface TracedConfiguration {

@@ -1,7 +1,7 @@
 /** The library's error type. `code` identifies the error; `outcome` says if a retry is safe. */
 
-import type { ServerId } from '../machines/entry.js';
-import type { OutcomeType } from '../machines/outcome.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { OutcomeType } from '../machines/state/outcome.js';
 
 export type RaftErrorCode = `RAFT_${
   | 'NOT_LEADER'

@@ -1,9 +1,9 @@
 /** The public, promise-based server API. It wraps `serverActor.ts` and `routing/router.ts`. */
 
 import type { Observable } from 'rxjs';
-import { proposal, type ServerId } from '../machines/entry.js';
-import type { FailureType, RequestOutcome } from '../machines/outcome.js';
-import { defaultSettings, type Settings } from '../machines/settings.js';
+import { proposal, type ServerId } from '../machines/state/entry.js';
+import type { FailureType, RequestOutcome } from '../machines/state/outcome.js';
+import { defaultSettings, type Settings } from '../machines/state/settings.js';
 import { toBytesStateMachine } from './applying/bytesStateMachine.js';
 import {
   type Codec,
@@ -46,7 +46,7 @@ export {
   joinServer,
 } from './bootstrap.js';
 
-import { changedXstateInternal } from '../machines/xstateSelfTest.js';
+import { changedXstateInternal } from '../machines/xstate/xstateSelfTest.js';
 import { copyValue } from './client/copyValue.js';
 import { sendInEnvelope } from './client/envelope.js';
 import { UnsupportedXstate } from './xstateVersion.js';

@@ -1,9 +1,9 @@
 /** Tests the server actor's startup, proposals, and observable streams and status. */
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { configuration, encodeConfiguration } from '../machines/configuration.js';
-import { proposal } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
+import { configuration, encodeConfiguration } from '../machines/state/configuration.js';
+import { proposal } from '../machines/state/entry.js';
 import {
   appendEntries,
   conflicted,

@@ -30,20 +30,25 @@
  */
 
 import type { Unsubscribable } from 'rxjs';
-import { pushAll } from '../machines/arrays.js';
-import { decodeConfiguration, serversOf } from '../machines/configuration.js';
-import type { ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
-import type { Effect } from '../machines/effects.js';
+import { pushAll } from '../machines/basics/arrays.js';
+import { mayTransfer } from '../machines/rules/transfer.js';
+import { roleOf, type ServerSnapshot } from '../machines/server.js';
+import { decodeConfiguration, serversOf } from '../machines/state/configuration.js';
+import type { ServerContext, ServerEvent, Snapshot } from '../machines/state/context.js';
+import type { Effect } from '../machines/state/effects.js';
 import {
   type Entry,
   isCommandKind,
   type ProposedEntry,
   proposal as proposalOf,
   type ServerId,
-} from '../machines/entry.js';
-import { mayTransfer } from '../machines/rules/transfer.js';
-import { roleOf, type ServerSnapshot } from '../machines/server.js';
-import { defaultSettings, leaseMsMax, type Settings, settingsFlaw } from '../machines/settings.js';
+} from '../machines/state/entry.js';
+import {
+  defaultSettings,
+  leaseMsMax,
+  type Settings,
+  settingsFlaw,
+} from '../machines/state/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { AdmissionControl, type ProposalRejection } from './admissionControl.js';
 import { Applier } from './applying/applier.js';

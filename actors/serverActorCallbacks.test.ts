@@ -1,8 +1,8 @@
 /** Tests callbacks and listeners that call the server in the middle of a step or an entry. */
 import { filter, take } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { proposal } from '../machines/entry.js';
 import { server } from '../machines/server.js';
+import { proposal } from '../machines/state/entry.js';
 import { appendEntries, appended } from '../properties/testSupport/charts/script.js';
 import {
   ActorHarness,

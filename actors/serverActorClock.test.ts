@@ -2,7 +2,7 @@
 
 import { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { proposal } from '../machines/entry.js';
+import { proposal } from '../machines/state/entry.js';
 import { appendEntries } from '../properties/testSupport/charts/script.js';
 import { ActorHarness } from '../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';

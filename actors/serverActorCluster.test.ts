@@ -1,6 +1,6 @@
 /** Tests three server actors with an in-memory network and write-ahead logs on simulated disks. */
 import { describe, expect, it } from 'vitest';
-import { proposal, type ServerId } from '../machines/entry.js';
+import { proposal, type ServerId } from '../machines/state/entry.js';
 import { clusterId, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';
 import { SectorDisk } from '../sim/disks/disk.js';

@@ -1,8 +1,11 @@
 /** Tests a server actor that sends or receives a snapshot (Figure 13). */
 import { describe, expect, it } from 'vitest';
-import { decodeConfiguration } from '../machines/configuration.js';
-import type { LogBase } from '../machines/log.js';
-import type { InstallSnapshotRequest, InstallSnapshotResponse } from '../machines/messages.js';
+import { decodeConfiguration } from '../machines/state/configuration.js';
+import type { LogBase } from '../machines/state/log.js';
+import type {
+  InstallSnapshotRequest,
+  InstallSnapshotResponse,
+} from '../machines/state/messages.js';
 import {
   appendEntries,
   appended,

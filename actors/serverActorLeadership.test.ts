@@ -3,7 +3,7 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { proposal } from '../machines/entry.js';
+import { proposal } from '../machines/state/entry.js';
 import {
   appendEntries,
   appended,

@@ -1,9 +1,10 @@
 /** The options of a server actor: its injected dependencies, state machine and limits. */
-import type { ServerEvent, ServerInput } from '../machines/context.js';
-import type { Effect } from '../machines/effects.js';
-import type { ServerId } from '../machines/entry.js';
+
 import type { server } from '../machines/server.js';
-import type { Settings } from '../machines/settings.js';
+import type { ServerEvent, ServerInput } from '../machines/state/context.js';
+import type { Effect } from '../machines/state/effects.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { Settings } from '../machines/state/settings.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';

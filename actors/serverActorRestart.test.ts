@@ -1,6 +1,6 @@
 /** Tests what a server takes over from its store, and how it catches up with its log. */
 import { describe, expect, it, vi } from 'vitest';
-import { configuration, encodeConfiguration } from '../machines/configuration.js';
+import { configuration, encodeConfiguration } from '../machines/state/configuration.js';
 import {
   appendEntries,
   appended,

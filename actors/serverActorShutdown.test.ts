@@ -1,7 +1,7 @@
 /** Tests that a server actor that stops or fails releases everything and settles all requests. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { InvariantBroken } from '../machines/invariant.js';
+import { InvariantBroken } from '../machines/basics/invariant.js';
 import { appendEntries, requestVote } from '../properties/testSupport/charts/script.js';
 import { ActorHarness, stateMachineOf } from '../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../properties/testSupport/manualClock.js';

@@ -1,7 +1,7 @@
 /** Tests how a server actor takes snapshots and starts from them (§7). */
 import { describe, expect, it } from 'vitest';
-import { proposal } from '../machines/entry.js';
-import type { LogBase } from '../machines/log.js';
+import { proposal } from '../machines/state/entry.js';
+import type { LogBase } from '../machines/state/log.js';
 import { appendEntries } from '../properties/testSupport/charts/script.js';
 import {
   ActorHarness,

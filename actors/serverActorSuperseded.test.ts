@@ -1,8 +1,8 @@
 /** Tests an incoming snapshot that is superseded by an election or by a newer snapshot. */
 import { describe, expect, it } from 'vitest';
-import { decodeConfiguration } from '../machines/configuration.js';
-import type { LogBase } from '../machines/log.js';
-import type { InstallSnapshotRequest } from '../machines/messages.js';
+import { decodeConfiguration } from '../machines/state/configuration.js';
+import type { LogBase } from '../machines/state/log.js';
+import type { InstallSnapshotRequest } from '../machines/state/messages.js';
 import { appendEntries } from '../properties/testSupport/charts/script.js';
 import {
   type ActorHarness,

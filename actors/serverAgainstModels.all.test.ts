@@ -2,7 +2,6 @@
 import { createTestModel } from '@xstate/test';
 import { describe, expect, inject, it } from 'vitest';
 import { createTestModel as createGraphModel } from 'xstate/graph';
-import type { Message } from '../machines/messages.js';
 import {
   candidateModel,
   followerModel,
@@ -13,6 +12,7 @@ import {
   serverModel,
 } from '../machines/roleModels.js';
 import { server } from '../machines/server.js';
+import type { Message } from '../machines/state/messages.js';
 import {
   appendEntries,
   appended,

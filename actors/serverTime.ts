@@ -2,7 +2,7 @@
  * Sets up a server's clock, protocol timers and latency measurements. The clock never jumps, and is
  * checked against cluster time. These parts post events to the statechart and emit diagnostics.
  */
-import type { ServerEvent } from '../machines/context.js';
+import type { ServerEvent } from '../machines/state/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';
 import type { Random } from './random.js';
 import type { Clock } from './time/clock.js';

@@ -1,6 +1,6 @@
 /** Tests the check that a store belongs to the server that opens it. */
 import { describe, expect, it, vi } from 'vitest';
-import { logStart } from '../machines/log.js';
+import { logStart } from '../machines/state/log.js';
 import { Startup, validateIdentity } from './startup.js';
 import type { Identity, Recovered } from './store/logStore.js';
 

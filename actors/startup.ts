@@ -3,8 +3,8 @@
  * opens the transport, in that order. If a step fails, everything is closed again.
  */
 
-import { noSnapshot, type Snapshot } from '../machines/context.js';
-import type { ServerId } from '../machines/entry.js';
+import { noSnapshot, type Snapshot } from '../machines/state/context.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { recoveredConfiguration, recoveredFingerprint } from './bootstrap.js';
 import type { MembershipManager } from './membership/members.js';
 import { asError, RaftError } from './raftError.js';

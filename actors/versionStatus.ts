@@ -1,5 +1,5 @@
 /** Defines how `status()` reports the versions of a state machine's code. */
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 
 /** The versions of the machines on one server. */
 export interface ServerVersions {

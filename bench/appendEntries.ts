@@ -1,9 +1,9 @@
 /** Measures the CPU time of a follower's statechart and stepper for a one-entry AppendEntries. */
 import { firstEntry } from '../actors/bootstrap.js';
-import { noSnapshot } from '../machines/context.js';
-import type { Entry } from '../machines/entry.js';
-import { logStart } from '../machines/log.js';
-import { defaultSettings } from '../machines/settings.js';
+import { noSnapshot } from '../machines/state/context.js';
+import type { Entry } from '../machines/state/entry.js';
+import { logStart } from '../machines/state/log.js';
+import { defaultSettings } from '../machines/state/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { median } from './percentile.js';
 

@@ -4,7 +4,7 @@
  * pass over the operations in call order.
  */
 
-import { maxOf, minOf } from '../machines/arrays.js';
+import { maxOf, minOf } from '../machines/basics/arrays.js';
 import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
 import { type KvHistoryOptions, kvHistory } from '../sim/testSupport/kvHistory.js';

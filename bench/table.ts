@@ -1,5 +1,5 @@
 /** Formats text tables, with text aligned left and numbers aligned right. */
-import { maxOf } from '../machines/arrays.js';
+import { maxOf } from '../machines/basics/arrays.js';
 
 export type Print = (line: string) => void;
 

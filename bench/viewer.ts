@@ -9,7 +9,7 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { sleep } from '../cli/polling.js';
-import { maxOf, minOf } from '../machines/arrays.js';
+import { maxOf, minOf } from '../machines/basics/arrays.js';
 import type { Load } from './cluster/closedLoop.js';
 import { respGenerator } from './cluster/respLoad.js';
 import { preciseCpuSeconds } from './cpuTime.js';

@@ -8,7 +8,7 @@ import {
   parseAddress,
   validateAddress,
 } from '../actors/transport/address.js';
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
 import { parseSize } from '../services/operations/memory/parseSize.js';
 import { firstGroup } from '../services/sharding/admin/groupName.js';

@@ -16,9 +16,9 @@ import {
   stopChild,
 } from 'xstate';
 import { clientMachine } from '../machines/client/client.js';
-import { progressMachine } from '../machines/progress.js';
 import { roleMachine, server } from '../machines/server.js';
-import { installationMachine } from '../machines/snapshotInstallation.js';
+import { progressMachine } from '../machines/state/progress.js';
+import { installationMachine } from '../machines/state/snapshotInstallation.js';
 import { TransitionCounter } from '../properties/laws/transitionCounter.js';
 import { type ChartState, chartOf, statesOf } from './chart.js';
 

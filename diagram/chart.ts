@@ -39,7 +39,7 @@ import {
   majorVersionOf,
   type TransitionDefinition,
   transitionsByEvent,
-} from '../machines/xstateInternals.js';
+} from '../machines/xstate/xstateInternals.js';
 import { withCode } from './hiddenCode.js';
 import {
   actionName,

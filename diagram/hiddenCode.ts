@@ -3,8 +3,8 @@
  * a chart, so that no exported file contains it or changes with it.
  */
 
-import { fieldsOf } from '../machines/computedEvent.js';
-import { builtInArguments } from '../machines/xstateInternals.js';
+import { fieldsOf } from '../machines/xstate/computedEvent.js';
+import { builtInArguments } from '../machines/xstate/xstateInternals.js';
 import { sourceOf } from './functionSource.js';
 
 type Implementations = Readonly<Record<string, unknown>>;

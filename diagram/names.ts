@@ -4,8 +4,8 @@
  * as in `raise timeout after 100 ms`.
  */
 
-import { fieldsOf } from '../machines/computedEvent.js';
-import { linkDefinitionOf, replyType } from '../machines/replicatedParts.js';
+import { fieldsOf } from '../machines/xstate/computedEvent.js';
+import { linkDefinitionOf, replyType } from '../machines/xstate/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -13,7 +13,7 @@ import {
   guardOperator,
   isInline,
   parseBuiltInEvent,
-} from '../machines/xstateInternals.js';
+} from '../machines/xstate/xstateInternals.js';
 import { returnedEventType, shortSourceOf } from './functionSource.js';
 
 /** What triggers a transition. */

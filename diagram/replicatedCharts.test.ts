@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createMachine, sendTo, spawnChild } from 'xstate';
-import { instance } from '../services/replicated/messages/instanceLogic.js';
-import { reply } from '../services/replicated/messages/reply.js';
+import { instance } from '../services/replicated/step/messages/instanceLogic.js';
+import { reply } from '../services/replicated/step/messages/reply.js';
 import { chartOf } from './chart.js';
 import { codeOf } from './hiddenCode.js';
 import { lintMachine } from './lint/lintMachine.js';

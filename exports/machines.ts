@@ -1,7 +1,19 @@
 /** `raftchart/machines`: Raft as XState statecharts, and `createStepper`, which runs them. */
 
+export { InvariantBroken } from '../machines/basics/invariant.js';
 export { clientMachine } from '../machines/client/client.js';
-export * from '../machines/configuration.js';
+export { type GuardOutcome, withGuardOutcomes } from '../machines/guardOutcomes.js';
+export {
+  candidateModel,
+  followerModel,
+  leaderModel,
+  type RoleModel,
+  type RoleModelContext,
+  type RoleModelEvent,
+  serverModel,
+} from '../machines/roleModels.js';
+export * from '../machines/server.js';
+export * from '../machines/state/configuration.js';
 export {
   type DiskCondition,
   type EventOf,
@@ -15,8 +27,8 @@ export {
   type ServerEvent,
   type ServerInput,
   type Snapshot,
-} from '../machines/context.js';
-export * from '../machines/effects.js';
+} from '../machines/state/context.js';
+export * from '../machines/state/effects.js';
 export {
   type Entry,
   type EntryKind,
@@ -24,26 +36,14 @@ export {
   type ProposedEntry as Proposal,
   proposal,
   type ServerId,
-} from '../machines/entry.js';
-export { type GuardOutcome, withGuardOutcomes } from '../machines/guardOutcomes.js';
-export { InvariantBroken } from '../machines/invariant.js';
-export type { Leadership, PendingReads, Transfer } from '../machines/leadership.js';
-export { Log, type LogBase, logStart } from '../machines/log.js';
-export { changeMachine, changeState } from '../machines/membershipChange.js';
-export * from '../machines/messages.js';
-export { type Progress, progressMachine } from '../machines/progress.js';
-export * from '../machines/quorum.js';
-export {
-  candidateModel,
-  followerModel,
-  leaderModel,
-  type RoleModel,
-  type RoleModelContext,
-  type RoleModelEvent,
-  serverModel,
-} from '../machines/roleModels.js';
-export { type Answer, rule } from '../machines/rule.js';
-export * from '../machines/server.js';
-export * from '../machines/settings.js';
-export { type Installation, installationMachine } from '../machines/snapshotInstallation.js';
+} from '../machines/state/entry.js';
+export type { Leadership, PendingReads, Transfer } from '../machines/state/leadership.js';
+export { Log, type LogBase, logStart } from '../machines/state/log.js';
+export { changeMachine, changeState } from '../machines/state/membershipChange.js';
+export * from '../machines/state/messages.js';
+export { type Progress, progressMachine } from '../machines/state/progress.js';
+export * from '../machines/state/quorum.js';
+export * from '../machines/state/settings.js';
+export { type Installation, installationMachine } from '../machines/state/snapshotInstallation.js';
 export { createStepper, type Stepper } from '../machines/stepper.js';
+export { type Answer, rule } from '../machines/xstate/rule.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../actors/bootstrap.js';
-import { noSnapshot } from './context.js';
 import { withGuardOutcomes } from './guardOutcomes.js';
-import { logStart } from './log.js';
 import { server } from './server.js';
-import { defaultSettings } from './settings.js';
+import { noSnapshot } from './state/context.js';
+import { logStart } from './state/log.js';
+import { defaultSettings } from './state/settings.js';
 import { createStepper } from './stepper.js';
 
 const input = {

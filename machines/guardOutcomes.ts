@@ -2,9 +2,10 @@
  * Optional tracing of guard evaluations, to explain why a server took a transition. The guards are
  * wrapped only in a copy of the machine, so tracing costs nothing when unused.
  */
-import type { ServerContext, ServerEvent } from './context.js';
+
 import type { server } from './server.js';
-import { implementationsOf } from './xstateInternals.js';
+import type { ServerContext, ServerEvent } from './state/context.js';
+import { implementationsOf } from './xstate/xstateInternals.js';
 
 export interface GuardOutcome {
   /** The guard's name as shown in the diagrams, such as `mayGrantVote`. */

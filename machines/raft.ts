@@ -3,10 +3,6 @@
  * paper (Figure 2) or raft.tla. The implementations are in `rules/`.
  */
 import { raise, setup } from 'xstate';
-import type { EventOf, ServerContext, ServerEvent, ServerInput } from './context.js';
-import type { Effect } from './effects.js';
-import type { Message } from './messages.js';
-import { rule } from './rule.js';
 import * as election from './rules/election.js';
 import * as following from './rules/following.js';
 import * as grace from './rules/grace.js';
@@ -18,6 +14,10 @@ import * as snapshots from './rules/snapshots.js';
 import * as terms from './rules/terms.js';
 import * as ticks from './rules/ticks.js';
 import * as transfer from './rules/transfer.js';
+import type { EventOf, ServerContext, ServerEvent, ServerInput } from './state/context.js';
+import type { Effect } from './state/effects.js';
+import type { Message } from './state/messages.js';
+import { rule } from './xstate/rule.js';
 
 interface GuardArguments {
   readonly context: ServerContext;

@@ -13,12 +13,12 @@ import {
 } from '../properties/testSupport/charts/roleChart.js';
 import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';
 import { logOfTerms, members, threeServers } from '../properties/testSupport/charts/script.js';
-import { noSnapshot, type ServerEvent, type ServerInput } from './context.js';
-import type { Effect } from './effects.js';
-import type { ServerId } from './entry.js';
-import { logStart } from './log.js';
 import { type Role, roleOf } from './server.js';
-import { defaultSettings } from './settings.js';
+import { noSnapshot, type ServerEvent, type ServerInput } from './state/context.js';
+import type { Effect } from './state/effects.js';
+import type { ServerId } from './state/entry.js';
+import { logStart } from './state/log.js';
+import { defaultSettings } from './state/settings.js';
 
 const logTerms = [1, 1, 2];
 const currentTerm = 2;

@@ -33,11 +33,11 @@
  */
 import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { candidate } from './candidate.js';
-import { initialContext } from './context.js';
 import { follower } from './follower.js';
 import { leader } from './leader.js';
 import { preCandidate } from './preCandidate.js';
 import { raft } from './raft.js';
+import { initialContext } from './state/context.js';
 
 const roles = { follower, preCandidate, candidate, leader };
 

@@ -8,11 +8,11 @@ import {
 } from '../properties/testSupport/charts/eventHistories.js';
 import { appendEntries, entry, logOfTerms } from '../properties/testSupport/charts/script.js';
 import { slow } from '../properties/testSupport/sampling.js';
-import { noSnapshot, type ServerInput } from './context.js';
-import type { Effect } from './effects.js';
-import { logStart } from './log.js';
 import { type Role, roleOf, type ServerSnapshot, server } from './server.js';
-import { defaultSettings } from './settings.js';
+import { noSnapshot, type ServerInput } from './state/context.js';
+import type { Effect } from './state/effects.js';
+import { logStart } from './state/log.js';
+import { defaultSettings } from './state/settings.js';
 import { createStepper } from './stepper.js';
 
 const input: ServerInput = {

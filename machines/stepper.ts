@@ -1,8 +1,9 @@
 /** Runs the server statechart synchronously, with `ruleStepper.ts`. */
-import { patchContext, type ServerEvent, type ServerInput } from './context.js';
-import type { Effect } from './effects.js';
-import { createRuleStepper } from './ruleStepper.js';
+
 import { type ServerSnapshot, server } from './server.js';
+import { patchContext, type ServerEvent, type ServerInput } from './state/context.js';
+import type { Effect } from './state/effects.js';
+import { createRuleStepper } from './xstate/ruleStepper.js';
 
 export interface Stepper {
   readonly snapshot: ServerSnapshot;

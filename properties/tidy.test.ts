@@ -324,15 +324,15 @@ describe('time, randomness and I/O', () => {
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.
     'properties/testSupport/searches/messagingActors/messagingMachines.ts',
-    'services/replicated/activities/reportActionError.ts',
-    'services/replicated/listing/listWarnings.ts',
-    'services/replicated/packing/platformBuffer.ts',
-    'services/replicated/legacy/nondeterminismGuards.ts',
+    'services/replicated/leader/activities/reportActionError.ts',
+    'services/replicated/client/listWarnings.ts',
+    'services/replicated/model/packing/platformBuffer.ts',
+    'services/replicated/log/legacy/nondeterminismGuards.ts',
     'services/replicated/sandbox/sandbox.ts',
     'services/replicated/sandbox/stepGlobals.ts',
     'services/replicated/sandbox/utcDates.ts',
     'services/replicated/sandbox/virtualDate.ts',
-    'services/replicated/tracing.ts',
+    'services/replicated/model/tracing.ts',
     'services/replicated/web/platform.ts',
   ]);
 
@@ -367,11 +367,11 @@ describe('the internals of XState', () => {
 
   it('are used in one file only', () => {
     const exempt = new Set([
-      'machines/xstateInternals.ts',
+      'machines/xstate/xstateInternals.ts',
       'actors/observing/inspectFeed.ts', // emits events in XState's inspection format
     ]);
     const others = shipped.filter(({ path }) => !exempt.has(path));
-    const visited = shipped.filter(({ path }) => path === 'machines/xstateInternals.ts');
+    const visited = shipped.filter(({ path }) => path === 'machines/xstate/xstateInternals.ts');
     for (const name of names) {
       expect(matchingLines(others, name)).toEqual([]);
       expect(matchingLines(visited, name), String(name)).not.toEqual([]);
@@ -402,7 +402,7 @@ describe('spreading an array into a call overflows the stack if it is large, so'
     expect(spreadCalls({ ...shipped[0]!, path: 'x', code })).toEqual(['x: push']);
   });
 
-  it('no source spreads into a variadic built-in: see machines/arrays.ts', () => {
+  it('no source spreads into a variadic built-in: see machines/basics/arrays.ts', () => {
     expect(shipped.flatMap(spreadCalls).filter((call) => builtIns.test(call))).toEqual([]);
   });
 
@@ -474,7 +474,7 @@ describe('tests must pass on a busy machine, so they', () => {
       'cli/testSupport/checkedLoad.fixture.ts', // checks a minimum wait before a failure
       'tools/docTests/fastify.all.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
-      'services/replicated/legacy/nondeterminismGuards.test.ts',
+      'services/replicated/log/legacy/nondeterminismGuards.test.ts',
       'services/replicated/sandbox/sandbox.test.ts',
       'properties/testSupport/searches/cluster/workloads/nodeValues.ts',
     );

@@ -1,7 +1,7 @@
 /** Gives any state machine entries that take time, and timers. Neither changes its state. */
 import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
 import type { Steps } from '../actors/applying/slicing.js';
-import { minOf } from '../machines/arrays.js';
+import { minOf } from '../machines/basics/arrays.js';
 import { epochMs } from './time/localTime.js';
 
 /** While there are hooks, the next entry runs in two steps, and the second one calls them. */

@@ -2,8 +2,8 @@
 
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
-import type { ServerId } from '../machines/entry.js';
 import type { server as serverMachine } from '../machines/server.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { AbstractLog } from './abstractLog/abstractLog.js';
 import type { Deed } from './faults/trigger.js';
 import type { Network } from './network/network.js';

@@ -6,8 +6,8 @@
 
 import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
-import type { ServerId } from '../machines/entry.js';
-import type { OutcomeType } from '../machines/outcome.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { OutcomeType } from '../machines/state/outcome.js';
 import type { Operation } from './clients/operation.js';
 
 /** Identifies a command, by its log position or by its session and sequence number. */

@@ -3,10 +3,10 @@
  * when it must make progress.
  */
 import { activeConfigurations } from '../actors/membership/peers.js';
-import { type Configuration, noConfiguration } from '../machines/configuration.js';
-import type { ServerContext } from '../machines/context.js';
-import type { ServerId } from '../machines/entry.js';
-import type { Halves } from '../machines/quorum.js';
+import { type Configuration, noConfiguration } from '../machines/state/configuration.js';
+import type { ServerContext } from '../machines/state/context.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { Halves } from '../machines/state/quorum.js';
 
 interface TrackedServer {
   /** The server's most recent statechart context. It is kept while the server is down. */

@@ -1,8 +1,8 @@
 /** Passes every step of a simulation to the invariant checkers, the run's hash and the tracer. */
 import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
-import type { ServerId } from '../machines/entry.js';
-import { InvariantBroken } from '../machines/invariant.js';
+import { InvariantBroken } from '../machines/basics/invariant.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { Digest } from './digest.js';
 import type { Law, ObservedClientEvent, Violation, Watch } from './law.js';
 import type { Operation } from './run.js';

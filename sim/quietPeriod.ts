@@ -1,10 +1,10 @@
 /** The quiet period at the end of a run: no new faults start, and liveness is checked. */
 
-import { maxOf } from '../machines/arrays.js';
-import type { ServerContext } from '../machines/context.js';
-import { proposal } from '../machines/entry.js';
-import { changeState } from '../machines/membershipChange.js';
-import { type Halves, isQuorum } from '../machines/quorum.js';
+import { maxOf } from '../machines/basics/arrays.js';
+import type { ServerContext } from '../machines/state/context.js';
+import { proposal } from '../machines/state/entry.js';
+import { changeState } from '../machines/state/membershipChange.js';
+import { type Halves, isQuorum } from '../machines/state/quorum.js';
 import type { Clients } from './clients/clients.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';

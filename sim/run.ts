@@ -1,8 +1,8 @@
 /** The result of a run: the client history, fault statistics and invariant violations. */
 
 import type { RaftErrorCode } from '../actors/raftError.js';
-import type { ServerId } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { Operation } from './clients/operation.js';
 import type { Violation } from './law.js';
 import type { Incident } from './timeline.js';

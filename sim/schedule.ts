@@ -5,7 +5,7 @@
  */
 import type { TickLimits } from '../actors/tickLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
-import type { Settings } from '../machines/settings.js';
+import type { Settings } from '../machines/state/settings.js';
 import type { FaultWindow } from './faults/fault.js';
 
 /**

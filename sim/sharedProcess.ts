@@ -8,7 +8,7 @@ import type { ServerActor } from '../actors/serverActor.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { ClientSocket } from '../services/host/redis/clientSocket.js';
 import { SimulatedSocket, type SocketClient } from './network/socket.js';
 import { draw, purposes, serverRandom } from './random.js';

@@ -1,8 +1,8 @@
 /** Defines how faults and clients see a simulated server, and finds a fault's target. */
 import type { ServerActor } from '../actors/serverActor.js';
-import { maxOf } from '../machines/arrays.js';
-import type { ServerId } from '../machines/entry.js';
+import { maxOf } from '../machines/basics/arrays.js';
 import { roleOf } from '../machines/server.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { DiskImage } from './disks/diskPolicies.js';
 import type { Deed, Target } from './faults/fault.js';
 import type { Operation } from './run.js';

@@ -41,9 +41,9 @@
 import { type Codec, jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
 import type { clientMachine } from '../machines/client/client.js';
-import type { ServerId } from '../machines/entry.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { AbstractLog } from './abstractLog/abstractLog.js';
 import { Clients } from './clients/clients.js';
 import type { Deed, Fault, FaultWindow } from './faults/fault.js';

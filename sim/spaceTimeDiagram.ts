@@ -3,7 +3,7 @@
  * messages are arrows between lanes. Steps that change nothing, such as most heartbeats, are
  * omitted.
  */
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { valueText } from './clients/formatValue.js';
 import type { ClientEvent, FaultEvent, LossEvent, StepEvent, TraceEvent } from './trace.js';
 

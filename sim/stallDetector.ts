@@ -4,7 +4,7 @@
  * own proposals may end it.
  */
 import type { ServerStep } from '../actors/serverActor.js';
-import type { ServerContext } from '../machines/context.js';
+import type { ServerContext } from '../machines/state/context.js';
 import type { Host } from './host.js';
 import type { ActiveFaults } from './network/activeFaults.js';
 import type { Observer } from './observer.js';

@@ -6,8 +6,8 @@
  */
 import type { ServerStep } from '../actors/serverActor.js';
 import type { CallOutcome } from '../machines/client/clientContext.js';
-import type { Halves } from '../machines/quorum.js';
 import { roleOf } from '../machines/server.js';
+import type { Halves } from '../machines/state/quorum.js';
 import type { Fault } from './faults/fault.js';
 
 type ShardRange = Readonly<Record<'first' | 'last', number>>;

@@ -3,8 +3,8 @@
  * format.
  */
 
-import type { ServerId } from '../machines/entry.js';
-import type { OutcomeType } from '../machines/outcome.js';
+import type { ServerId } from '../machines/state/entry.js';
+import type { OutcomeType } from '../machines/state/outcome.js';
 import type { Fault } from './faults/fault.js';
 
 interface TraceEventBase {

@@ -1,8 +1,8 @@
 /** Numbers the events of a run, tracks their causes, and emits them if there is a listener. */
 
 import type { ServerStep } from '../actors/serverActor.js';
-import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
+import type { ServerId } from '../machines/state/entry.js';
 import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
 import { Timeline } from './timeline.js';

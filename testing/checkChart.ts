@@ -16,7 +16,7 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
-import { activeStateNodes } from '../machines/xstateInternals.js';
+import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
 import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
 import { AuditedModel } from './audit/auditedModel.js';

@@ -20,7 +20,7 @@ import {
   type TestPath,
   type TestPathResult,
 } from 'xstate/graph';
-import { withoutLoops } from '../machines/loopDetector.js';
+import { withoutLoops } from '../machines/xstate/loopDetector.js';
 import { namesText, type WarningOptions, Warnings } from '../properties/warnings.js';
 import {
   type GraphOptions,

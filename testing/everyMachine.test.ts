@@ -29,11 +29,11 @@ it('has model-based tests for every shipped machine', () => {
   );
   expect(untested).toEqual([
     'machines/roleModels.ts', // these are test models: see properties/serverAgainstModels
-    'machines/xstateInternals.ts', // copies machines that are defined elsewhere
-    'machines/xstateSelfTest.ts', // probes the installed XState
+    'machines/xstate/xstateInternals.ts', // copies machines that are defined elsewhere
+    'machines/xstate/xstateSelfTest.ts', // probes the installed XState
     'services/loading/charts/nodeXstateFacade.ts', // creates the user's machines
-    'services/replicated/activities/runLogic.ts', // a stand-in parent without states
     'services/replicated/client/chartlessSnapshot.ts', // a stand-in for a chart that a client lacks
-    'services/replicated/upgrades/skeleton.ts', // copies the states of the user's machines
+    'services/replicated/leader/activities/runLogic.ts', // a stand-in parent without states
+    'services/replicated/step/adapting/skeleton.ts', // copies the states of the user's machines
   ]);
 });

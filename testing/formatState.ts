@@ -1,7 +1,7 @@
 /** Formats states and events, both as keys for comparison and for error messages. */
 
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { historyStateIds } from '../machines/xstateInternals.js';
+import { historyStateIds } from '../machines/xstate/xstateInternals.js';
 import { valueKey } from '../sim/valueKey.js';
 
 /** Returns a state's value and context as JSON. */

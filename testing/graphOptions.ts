@@ -4,8 +4,8 @@ import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 // An older XState lacks some names, and their import would fail before its version is checked.
 import * as xstate from 'xstate';
 import type { StatePath, TestModelOptions } from 'xstate/graph';
-import { withoutLoops } from '../machines/loopDetector.js';
-import { activeStateNodes } from '../machines/xstateInternals.js';
+import { withoutLoops } from '../machines/xstate/loopDetector.js';
+import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
 import { statesIn } from './model/model.js';
 
 /** The options that only `@xstate/test` has. */

@@ -18,7 +18,7 @@ import {
   withLatestFrom,
 } from 'rxjs';
 import type { OutboundRpc, Rpc } from '../actors/observing/rpcs.js';
-import type { ServerId } from '../machines/entry.js';
+import type { ServerId } from '../machines/state/entry.js';
 import { draw, isWithinPercent, purposes, textHash } from '../sim/random.js';
 
 export interface RandomLinkOptions {

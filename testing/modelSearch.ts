@@ -8,7 +8,11 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
-import { activeNodes, activeStateNodes, parseBuiltInEvent } from '../machines/xstateInternals.js';
+import {
+  activeNodes,
+  activeStateNodes,
+  parseBuiltInEvent,
+} from '../machines/xstate/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
 import { type OptionNames, suggestion, type Warnings } from '../properties/warnings.js';
 import type { AuditedModel, AuditedState } from './audit/auditedModel.js';

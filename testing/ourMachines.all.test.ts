@@ -11,7 +11,7 @@ import type {
   ClientRequest,
 } from '../machines/client/clientContext.js';
 import { createClientStepper } from '../machines/client/clientStepper.js';
-import { configuration } from '../machines/configuration.js';
+import { configuration } from '../machines/state/configuration.js';
 import {
   changeMachine,
   changeState,
@@ -19,8 +19,8 @@ import {
   jointConfiguration,
   settledConfiguration,
   votersOf,
-} from '../machines/membershipChange.js';
-import { overloadRefusal } from '../machines/outcome.js';
+} from '../machines/state/membershipChange.js';
+import { overloadRefusal } from '../machines/state/outcome.js';
 import {
   afterAccepted,
   afterChunkSent,
@@ -31,7 +31,7 @@ import {
   type Progress,
   progressMachine,
   startSnapshotting,
-} from '../machines/progress.js';
+} from '../machines/state/progress.js';
 import {
   afterChunkAccepted,
   afterChunkStored,
@@ -40,7 +40,7 @@ import {
   isChunkWanted,
   isStoring,
   isWritingSnapshot,
-} from '../machines/snapshotInstallation.js';
+} from '../machines/state/snapshotInstallation.js';
 import { logBase, members, threeServers } from '../properties/testSupport/charts/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';

@@ -4,16 +4,16 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
+import { type Role, roleMachine, type ServerSnapshot, type server } from '../machines/server.js';
 import {
   noSnapshot,
   type ServerContext,
   type ServerEvent,
   type ServerInput,
-} from '../machines/context.js';
-import { logStart } from '../machines/log.js';
-import { type Role, roleMachine, type ServerSnapshot, type server } from '../machines/server.js';
-import { defaultSettings } from '../machines/settings.js';
-import { afterChunkAccepted } from '../machines/snapshotInstallation.js';
+} from '../machines/state/context.js';
+import { logStart } from '../machines/state/log.js';
+import { defaultSettings } from '../machines/state/settings.js';
+import { afterChunkAccepted } from '../machines/state/snapshotInstallation.js';
 import { createStepper, type Stepper } from '../machines/stepper.js';
 import { abstractServer } from '../properties/testSupport/charts/abstractServer.js';
 import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';

@@ -1,7 +1,7 @@
 /** Generates paths with events that the test does not list: boundary values and late results. */
 
 import type { EventObject } from 'xstate';
-import { parseBuiltInEvent } from '../machines/xstateInternals.js';
+import { parseBuiltInEvent } from '../machines/xstate/xstateInternals.js';
 import {
   type Edge,
   type ExploredPaths,

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { type AnyMachineSnapshot, createMachine, type EventObject, fromPromise } from 'xstate';
-import { invokedSources } from '../machines/xstateInternals.js';
+import { invokedSources } from '../machines/xstate/xstateInternals.js';
 import { checkChart } from './checkChart.js';
 import { isMachine } from './model/childActors.js';
 import { NotAllTaken, testPaths } from './testPaths.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
-import { activity } from '../services/replicated/activities/activity.js';
 import { replicate } from '../services/replicated/replicate.js';
+import { activity } from '../services/replicated/step/activity.js';
 import { createTestCluster } from './createTestCluster.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';

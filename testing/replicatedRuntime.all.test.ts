@@ -11,8 +11,7 @@ import {
   setup,
 } from 'xstate';
 import { eventually } from '../properties/testSupport/eventually.js';
-import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
-import type { ActorConnection } from '../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../services/replicated/client/followChanges.js';
 import type { Instances } from '../services/replicated/instances.js';
 import {
   type MachinesByName,
@@ -20,6 +19,7 @@ import {
   replicate,
 } from '../services/replicated/replicate.js';
 import { now } from '../services/replicated/sandbox/stepContext.js';
+import { type ActivityCall, activity } from '../services/replicated/step/activity.js';
 import { InstancesLog } from '../services/replicated/testSupport/instancesLog.fixture.js';
 import { createTestCluster } from './createTestCluster.js';
 

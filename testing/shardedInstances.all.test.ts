@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
-import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
-import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../services/replicated/replicate.js';
+import { type ActivityCall, activity } from '../services/replicated/step/activity.js';
+import { sendToInstance } from '../services/replicated/step/messages/sendToInstance.js';
 import { sharded } from '../services/sharding/shards/sharded.js';
 import { ShardedClient } from '../services/sharding/shards/shardedClient.js';
 import { createTestCluster, type TestCluster } from './createTestCluster.js';

@@ -6,7 +6,7 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
-import { activeStateNodes, parseBuiltInEvent } from '../machines/xstateInternals.js';
+import { activeStateNodes, parseBuiltInEvent } from '../machines/xstate/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
 import { suggestion, type Warnings } from '../properties/warnings.js';
 import { statesIn } from './model/model.js';

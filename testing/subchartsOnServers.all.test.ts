@@ -5,11 +5,11 @@
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, createMachine, type EventObject, transition } from 'xstate';
 import type { ServerStep } from '../actors/serverActor.js';
-import type { Configuration } from '../machines/configuration.js';
-import type { LogBase } from '../machines/log.js';
-import { changeMachine, changeState } from '../machines/membershipChange.js';
-import { type Progress, progressMachine } from '../machines/progress.js';
-import { installationMachine, isWritingSnapshot } from '../machines/snapshotInstallation.js';
+import type { Configuration } from '../machines/state/configuration.js';
+import type { LogBase } from '../machines/state/log.js';
+import { changeMachine, changeState } from '../machines/state/membershipChange.js';
+import { type Progress, progressMachine } from '../machines/state/progress.js';
+import { installationMachine, isWritingSnapshot } from '../machines/state/snapshotInstallation.js';
 import { search } from '../properties/search/assertLaws.js';
 import type { Law } from '../sim/law.js';
 

@@ -6,7 +6,7 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
-import { type AfterEventType, afterEventType } from '../machines/xstateInternals.js';
+import { type AfterEventType, afterEventType } from '../machines/xstate/xstateInternals.js';
 import type { WarningOptions, Warnings } from '../properties/warnings.js';
 import { messageOf } from './formatState.js';
 

@@ -3,8 +3,8 @@
  * under tiny limits. A list of sessions predicts every outcome, also after a restore.
  */
 
-import { type Entry, proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import {
   codeOrResult,

@@ -1,8 +1,8 @@
 /** Tests that the applier applies each index once, in order and deterministically. */
 import { describe, expect, it } from 'vitest';
-import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
-import { type Entry, type EntryKind, entryKinds, proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { encodeConfiguration, noConfiguration } from '../../machines/state/configuration.js';
+import { type Entry, type EntryKind, entryKinds, proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import { entry } from '../../properties/testSupport/charts/script.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import type { EntryOutcome } from '../outcome.js';

@@ -7,14 +7,14 @@
  * and the log time, as of the last applied entry.
  */
 
+import { invariant } from '../../machines/basics/invariant.js';
 import {
   type Configuration,
   decodeConfiguration,
   noConfiguration,
-} from '../../machines/configuration.js';
-import { type Entry, isCommandKind } from '../../machines/entry.js';
-import { invariant } from '../../machines/invariant.js';
-import { type Log, type LogBase, logStart } from '../../machines/log.js';
+} from '../../machines/state/configuration.js';
+import { type Entry, isCommandKind } from '../../machines/state/entry.js';
+import { type Log, type LogBase, logStart } from '../../machines/state/log.js';
 import { featureLevelOfKind } from '../capabilities.js';
 import type { EntryOutcome } from '../outcome.js';
 import { errorMessageOf } from '../raftError.js';

@@ -3,9 +3,9 @@
  * returns the same result, also after restoring a snapshot.
  */
 import { describe, expect, it } from 'vitest';
-import { encodeConfiguration } from '../../machines/configuration.js';
-import { type Entry, type ProposedEntry, proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { encodeConfiguration } from '../../machines/state/configuration.js';
+import { type Entry, type ProposedEntry, proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import { members, threeServers } from '../../properties/testSupport/charts/script.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SnapshotDecoder } from '../snapshots/snapshotDecoder.js';

@@ -1,7 +1,7 @@
 /** Tests that the progress note names the entry in which a process died, and no other. */
 
 import { expect, it, vi } from 'vitest';
-import { type Entry, proposal } from '../../machines/entry.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { ApplyProgress, notedIndexOf } from './applyProgress.js';
 

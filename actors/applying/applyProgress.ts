@@ -9,8 +9,8 @@
  *
  * `../membership/skipEntry.ts` gets a cluster past such an entry.
  */
-import { type Entry, isCommandKind } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
+import { type Entry, isCommandKind } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
 import { oneLine } from '../sanitizeText.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Runs the state machine's leader-only hooks, `elected` and `lead`, and cleans up after `lead`. */
-import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/state/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';

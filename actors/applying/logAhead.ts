@@ -5,7 +5,7 @@
  * limit ended its work. The leader then writes a decision into a later entry, and every server
  * waits for that decision before it applies the earlier one.
  */
-import { type ProposedEntry, proposal, type ServerId } from '../../machines/entry.js';
+import { type ProposedEntry, proposal, type ServerId } from '../../machines/state/entry.js';
 import type { Clock } from '../time/clock.js';
 import type { VersionsByServer } from '../versionStatus.js';
 

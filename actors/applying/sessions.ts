@@ -17,8 +17,9 @@
  * them are applied. The limits affect replicated state and must be the same on every server, so
  * users cannot configure them.
  */
-import type { Entry } from '../../machines/entry.js';
-import { invariant } from '../../machines/invariant.js';
+
+import { invariant } from '../../machines/basics/invariant.js';
+import type { Entry } from '../../machines/state/entry.js';
 import { ShortLivedMap } from '../shortLivedMap.js';
 
 export interface SessionLimits {

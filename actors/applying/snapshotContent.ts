@@ -1,6 +1,6 @@
 /** What a snapshot holds: the applied state at one log entry. */
-import type { Configuration } from '../../machines/configuration.js';
-import type { LogBase } from '../../machines/log.js';
+import type { Configuration } from '../../machines/state/configuration.js';
+import type { LogBase } from '../../machines/state/log.js';
 import type { SessionSnapshot } from './sessions.js';
 
 /** The metadata of a snapshot, which precedes the state. */

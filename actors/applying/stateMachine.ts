@@ -1,6 +1,6 @@
 /** Defines the interfaces of the state machine, which applies commands (§2), and of its codec. */
 
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { FailedInstance, Failures, InstanceWarning } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { VersionStatus } from '../versionStatus.js';

@@ -1,7 +1,7 @@
 /** Tests the promise-based client: signals, codecs and typed errors. */
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { overloadRefusal } from '../../machines/outcome.js';
+import { overloadRefusal } from '../../machines/state/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { RaftError } from '../raftError.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';

@@ -9,7 +9,7 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
-import { isOverloadRefusal, overloadRefusal } from '../../machines/outcome.js';
+import { isOverloadRefusal, overloadRefusal } from '../../machines/state/outcome.js';
 import { sendMarginMs } from '../overload/sendMargin.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';

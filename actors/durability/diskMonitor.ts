@@ -3,7 +3,7 @@
  * while a write takes much longer than expected from its size and the disk's recent latency.
  */
 
-import type { DiskCondition } from '../../machines/context.js';
+import type { DiskCondition } from '../../machines/state/context.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { scheduleRetry } from '../time/retry.js';
 

@@ -3,9 +3,9 @@
  * durable, and each change of the disk's condition must have a cause and be announced.
  */
 
-import { minOf } from '../../machines/arrays.js';
-import type { ServerEvent } from '../../machines/context.js';
-import type { Send } from '../../machines/effects.js';
+import { minOf } from '../../machines/basics/arrays.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { Send } from '../../machines/state/effects.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import {

@@ -3,9 +3,9 @@
  * it to the store. Once the write is durable, sends the messages that were waiting for it.
  */
 
-import type { DiskCondition, ServerEvent } from '../../machines/context.js';
-import type { Persist, Send } from '../../machines/effects.js';
-import type { Entry, ServerId } from '../../machines/entry.js';
+import type { DiskCondition, ServerEvent } from '../../machines/state/context.js';
+import type { Persist, Send } from '../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
 import { RaftError } from '../raftError.js';
 import type { ServerTime } from '../serverTime.js';
 import type { LogStore } from '../store/logStore.js';

@@ -2,7 +2,7 @@
  * Holds each outgoing message until the write that it depends on is durable (Figure 2: persistent
  * state is "updated on stable storage before responding to RPCs").
  */
-import type { Persist, Send } from '../../machines/effects.js';
+import type { Persist, Send } from '../../machines/state/effects.js';
 
 export class DurabilityGate {
   #durableWrite = 0;

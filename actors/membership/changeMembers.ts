@@ -3,7 +3,7 @@
  * lost, and waits until the final configuration is committed.
  */
 
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import type { RequestPort } from '../client/sessionClient.js';
 import { encodeChange, type MembersChange, type MembersReport } from '../membersFormat.js';
 import type { RaftEvent } from '../observing/raftEvents.js';

@@ -5,8 +5,8 @@
  * every capability check treats it like a server of the older release. A hold has no effect once
  * the log uses a higher level, so it cannot undo a finalized upgrade.
  */
-import { minOf } from '../../machines/arrays.js';
-import type { ServerId } from '../../machines/entry.js';
+import { minOf } from '../../machines/basics/arrays.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { holdLevelMin, ownFeatureLevel } from '../capabilities.js';
 import type { Status } from '../observing/status.js';
 import type { Transport } from '../transport/transport.js';

@@ -1,8 +1,8 @@
 /** Reads a stopped server's identity, members, last entry and commit index, changing nothing. */
-import type { Configuration } from '../../machines/configuration.js';
-import { noSnapshot, type Snapshot } from '../../machines/context.js';
-import type { Entry, EntryKind } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
+import type { Configuration } from '../../machines/state/configuration.js';
+import { noSnapshot, type Snapshot } from '../../machines/state/context.js';
+import type { Entry, EntryKind } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { recoveredConfiguration, recoveredFingerprint } from '../bootstrap.js';
 import { restoreSnapshot } from '../snapshots/restoreSnapshot.js';

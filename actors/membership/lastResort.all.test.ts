@@ -3,7 +3,7 @@
  * time. The seed decides who survives the entry, who lags, and what a crash leaves on a disk.
  */
 import { describe, expect, it } from 'vitest';
-import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/state/entry.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { serverRandom } from '../../sim/random.js';
 import { exactClock } from '../../sim/time/exactClock.js';

@@ -3,8 +3,8 @@
  * store id is in the log from the start, and an unreachable or wrong server never becomes a member.
  */
 
-import type { Member } from '../../machines/configuration.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { Member } from '../../machines/state/configuration.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { capabilities, supports } from '../capabilities.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';

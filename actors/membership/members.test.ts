@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { configuration } from '../../machines/configuration.js';
+import { configuration } from '../../machines/state/configuration.js';
 import { members } from '../../properties/testSupport/charts/script.js';
 import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';

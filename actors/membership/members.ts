@@ -10,8 +10,8 @@
  * 3. Settled: the new voters decide alone. A removed leader transfers leadership, then stops.
  *
  * Parts:
- * - `machines/membershipChange.ts` computes the configurations, and `machines/rules/membership.ts`
- *   decides when a change starts and advances.
+ * - `machines/state/membershipChange.ts` computes the configurations, and
+ *   `machines/rules/membership.ts` decides when a change starts and advances.
  * - This file adds what the statechart cannot know: addresses, store ids and feature levels.
  * - `learnerHandshake.ts` checks joining servers; `peers.ts` computes the transport's peer set.
  * - `quorumAfterChange.ts` checks moved servers, and that a quorum remains at the new addresses.
@@ -28,11 +28,11 @@
  * entries.
  */
 
-import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
-import type { EventOf, ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
-import { votersOf } from '../../machines/membershipChange.js';
 import { changeRejectionReason } from '../../machines/rules/membership.js';
+import { type Configuration, type Member, serversOf } from '../../machines/state/configuration.js';
+import type { EventOf, ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import { votersOf } from '../../machines/state/membershipChange.js';
 import { supports } from '../capabilities.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';

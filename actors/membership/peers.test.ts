@@ -3,14 +3,14 @@ import {
   type Configuration,
   configuration,
   encodeConfiguration,
-} from '../../machines/configuration.js';
-import type { ServerContext } from '../../machines/context.js';
-import { Log } from '../../machines/log.js';
+} from '../../machines/state/configuration.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import { Log } from '../../machines/state/log.js';
 import {
   changeTo,
   jointConfiguration,
   settledConfiguration,
-} from '../../machines/membershipChange.js';
+} from '../../machines/state/membershipChange.js';
 import { entry, members, snapshotAt } from '../../properties/testSupport/charts/script.js';
 import { peersOf } from './peers.js';
 

@@ -3,9 +3,9 @@ import {
   type Configuration,
   decodeConfiguration,
   type Member,
-} from '../../machines/configuration.js';
-import type { ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
+} from '../../machines/state/configuration.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Reach } from '../transport/transport.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Asks the members of a group which versions of the state machine's code they have and need. */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { decodeReport } from '../membersFormat.js';
 import type { Clock } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';

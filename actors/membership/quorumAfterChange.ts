@@ -4,11 +4,11 @@
  * nor undone.
  */
 
-import type { EventOf, ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
-import { votersOf } from '../../machines/membershipChange.js';
-import { isQuorum } from '../../machines/quorum.js';
 import { hasRecentContact } from '../../machines/rules/membership.js';
+import type { EventOf, ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import { votersOf } from '../../machines/state/membershipChange.js';
+import { isQuorum } from '../../machines/state/quorum.js';
 import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';
 
 export interface MoveResults {

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, vi } from 'vitest';
-import { changeState } from '../../machines/membershipChange.js';
+import { changeState } from '../../machines/state/membershipChange.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { capabilities } from '../capabilities.js';

@@ -6,9 +6,9 @@
  * This bypasses Raft's safety guarantees. The operator must know that the other servers are gone.
  */
 
-import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
-import { proposal } from '../../machines/entry.js';
-import { singleServerConfiguration } from '../../machines/membershipChange.js';
+import { encodeConfiguration, serversOf } from '../../machines/state/configuration.js';
+import { proposal } from '../../machines/state/entry.js';
+import { singleServerConfiguration } from '../../machines/state/membershipChange.js';
 import { randomStoreId } from '../bootstrap.js';
 import { type Random, systemRandom } from '../random.js';
 import type { LogStore } from '../store/logStore.js';

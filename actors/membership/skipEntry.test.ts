@@ -1,7 +1,7 @@
 /** Tests which entry of a stopped server's folder is skipped, and what replaces it. */
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { proposal } from '../../machines/entry.js';
+import { proposal } from '../../machines/state/entry.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { bootstrapServer } from '../bootstrap.js';
 import { walStore } from '../store/wal/walStore.js';

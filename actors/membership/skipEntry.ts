@@ -6,8 +6,8 @@
  * here, and any other folder rebuilds its state from the log without the entry. A member whose
  * folder has not skipped the entry is rejected by those that have.
  */
-import { serversOf } from '../../machines/configuration.js';
-import { type Entry, isCommandKind } from '../../machines/entry.js';
+import { serversOf } from '../../machines/state/configuration.js';
+import { type Entry, isCommandKind } from '../../machines/state/entry.js';
 import type { Disk, Done } from '../store/disk.js';
 import { encodeIdentity, identityName } from '../store/wal/walIdentity.js';
 import { type FolderSurvey, withSurveyedFolder } from './inspectDataFolder.js';

@@ -7,9 +7,9 @@
  * development, not for production load.
  */
 import type { Observable, Subscription } from 'rxjs';
-import type { ServerEvent } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
 import { type ServerSnapshot, server } from '../../machines/server.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { ServerStep } from '../serverActor.js';
 
 /** A consumer of inspection events: a function, or an observer such as `inspector.inspect`. */

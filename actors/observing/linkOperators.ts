@@ -1,7 +1,7 @@
 /** Models network links as RxJS operators, for servers, in-memory networks and test clusters. */
 import type { SchedulerLike, Subscription } from 'rxjs';
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import { type Rpc, toRpc } from './rpcs.js';
 import { Observable, Subject } from './rxjsImports.js';
 

@@ -1,6 +1,6 @@
 /** Publishes server events on a Node diagnostics channel, for monitoring tools to subscribe to. */
 import diagnosticsChannel from 'node:diagnostics_channel';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { RaftEvent } from './raftEvents.js';
 
 /** Name of the channel on which all servers of this process publish {@link DiagnosticsMessage}s. */

@@ -1,7 +1,7 @@
 /** Tests of the events derived from statechart steps, and their reasons. */
 import { describe, expect, it } from 'vitest';
-import type { ServerEvent } from '../../machines/context.js';
 import type { ServerSnapshot } from '../../machines/server.js';
+import type { ServerEvent } from '../../machines/state/context.js';
 import {
   appendEntries,
   appended,

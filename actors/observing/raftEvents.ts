@@ -1,7 +1,8 @@
 /** The events that a server reports: elections, snapshots, transfers, stalls and disk health. */
-import type { DiskCondition, ServerEvent } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
+
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
+import type { DiskCondition, ServerEvent } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { FailedInstance, InstanceWarning } from '../failedActors.js';
 import type { Status } from './status.js';
 

@@ -2,9 +2,10 @@
  * Tracks a server's role, leader and term. When leadership is gained or lost, the components that
  * run only on a leader are notified before any event is emitted.
  */
-import type { ServerEvent } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
+
 import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 export interface RoleTrackerOptions {

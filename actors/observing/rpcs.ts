@@ -1,7 +1,7 @@
 /** Exposes Raft RPCs as two RxJS streams: one for the transport to send, one for observers. */
 import type { Subscriber, Subscription } from 'rxjs';
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import { Observable, Subject } from './rxjsImports.js';
 
 /** A message that a server wants delivered to the server `to`. */

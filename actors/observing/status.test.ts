@@ -1,8 +1,8 @@
 /** Tests of the status report, including follower lag in entries, bytes and time. */
 import { describe, expect, it } from 'vitest';
-import { configuration } from '../../machines/configuration.js';
-import { proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { configuration } from '../../machines/state/configuration.js';
+import { proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import {
   appended,
   conflicted,

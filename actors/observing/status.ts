@@ -1,10 +1,11 @@
 /** A server's status report, for operators, dashboards and tests. */
-import { type Configuration, noConfiguration } from '../../machines/configuration.js';
-import type { DiskCondition, ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { Log } from '../../machines/log.js';
-import type { Progress } from '../../machines/progress.js';
+
 import type { Role } from '../../machines/server.js';
+import { type Configuration, noConfiguration } from '../../machines/state/configuration.js';
+import type { DiskCondition, ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Log } from '../../machines/state/log.js';
+import type { Progress } from '../../machines/state/progress.js';
 import type { Failures } from '../failedActors.js';
 import type { VersionStatus } from '../versionStatus.js';
 

@@ -3,7 +3,7 @@
  * Each must run in its session's order or be refused in time, as `limits.md` says.
  */
 
-import { isOverloadRefusal } from '../../machines/outcome.js';
+import { isOverloadRefusal } from '../../machines/state/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import { holds, same } from '../../properties/testSupport/searches/components/checks.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isOverloadRefusal } from '../../machines/outcome.js';
+import { isOverloadRefusal } from '../../machines/state/outcome.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { Respond } from '../routing/queryEvaluator.js';
 import { AdmissionQueue } from './admissionQueue.js';

@@ -18,8 +18,8 @@
  *   requests are rejected with it.
  * - A request runs only in the term in which it arrived. `forwardedCommands.ts` relies on that.
  */
-import { isCommandKind } from '../../machines/entry.js';
-import { overloadRefusal } from '../../machines/outcome.js';
+import { isCommandKind } from '../../machines/state/entry.js';
+import { overloadRefusal } from '../../machines/state/outcome.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ResponseCallback as Respond } from '../transport/pendingRequests.js';

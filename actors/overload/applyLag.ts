@@ -9,11 +9,12 @@
  * stops, so a light load is not delayed by followers that replay a long log or run a long entry.
  * A leader that has used less than its share has credit, so a burst passes at full speed.
  */
-import type { ServerContext, ServerEvent } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { AppendEntriesResponse, Message } from '../../machines/messages.js';
-import { isQuorum } from '../../machines/quorum.js';
+
 import { transferTarget } from '../../machines/rules/transfer.js';
+import type { ServerContext, ServerEvent } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { AppendEntriesResponse, Message } from '../../machines/state/messages.js';
+import { isQuorum } from '../../machines/state/quorum.js';
 
 /** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
 const lagMsMax = 200;

@@ -8,9 +8,9 @@
  * servers replay or run one long entry. The successor may hand back, for example because it lacks
  * the active charts, so each further attempt waits longer.
  */
-import type { ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { AppendEntriesResponse } from '../../machines/messages.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { AppendEntriesResponse } from '../../machines/state/messages.js';
 import { backoffMs, type RetryPolicy } from '../time/retry.js';
 
 export interface ReplayingServer {

@@ -1,5 +1,5 @@
 /** The rule by which clients refuse the queued calls whose timeouts cannot be met. */
-import { rejectionLeadMs } from '../../machines/outcome.js';
+import { rejectionLeadMs } from '../../machines/state/outcome.js';
 
 const overloadedMarginMs = 2_500;
 

@@ -1,6 +1,6 @@
 /** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
-import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/state/entry.js';
 import { stateMachineOf } from '../../properties/testSupport/harnesses/actorHarness.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import type { SettleCallback } from '../outcome.js';

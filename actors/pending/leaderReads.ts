@@ -3,7 +3,7 @@
  * by the leader's clock, the leader proposes a `tick` entry. The leader checks for a due timer
  * before serving a read, and also while no other entries are being appended.
  */
-import { type ProposedEntry, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/state/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { notDone, type SettleCallback } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';

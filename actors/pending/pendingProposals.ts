@@ -4,8 +4,8 @@
  * otherwise. After a timeout the outcome is `unknown` (§8).
  */
 
-import { minOf, pushAll } from '../../machines/arrays.js';
-import type { Entry } from '../../machines/entry.js';
+import { minOf, pushAll } from '../../machines/basics/arrays.js';
+import type { Entry } from '../../machines/state/entry.js';
 import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
 import type { Cancel } from '../time/clock.js';
 import type { TimeoutClock } from '../time/requestClock.js';

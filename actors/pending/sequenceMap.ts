@@ -7,7 +7,7 @@
  * generation, all later ones survive until a full collection. That can cost a quarter of a server's
  * CPU time.
  */
-import { filledArray } from '../../machines/arrays.js';
+import { filledArray } from '../../machines/basics/arrays.js';
 import { ShortLivedMap } from '../shortLivedMap.js';
 
 const slotsMin = 64;

@@ -2,8 +2,8 @@
 
 import { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { type Entry, proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import {
   lost,
   requested,

@@ -16,7 +16,7 @@
  * Unlike a session, this needs no replicated state, and works with leaders of every release.
  */
 import type { Subscription } from 'rxjs';
-import type { Entry } from '../../machines/entry.js';
+import type { Entry } from '../../machines/state/entry.js';
 import { DeferredResult } from '../applying/slicing.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';

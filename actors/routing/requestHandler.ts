@@ -3,7 +3,7 @@
  * leader. Any server serves watches, membership reports and backups from its local state.
  */
 
-import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/entry.js';
+import { type EntryKind, isCommandKind, type ProposedEntry } from '../../machines/state/entry.js';
 import { isDecision } from '../applying/logAhead.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';

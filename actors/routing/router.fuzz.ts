@@ -4,8 +4,8 @@
  * must end once, with its own result or a failure that the log confirms and a fault explains.
  */
 
-import { proposal } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { proposal } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
 import {
   lost,
   refused,

@@ -18,9 +18,9 @@
  * produces the result from its own state.
  */
 
-import { minOf } from '../../machines/arrays.js';
-import type { ServerId } from '../../machines/entry.js';
-import { isOverloadRefusal, rejectionLeadMs } from '../../machines/outcome.js';
+import { minOf } from '../../machines/basics/arrays.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import { isOverloadRefusal, rejectionLeadMs } from '../../machines/state/outcome.js';
 import { RequestTimer } from '../observing/requestTimer.js';
 import { noTimeoutMs, WaitingCalls } from '../overload/waitingCalls.js';
 import { SequenceMap } from '../pending/sequenceMap.js';

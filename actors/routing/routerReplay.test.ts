@@ -1,6 +1,6 @@
 /** Tests the requests of a server that is elected before it has replayed its log. */
 import { expect, it } from 'vitest';
-import { proposal } from '../../machines/entry.js';
+import { proposal } from '../../machines/state/entry.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { clusterName, inMemory } from '../../properties/testSupport/virtualNode/networks.js';
 import { serverRandom } from '../../sim/random.js';

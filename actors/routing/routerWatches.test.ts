@@ -1,7 +1,7 @@
 /** Tests that the router serves watches locally. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import {
   done,
   requested,

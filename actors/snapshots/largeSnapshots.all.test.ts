@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { ReadableFile } from '../store/disk.js';
 import { nodeDisk } from '../store/nodeDisk.js';
 import { ByteReader, ByteWriter } from '../wire/bytes.js';

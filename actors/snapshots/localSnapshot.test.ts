@@ -1,7 +1,7 @@
 /** Tests that taking a snapshot is incremental, atomic and cancellable. */
 import { describe, expect, it } from 'vitest';
-import { noConfiguration } from '../../machines/configuration.js';
-import type { Snapshot } from '../../machines/context.js';
+import { noConfiguration } from '../../machines/state/configuration.js';
+import type { Snapshot } from '../../machines/state/context.js';
 import {
   type FailingCall,
   WatchedStore,

@@ -3,7 +3,7 @@
  * server continues to apply entries. A part is one frame, or several if the log is growing fast:
  * the log stays in memory until the snapshot ends, and a restart replays it.
  */
-import type { Snapshot } from '../../machines/context.js';
+import type { Snapshot } from '../../machines/state/context.js';
 import type { SnapshotContent } from '../applying/snapshotContent.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';

@@ -1,7 +1,7 @@
 /** Tests that restoring is atomic, and incremental if the state machine supports it. */
 import { describe, expect, it } from 'vitest';
-import { noConfiguration } from '../../machines/configuration.js';
-import type { LogBase } from '../../machines/log.js';
+import { noConfiguration } from '../../machines/state/configuration.js';
+import type { LogBase } from '../../machines/state/log.js';
 import { stateMachineOf } from '../../properties/testSupport/harnesses/actorHarness.js';
 import { WatchedStore } from '../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';

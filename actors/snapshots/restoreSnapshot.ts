@@ -1,5 +1,5 @@
 /** Restores the state machine from a stored or received snapshot, chunk by chunk (§7). */
-import type { LogBase } from '../../machines/log.js';
+import type { LogBase } from '../../machines/state/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { SnapshotHead } from '../applying/snapshotContent.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';

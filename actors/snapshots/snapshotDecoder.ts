@@ -1,5 +1,5 @@
 /** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
-import { decodeConfiguration } from '../../machines/configuration.js';
+import { decodeConfiguration } from '../../machines/state/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
 import type { SnapshotHead } from '../applying/snapshotContent.js';
 import { newerDataError } from '../store/recoveryAdvice.js';

@@ -26,7 +26,7 @@
  * (for the first frame, the CRC of magic and version). The chain detects missing, duplicated and
  * reordered frames.
  */
-import { encodeConfiguration } from '../../machines/configuration.js';
+import { encodeConfiguration } from '../../machines/state/configuration.js';
 import { encodeSessions } from '../applying/sessionsFormat.js';
 import type { SnapshotContent, SnapshotHead } from '../applying/snapshotContent.js';
 import { ByteWriter, storeU32 } from '../wire/bytes.js';

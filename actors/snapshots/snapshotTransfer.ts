@@ -1,9 +1,9 @@
 /** Both ends of a chunked snapshot transfer from a leader to a lagging follower (§7, Figure 13). */
-import type { Snapshot } from '../../machines/context.js';
-import type { SendChunk, StoreChunk } from '../../machines/effects.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
-import type { InstallSnapshotRequest } from '../../machines/messages.js';
+import type { Snapshot } from '../../machines/state/context.js';
+import type { SendChunk, StoreChunk } from '../../machines/state/effects.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
+import type { InstallSnapshotRequest } from '../../machines/state/messages.js';
 import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore.js';
 import { tickLimits } from '../tickLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';

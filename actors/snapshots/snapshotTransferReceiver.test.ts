@@ -1,8 +1,8 @@
 /** Tests that a received snapshot is committed only if it is complete and valid. */
 import { describe, expect, it, vi } from 'vitest';
-import { noConfiguration } from '../../machines/configuration.js';
-import type { Snapshot } from '../../machines/context.js';
-import type { LogBase } from '../../machines/log.js';
+import { noConfiguration } from '../../machines/state/configuration.js';
+import type { Snapshot } from '../../machines/state/context.js';
+import type { LogBase } from '../../machines/state/log.js';
 import {
   type FailingCall,
   WatchedStore,

@@ -1,9 +1,9 @@
 /** Tests that the sender serves the latest chunk request and leaves no reader open. */
 import { describe, expect, it, vi } from 'vitest';
-import { noConfiguration } from '../../machines/configuration.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
-import type { InstallSnapshotRequest } from '../../machines/messages.js';
+import { noConfiguration } from '../../machines/state/configuration.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
+import type { InstallSnapshotRequest } from '../../machines/state/messages.js';
 import { WatchedStore } from '../../properties/testSupport/harnesses/watchedStore.js';
 import { ManualClock } from '../../properties/testSupport/manualClock.js';
 import { slow } from '../../properties/testSupport/sampling.js';

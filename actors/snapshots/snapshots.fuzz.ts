@@ -4,13 +4,13 @@
  * predicted.
  */
 
-import { noConfiguration } from '../../machines/configuration.js';
-import type { ServerEvent } from '../../machines/context.js';
-import type { Entry } from '../../machines/entry.js';
-import { Log, type LogBase } from '../../machines/log.js';
-import type { InstallSnapshotRequest, Message } from '../../machines/messages.js';
 import type { ServerSnapshot } from '../../machines/server.js';
-import { defaultSettings } from '../../machines/settings.js';
+import { noConfiguration } from '../../machines/state/configuration.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { Entry } from '../../machines/state/entry.js';
+import { Log, type LogBase } from '../../machines/state/log.js';
+import type { InstallSnapshotRequest, Message } from '../../machines/state/messages.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import { holds, same } from '../../properties/testSupport/searches/components/checks.js';
 import { ignore, takeSteps } from '../../properties/testSupport/searches/components/draws.js';

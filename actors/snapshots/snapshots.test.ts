@@ -1,8 +1,8 @@
 /** Tests of when a server takes snapshots, and of how it restores them. */
 import { describe, expect, it, vi } from 'vitest';
-import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
-import { type Entry, proposal } from '../../machines/entry.js';
-import { Log, type LogBase, logStart } from '../../machines/log.js';
+import { encodeConfiguration, noConfiguration } from '../../machines/state/configuration.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
+import { Log, type LogBase, logStart } from '../../machines/state/log.js';
 import { entriesAfter, members, threeServers } from '../../properties/testSupport/charts/script.js';
 import { startSnapshots } from '../../properties/testSupport/snapshots/snapshotsHarness.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';

@@ -41,13 +41,13 @@
  * in memory at once, and restores it in a single event-loop tick.
  */
 
-import type { ServerEvent, Snapshot } from '../../machines/context.js';
-import type { SendChunk, StoreChunk } from '../../machines/effects.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
-import type { Message } from '../../machines/messages.js';
 import type { ServerSnapshot } from '../../machines/server.js';
-import type { Settings } from '../../machines/settings.js';
+import type { ServerEvent, Snapshot } from '../../machines/state/context.js';
+import type { SendChunk, StoreChunk } from '../../machines/state/effects.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
+import type { Message } from '../../machines/state/messages.js';
+import type { Settings } from '../../machines/state/settings.js';
 import type { AppliedSize, Applier } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { LogBudget } from '../applying/stateMachine.js';

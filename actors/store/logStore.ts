@@ -32,8 +32,8 @@
  * segments into memory, and detects corruption but cannot repair it. See
  * docs/internals/durability.md.
  */
-import type { Entry, ServerId } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
 import type { SkippedEntry } from '../wire/skippedEntries.js';
 import type { Disk, Done } from './disk.js';
 

@@ -4,8 +4,8 @@
  * The data survives `close`, so a test can restart a server by reopening the same object.
  */
 
-import type { Entry, ServerId } from '../../machines/entry.js';
-import { type LogBase, logStart } from '../../machines/log.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import { type LogBase, logStart } from '../../machines/state/log.js';
 import { concatChunks } from '../wire/bytes.js';
 import type { Done } from './disk.js';
 import type {

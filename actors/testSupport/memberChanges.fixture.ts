@@ -1,8 +1,8 @@
 /** End-to-end membership scenarios that run over any transport. */
 
 import { expect } from 'vitest';
-import type { ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { supports } from '../capabilities.js';
 import type { MembersChange } from '../membersFormat.js';

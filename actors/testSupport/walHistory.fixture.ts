@@ -2,7 +2,7 @@
  * A small log with a fully known history, for recovery tests: the position of every batch, and the
  * state that must be recovered if that batch is the last.
  */
-import { type Entry, proposal } from '../../machines/entry.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import type { Disk, DiskFile } from '../store/disk.js';
 import type { Identity, LogStore } from '../store/logStore.js';

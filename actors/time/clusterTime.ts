@@ -7,8 +7,8 @@
  * peers' clocks, ignoring clocks that are far behind log time. If there are two middle values, the
  * server picks the earlier one, since a late expiry does less harm than an early expiry.
  */
-import type { Entry, ServerId } from '../../machines/entry.js';
-import type { AppendEntriesRequest } from '../../machines/messages.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import type { AppendEntriesRequest } from '../../machines/state/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
 /**

@@ -6,7 +6,7 @@
  * time, even on a busy machine. Without this measurement, a follower would start an election when
  * the leader is merely starved of CPU while it copies megabytes of data.
  */
-import { minOf } from '../../machines/arrays.js';
+import { minOf } from '../../machines/basics/arrays.js';
 
 export interface MeasuredDelays {
   readonly syncMs: number;

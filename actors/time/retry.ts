@@ -7,8 +7,9 @@
  * if (!isApplied) scheduleRetry(clock, 'proposal', proposeAgain);
  * ```
  *
- * The caller decides whether a retry is safe (see `machines/outcome.ts`), and counts the retries if
- * its policy grows. Delays that users configure, such as Raft's timeouts, are not in the table.
+ * The caller decides whether a retry is safe (see `machines/state/outcome.ts`), and counts the
+ * retries if its policy grows. Delays that users configure, such as Raft's timeouts, are not in the
+ * table.
  */
 import type { Cancel, Clock } from './clock.js';
 

@@ -9,7 +9,7 @@
  * A very late heartbeat timer also yields, so that follower responses are processed first. The
  * listener is notified beforehand, so that followers are not kept waiting.
  */
-import type { SetTimer, TimerName } from '../../machines/effects.js';
+import type { SetTimer, TimerName } from '../../machines/state/effects.js';
 import type { Random } from '../random.js';
 import type { Cancel, Clock } from './clock.js';
 

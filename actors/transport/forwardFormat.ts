@@ -4,7 +4,7 @@
  * responses return in any order.
  */
 
-import { isCommandKind } from '../../machines/entry.js';
+import { isCommandKind } from '../../machines/state/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
 import { timeoutFlag } from '../wire/frameFragments.js';
 import { wireVersion } from '../wire/wire.js';

@@ -8,7 +8,7 @@
  * requests.
  */
 
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { ownFeatureLevel } from '../capabilities.js';
 import { oneLine, quoted } from '../sanitizeText.js';
 import { wireVersion } from '../wire/wire.js';

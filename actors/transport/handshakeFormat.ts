@@ -4,7 +4,7 @@
  * These frames negotiate the wire version, so their layout must stay compatible forever. Later
  * versions may only append fields, and readers ignore trailing bytes.
  */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
 import { withWireErrors } from '../wire/wireError.js';
 

@@ -8,7 +8,7 @@
  * therefore carries the sender's configuration index and address, and the newer configuration wins
  * (§6).
  */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { quoted } from '../sanitizeText.js';
 import type { Reach, TransportOptions } from './transport.js';
 

@@ -1,6 +1,6 @@
 import { finalize } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { transportContract } from '../../testing/contracts/transportContract.js';
 import {

@@ -7,8 +7,8 @@
  * An RxJS operator on each link can delay, drop or repeat its messages.
  */
 
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import { clockScheduler } from '../observing/clockScheduler.js';
 import { type Link, Links } from '../observing/linkOperators.js';
 import { Subject } from '../observing/rxjsImports.js';

@@ -1,5 +1,5 @@
 /** The authenticated identity of a peer: the names that its TLS certificate proves, if any. */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { quoted } from '../sanitizeText.js';
 
 /** What the connection itself proves about a peer, as opposed to what the peer claims. */

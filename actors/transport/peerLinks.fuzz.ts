@@ -4,7 +4,7 @@
  * order.
  */
 import net from 'node:net';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { holds, same } from '../../properties/testSupport/searches/components/checks.js';
 import {
   drawBytes,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { overloadRefusal } from '../../machines/outcome.js';
+import { overloadRefusal } from '../../machines/state/outcome.js';
 import { PendingRequests, suggestsFailover, transportResponses } from './pendingRequests.js';
 import { RejectionLatch } from './rejectionLatch.js';
 import type { ForwardAnswer } from './transport.js';

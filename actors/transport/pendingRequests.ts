@@ -1,5 +1,5 @@
 /** Tracks the pending requests of one stream, so that each gets exactly one response. */
-import { isOverloadRefusal } from '../../machines/outcome.js';
+import { isOverloadRefusal } from '../../machines/state/outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { overloadRefusal } from '../../machines/outcome.js';
+import { overloadRefusal } from '../../machines/state/outcome.js';
 import {
   openPair,
   sessionlessRequest,

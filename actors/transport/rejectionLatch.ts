@@ -6,8 +6,8 @@
  * So each end of a stream that has rejected a command rejects all later commands of that stream.
  * A leader's refusal for overload is exempt, because the router does not retry it.
  */
-import { isCommandKind } from '../../machines/entry.js';
-import { isOverloadRefusal } from '../../machines/outcome.js';
+import { isCommandKind } from '../../machines/state/entry.js';
+import { isOverloadRefusal } from '../../machines/state/outcome.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 export class RejectionLatch {

@@ -4,7 +4,7 @@
  * therefore never sent to a server that is too old for it.
  */
 
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { capabilities, featureLevelOfKind } from '../capabilities.js';
 import type { ForwardAnswer } from './transport.js';
 

@@ -4,8 +4,8 @@
  * response.
  */
 
-import { isCommandKind } from '../../machines/entry.js';
-import { overloadRefusal } from '../../machines/outcome.js';
+import { isCommandKind } from '../../machines/state/entry.js';
+import { overloadRefusal } from '../../machines/state/outcome.js';
 import type { Dice } from '../../properties/testSupport/runs/dice.js';
 import { holds, same } from '../../properties/testSupport/searches/components/checks.js';
 import {

@@ -34,9 +34,9 @@
  */
 
 import type { Observable, Unsubscribable } from 'rxjs';
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
-import type { RequestOutcome } from '../../machines/outcome.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
+import type { RequestOutcome } from '../../machines/state/outcome.js';
 import type { OutboundRpc } from '../observing/rpcs.js';
 import type { SkippedEntry } from '../wire/skippedEntries.js';
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entryKinds } from '../../machines/entry.js';
+import { entryKinds } from '../../machines/state/entry.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry } from './entryFormat.js';
 

@@ -10,7 +10,7 @@
  * | payload length                                            | u32          |
  * | payload (`bytes`)                                         | variable     |
  */
-import { type Entry, type EntryKind, entryKinds } from '../../machines/entry.js';
+import { type Entry, type EntryKind, entryKinds } from '../../machines/state/entry.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
 import { UnknownCode } from './wireError.js';
 

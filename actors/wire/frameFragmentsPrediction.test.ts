@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { proposal } from '../../machines/entry.js';
-import type { AppendEntriesRequest } from '../../machines/messages.js';
+import { proposal } from '../../machines/state/entry.js';
+import type { AppendEntriesRequest } from '../../machines/state/messages.js';
 import { encodeForwardRequest } from '../transport/forwardFormat.js';
 import { ByteWriter } from './bytes.js';
 import { FragmentAssembler, predictMessageBytes } from './frameFragments.js';

@@ -7,7 +7,7 @@
  * Log Matching (§5.3): two logs may differ in an entry although they agree on its term. So the
  * handshake separates the members that have skipped an entry from those that have not.
  */
-import { type Entry, proposal, type ServerId } from '../../machines/entry.js';
+import { type Entry, proposal, type ServerId } from '../../machines/state/entry.js';
 
 /** A log entry that was skipped with `raftchart skip`. */
 export interface SkippedEntry {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Entry, entryKinds, proposal } from '../../machines/entry.js';
-import type { AppendEntriesRequest, Message } from '../../machines/messages.js';
+import { type Entry, entryKinds, proposal } from '../../machines/state/entry.js';
+import type { AppendEntriesRequest, Message } from '../../machines/state/messages.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
 import { WireError } from './wireError.js';

@@ -2,10 +2,10 @@
  * Binary encoding of Raft messages, as specified in `docs/internals/wire.md`.
  *
  * A message is a version, a type, a reserved group field, and the fields of its type in the order
- * of `machines/messages.ts`. Fields have fixed lengths, and entries come last. The sender is known
- * from the connection and the receiver sets the arrival time, so neither is encoded.
+ * of `machines/state/messages.ts`. Fields have fixed lengths, and entries come last. The sender is
+ * known from the connection and the receiver sets the arrival time, so neither is encoded.
  */
-import type { Entry, ServerId } from '../../machines/entry.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
 import type {
   AppendEntriesRequest,
   AppendEntriesResponse,
@@ -13,7 +13,7 @@ import type {
   InstallSnapshotResponse,
   Message,
   MessageType,
-} from '../../machines/messages.js';
+} from '../../machines/state/messages.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry, writeEntryHeader } from './entryFormat.js';
 import { asWireError } from './wireError.js';

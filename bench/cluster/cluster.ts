@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert';
 import { sleep } from '../../cli/polling.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { processCpuSeconds, residentBytes } from '../cpuTime.js';
 import { etcdVersion } from '../harness/etcdCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';

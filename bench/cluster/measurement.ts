@@ -1,6 +1,6 @@
 /** Sets up the systems that the cluster benchmark compares, and measures their performance. */
 
-import { maxOf, minOf } from '../../machines/arrays.js';
+import { maxOf, minOf } from '../../machines/basics/arrays.js';
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { EtcdCluster, etcdCall } from '../harness/etcdCluster.js';
 import type { ProcessCluster } from '../harness/processCluster.js';

@@ -5,7 +5,7 @@
 import { constants, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { spawnLogged } from '../harness/processes.js';
 
 /** A time interval, in fractional ms since the Unix epoch. */

@@ -1,9 +1,9 @@
 /** The machines of the hostile benchmark: each misbehaves in one way, except for `bystander`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assign, createMachine, enqueueActions, setup } from 'xstate';
-import { activity } from '../../services/replicated/activities/activity.js';
-import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { replicate } from '../../services/replicated/replicate.js';
+import { activity } from '../../services/replicated/step/activity.js';
+import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
 
 export const actorCluster = 'hostile';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { sleep } from '../../cli/polling.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { machineCpuSeconds, processCpuSeconds, residentBytes, treeCpuSeconds } from '../cpuTime.js';
 import { median } from '../percentile.js';
 import type { Turn } from './charts.js';

@@ -4,7 +4,7 @@
  * redrawn.
  */
 
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { median, percentile } from '../percentile.js';
 import type { PlotTheme } from '../plotTheme.js';
 import { countsPerBin, type Gap, gapMs } from './availabilityGaps.js';

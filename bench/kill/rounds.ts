@@ -2,7 +2,7 @@
  * Plans the rounds of a trial. Each round injects one fault. After the trial, this module finds
  * each round's gaps (times without an acknowledgement) and checks them against limits.
  */
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { draw } from '../../sim/random.js';
 import { median } from '../percentile.js';
 import { type Gap, gapMs, gapsWithin, longestGap } from './availabilityGaps.js';

@@ -1,6 +1,6 @@
 /** Formats the kill test's output: a line per round, and a final summary. */
 
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { tableLines } from '../table.js';
 import { type Gap, gapMs } from './availabilityGaps.js';
 import type { AppendHistory } from './history.js';

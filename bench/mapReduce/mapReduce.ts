@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
-import { minOf } from '../../machines/arrays.js';
+import { minOf } from '../../machines/basics/arrays.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';

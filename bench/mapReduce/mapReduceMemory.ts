@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { makeBenchFolder, spawnLogged } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';

@@ -7,7 +7,7 @@
  * Each call is costly for the servers, so that they are the bottleneck.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { range } from '../instances/systems/system.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

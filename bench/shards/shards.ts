@@ -1,6 +1,6 @@
 /** Measures the throughput of several groups, the cost of a slot move, and how many slots move. */
 import { sleep } from '../../cli/polling.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';
 import { subtractRange } from '../../services/sharding/shardable/shardRanges.js';
 import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';

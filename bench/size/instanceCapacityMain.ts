@@ -5,8 +5,8 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { createMachine } from 'xstate';
 import type { Instances } from '../../services/replicated/instances.js';
+import { attachSearch } from '../../services/replicated/leader/searchHooks.js';
 import { replicate } from '../../services/replicated/replicate.js';
-import { attachSearch } from '../../services/replicated/searchHooks.js';
 import { serveMachines } from '../../services/replicated/server/nodeServeMachines.js';
 import { liveBytes } from './eventLoopPauses.js';
 

@@ -8,7 +8,7 @@ import { cpSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
-import { pushAll } from '../../machines/arrays.js';
+import { pushAll } from '../../machines/basics/arrays.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

@@ -7,8 +7,8 @@ import { parseSnapshotFileName } from '../../actors/store/wal/walSnapshotName.js
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
-import { maxOf } from '../../machines/arrays.js';
-import type { Settings } from '../../machines/settings.js';
+import { maxOf } from '../../machines/basics/arrays.js';
+import type { Settings } from '../../machines/state/settings.js';
 import { foundKvServer } from '../../services/host/nodeDataFolder.js';
 import type { KvServerOptions } from '../../services/host/serverOptions.js';
 import { withClient } from '../cluster/respLoad.js';

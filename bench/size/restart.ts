@@ -4,7 +4,7 @@
  */
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
-import { type Entry, proposal } from '../../machines/entry.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
 import { encodeCommand } from '../../services/host/protocol/commandEncoding.js';
 import { operation } from '../../services/kv/store/kvCommand.js';
 import { runAndClose } from '../cluster/closedLoop.js';

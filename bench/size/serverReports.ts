@@ -3,7 +3,7 @@
  * ms since the Unix epoch, so they are comparable between processes.
  */
 import type { Status } from '../../actors/observing/status.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { percentile } from '../percentile.js';
 
 /** Interval at which a server samples its event-loop delay. */

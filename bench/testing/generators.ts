@@ -9,7 +9,7 @@ import {
   SimulatedClock,
 } from 'xstate';
 import { getShortestPaths, getSimplePaths } from 'xstate/graph';
-import { activeNodes, parseBuiltInEvent } from '../../machines/xstateInternals.js';
+import { activeNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { historyText, stateText } from '../../testing/formatState.js';
 import { canReceive } from '../../testing/model/childActors.js';
 import { MachineModel, type Model, type ModelState } from '../../testing/model/model.js';

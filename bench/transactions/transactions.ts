@@ -4,7 +4,7 @@
  * machine and the same disk, and run in alternating rounds.
  */
 
-import { maxOf, minOf, pushAll } from '../../machines/arrays.js';
+import { maxOf, minOf, pushAll } from '../../machines/basics/arrays.js';
 import type { ShardGroupReport } from '../../services/sharding/admin/shardsReport.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';

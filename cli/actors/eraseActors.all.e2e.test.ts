@@ -12,8 +12,6 @@ import { eventually } from '../../properties/testSupport/eventually.js';
 import { holdsSecret } from '../../properties/testSupport/searches/cluster/workloads/nodeSecrets.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
-import { reply } from '../../services/replicated/messages/reply.js';
-import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import { devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
@@ -24,6 +22,8 @@ import {
   stoppedLater,
   temporaryFolder,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
+import { reply } from '../../services/replicated/step/messages/reply.js';
+import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
 import { freeBasePort } from '../freePorts.js';
 import { runInProcess } from '../testSupport/inProcess.fixture.js';
 import { redisClient } from '../testSupport/processes.fixture.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { pack } from '../../services/replicated/packing/pack.js';
+import { pack } from '../../services/replicated/model/packing/pack.js';
 import { valueText } from './valueText.js';
 
 it('shows undefined and dates as JSON.stringify does', () => {

@@ -2,10 +2,10 @@
 import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
 import { partOf } from '../../diagram/topLevelState.js';
 import { clientMachine } from '../../machines/client/client.js';
-import { changeMachine } from '../../machines/membershipChange.js';
-import { progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
-import { installationMachine } from '../../machines/snapshotInstallation.js';
+import { changeMachine } from '../../machines/state/membershipChange.js';
+import { progressMachine } from '../../machines/state/progress.js';
+import { installationMachine } from '../../machines/state/snapshotInstallation.js';
 import { job } from '../../services/mapReduce/job/job.js';
 import { board } from '../../services/mapReduce/job/jobQueue.js';
 import { counter } from '../../services/replicated/recipes/counter.js';

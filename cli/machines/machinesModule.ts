@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { importModule } from '../../services/loading/nodeImportModule.js';
 import { describeLoadError } from '../../services/loading/nodeLoadError.js';
-import { isMachine } from '../../services/replicated/packing/childLogic.js';
+import { isMachine } from '../../services/replicated/model/packing/childLogic.js';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import type { WebHandlerOptions } from '../../services/replicated/web/webHandler.js';
 import { badInput, CliError } from '../cliError.js';

@@ -2,7 +2,7 @@
 import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.js';
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
-import type { ActorConnection } from '../../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../services/replicated/client/followChanges.js';
 import { throwAsCliError } from '../cliError.js';
 import { mapReduceClient } from './mapReduceClient.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';

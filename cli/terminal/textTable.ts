@@ -1,5 +1,5 @@
 /** Formats text in aligned columns. */
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 
 export interface Column {
   readonly title: string;

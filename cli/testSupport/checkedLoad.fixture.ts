@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { expect } from 'vitest';
 import { ioredisClient } from '../../bench/harness/ioredisClient.js';
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 
 const clientCount = 6;

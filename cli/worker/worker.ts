@@ -4,7 +4,7 @@ import { RaftError } from '../../actors/raftError.js';
 import { systemClock } from '../../actors/time/clock.js';
 import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
-import { logStrayRejections } from '../../services/replicated/activities/nodeActivityScope.js';
+import { logStrayRejections } from '../../services/replicated/sandbox/nodeActivityScope.js';
 import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { progressMachine } from '../../machines/progress.js';
+import { progressMachine } from '../../machines/state/progress.js';
 import { chartOf } from '../chart.js';
 import { withCoverage } from '../withCoverage.js';
 import { chooseLayout } from './chooseLayout.js';

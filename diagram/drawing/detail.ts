@@ -1,5 +1,5 @@
 /** The levels of detail of a picture: what a state's box and an arrow's label contain. */
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import {
   guardTextOf,

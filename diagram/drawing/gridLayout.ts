@@ -7,7 +7,7 @@
  * along the right margin. Edges with a common endpoint share one horizontal track, like a bus in a
  * circuit diagram.
  */
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { type Box, labelSize, type PlacedEdge, type Point, type Size } from './drawing.js';
 import { type EdgeToPlace, margin } from './layeredLayout.js';
 

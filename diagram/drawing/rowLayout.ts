@@ -5,7 +5,7 @@
  * bottom.
  */
 
-import { maxOf, minOf } from '../../machines/arrays.js';
+import { maxOf, minOf } from '../../machines/basics/arrays.js';
 import { type Chart, statesOf } from '../chart.js';
 import { oldVersionOf } from '../chartDiff.js';
 import {

@@ -1,6 +1,6 @@
 /** Lays out a state's card: the name, properties and transition table inside its box. */
 
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
 import {
   descriptionLines,

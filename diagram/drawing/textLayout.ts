@@ -4,7 +4,7 @@
  * The viewer's fonts are unknown at layout time, so all text except state names uses a monospace
  * font. To avoid clipping text, `characterWidth` assumes the widest common monospace font.
  */
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 
 /** The kind of a span of text. The theme assigns a colour to each kind. */
 export type Tone = 'name' | 'event' | 'guard' | 'rule' | 'target' | 'hint' | 'never';

@@ -7,7 +7,7 @@
  * are written in XState's order, and get a test of `_event.name` wherever the two rules differ for
  * an event that the chart names.
  */
-import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
+import { parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { parseRaise } from '../names.js';
 

@@ -4,7 +4,7 @@ import { createContext, runInContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type AnyStateMachine, and, createActor, createMachine, not, or, stateIn } from 'xstate';
-import { activeStateNodes } from '../../machines/xstateInternals.js';
+import { activeStateNodes } from '../../machines/xstate/xstateInternals.js';
 import { chartOf } from '../chart.js';
 import { safeIdentifiers } from '../escaping.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { progressMachine } from '../../machines/state/progress.js';
 import { chartOf, statesOf } from '../chart.js';
 import { toMermaid } from './toMermaid.js';
 

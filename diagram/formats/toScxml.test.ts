@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { clientMachine } from '../../machines/client/client.js';
-import { progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { progressMachine } from '../../machines/state/progress.js';
 import { type ChartState, type ChartTransition, chartOf } from '../chart.js';
 import { everything, hostile } from '../testSupport/everything.fixture.js';
 import { withActive } from '../withActive.js';

@@ -1,5 +1,5 @@
 /** The structure of a chart, as the lint rules need it. Any guard may be true or false. */
-import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
+import { parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 
 export class ChartGraph {

@@ -11,7 +11,7 @@ import {
   implementationsOf,
   invokedSources,
   isPromiseLogic,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { sourceOf } from '../functionSource.js';
 import { computedPlaceholder } from '../names.js';

@@ -7,7 +7,7 @@ import {
   implementationsOf,
   invokedSources,
   parseBuiltInEvent,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import { sourceOf, withoutStrings } from '../functionSource.js';
 import {
   fieldsOf,

@@ -7,7 +7,7 @@ import {
   parseBuiltInEvent,
   type TransitionDefinition,
   transitionsByEvent,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, type ChartTransition, chartOf } from '../chart.js';
 import { nearestName } from '../nearestName.js';
 import { ChartGraph, isOnDone } from './chartGraph.js';

@@ -9,7 +9,7 @@ import {
   raise,
   transition,
 } from 'xstate';
-import { activeStateNodes, historyStateIds } from '../../machines/xstateInternals.js';
+import { activeStateNodes, historyStateIds } from '../../machines/xstate/xstateInternals.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { randomMachines } from '../testSupport/randomCharts.fixture.js';
 import { lintMachine } from './lintMachine.js';

@@ -1,11 +1,11 @@
 /** The lint rule about events that a machine raises or sends, and that nothing can receive. */
 import type { AnyStateMachine } from 'xstate';
-import { linkDefinitionOf } from '../../machines/replicatedParts.js';
+import { linkDefinitionOf } from '../../machines/xstate/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
   isPromiseLogic,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, chartOf, statesOf } from '../chart.js';
 import { returnedEventType, sourceOf } from '../functionSource.js';
 import { matchesEvent } from './chartGraph.js';

@@ -1,5 +1,5 @@
 /** The lint rules about timers, invocations and final states, whose events XState sends itself. */
-import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
+import { parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { type ChartGraph, isOnDone, matchesEvent } from './chartGraph.js';
 import { fieldsOf, keysOf, type LintContext } from './lintContext.js';

@@ -13,7 +13,7 @@
  * The states model the session. Requests are plain data in the context.
  */
 import { setup } from 'xstate';
-import { rule } from '../rule.js';
+import { rule } from '../xstate/rule.js';
 import {
   type ClientContext,
   type ClientEffect,

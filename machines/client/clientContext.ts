@@ -1,5 +1,5 @@
 /** Types of the client statechart: settings, context, events and effects. */
-import type { RequestOutcome } from '../outcome.js';
+import type { RequestOutcome } from '../state/outcome.js';
 
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 

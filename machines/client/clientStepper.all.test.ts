@@ -10,7 +10,7 @@ import {
   type StepListener,
   threw,
 } from '../../properties/testSupport/harnesses/clientHarness.js';
-import { overloadRefusal } from '../outcome.js';
+import { overloadRefusal } from '../state/outcome.js';
 import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { rule } from '../rule.js';
+import { rule } from '../xstate/rule.js';
 import { clientMachine } from './client.js';
 import { createClientStepper } from './clientStepper.js';
 

@@ -1,6 +1,6 @@
 /** Runs the client statechart synchronously, and returns the effects of each event. */
 import type { SnapshotFrom } from 'xstate';
-import { createRuleStepper } from '../ruleStepper.js';
+import { createRuleStepper } from '../xstate/ruleStepper.js';
 import { clientMachine } from './client.js';
 import type { ClientContext, ClientEffect, ClientEvent, ClientSettings } from './clientContext.js';
 

@@ -1,11 +1,12 @@
 /** Election rules (§5.2, §5.4.1), with pre-vote and leader stickiness (thesis §9.6, §4.2.3). */
-import { serversOf } from '../configuration.js';
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import type { Send } from '../effects.js';
-import type { ServerId } from '../entry.js';
-import { invariant } from '../invariant.js';
-import type { Message } from '../messages.js';
-import { isLost, isQuorum } from '../quorum.js';
+
+import { invariant } from '../basics/invariant.js';
+import { serversOf } from '../state/configuration.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
+import type { Send } from '../state/effects.js';
+import type { ServerId } from '../state/entry.js';
+import type { Message } from '../state/messages.js';
+import { isLost, isQuorum } from '../state/quorum.js';
 import { isInGrace } from './grace.js';
 import { persistVote, savedIndexPatch, send, sendAfterWrite } from './persistence.js';
 import { electionResultTimer, estimatedElectionMs, followerTimer, retryTimer } from './timeouts.js';

@@ -1,14 +1,15 @@
 /** Follower rules for AppendEntries (Figure 2; raft.tla HandleAppendEntriesRequest). */
+
+import { invariant } from '../basics/invariant.js';
 import {
   type EventOf,
   latestConfiguration,
   type RuleResult,
   type ServerContext,
-} from '../context.js';
-import type { Effect, Persist, Send } from '../effects.js';
-import type { Entry, ServerId } from '../entry.js';
-import { invariant } from '../invariant.js';
-import { leaseMsMax } from '../settings.js';
+} from '../state/context.js';
+import type { Effect, Persist, Send } from '../state/effects.js';
+import type { Entry, ServerId } from '../state/entry.js';
+import { leaseMsMax } from '../state/settings.js';
 import { assertOneLeader, assertSameEntry } from './lostState.js';
 import { persistEntries, sendAfterWrite } from './persistence.js';
 import { followerTimer, longestSilenceMs } from './timeouts.js';

@@ -8,7 +8,7 @@
  *
  * A restarted server waits likewise until any lease that it may have granted has ended.
  */
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
 
 /** The longest grace period, in maximum election timeouts. */
 const graceTimeoutsMax = 5;

@@ -1,18 +1,18 @@
 /** Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). */
 
-import { serversOf } from '../configuration.js';
+import { invariant } from '../basics/invariant.js';
+import { serversOf } from '../state/configuration.js';
 import {
   type EventOf,
   latestConfiguration,
   patchContext,
   type RuleResult,
   type ServerContext,
-} from '../context.js';
-import type { Effect, SetTimer } from '../effects.js';
-import { type Entry, type ProposedEntry, proposal, type ServerId } from '../entry.js';
-import { invariant } from '../invariant.js';
-import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
-import type { Log } from '../log.js';
+} from '../state/context.js';
+import type { Effect, SetTimer } from '../state/effects.js';
+import { type Entry, type ProposedEntry, proposal, type ServerId } from '../state/entry.js';
+import { type Leadership, patchLeadership, progressWith } from '../state/leadership.js';
+import type { Log } from '../state/log.js';
 import {
   afterAccepted,
   afterRefused,
@@ -20,8 +20,8 @@ import {
   isCurrentRefusal,
   type Progress,
   patchProgress,
-} from '../progress.js';
-import { quorumValue } from '../quorum.js';
+} from '../state/progress.js';
+import { quorumValue } from '../state/quorum.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
 import { confirmPendingReads, leaseStartOf } from './reads.js';

@@ -3,10 +3,11 @@
  * its folder, or if its disk drops synced writes. Raft assumes that this never happens. The checks
  * use only existing message fields, and report a loss only when there is no other explanation.
  */
-import type { Entry, ServerId } from '../entry.js';
-import { invariant } from '../invariant.js';
-import type { AppendEntriesResponse } from '../messages.js';
-import type { Progress } from '../progress.js';
+
+import { invariant } from '../basics/invariant.js';
+import type { Entry, ServerId } from '../state/entry.js';
+import type { AppendEntriesResponse } from '../state/messages.js';
+import type { Progress } from '../state/progress.js';
 
 const lostVoteAdvice =
   'a server has lost its vote, for example by running on an old copy of its folder; ' +

@@ -1,16 +1,16 @@
-/** Leader rules that start and advance a membership change (§6, `../membershipChange.ts`). */
+/** Leader rules that start and advance a membership change (§6, `state/membershipChange.ts`). */
 
-import { type Configuration, encodeConfiguration } from '../configuration.js';
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import { proposal, type ServerId } from '../entry.js';
+import { type Configuration, encodeConfiguration } from '../state/configuration.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
+import { proposal, type ServerId } from '../state/entry.js';
 import {
   changeState,
   changeTo,
   jointConfiguration,
   settledConfiguration,
   votersOf,
-} from '../membershipChange.js';
-import { isQuorum } from '../quorum.js';
+} from '../state/membershipChange.js';
+import { isQuorum } from '../state/quorum.js';
 import { appendAndReplicate, toEntries } from './leading.js';
 
 type ChangeMembers = EventOf<'ChangeMembers'>;

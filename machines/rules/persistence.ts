@@ -3,11 +3,11 @@
  * must be durable before the message leaves (Figure 2: "updated on stable storage before responding
  * to RPCs").
  */
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import type { Persist, Send } from '../effects.js';
-import type { Entry, ServerId } from '../entry.js';
-import type { LogBase } from '../log.js';
-import type { Message } from '../messages.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
+import type { Persist, Send } from '../state/effects.js';
+import type { Entry, ServerId } from '../state/entry.js';
+import type { LogBase } from '../state/log.js';
+import type { Message } from '../state/messages.js';
 
 export function persistVote(
   context: ServerContext,

@@ -1,9 +1,14 @@
 /** Leader rules for linearizable reads without log entries: ReadIndex and leases (thesis §6.4). */
-import { type EventOf, patchContext, type RuleResult, type ServerContext } from '../context.js';
-import type { Effect } from '../effects.js';
-import { type Leadership, patchLeadership } from '../leadership.js';
-import { quorumValue } from '../quorum.js';
-import { leaseMsMax, type Settings } from '../settings.js';
+import {
+  type EventOf,
+  patchContext,
+  type RuleResult,
+  type ServerContext,
+} from '../state/context.js';
+import type { Effect } from '../state/effects.js';
+import { type Leadership, patchLeadership } from '../state/leadership.js';
+import { quorumValue } from '../state/quorum.js';
+import { leaseMsMax, type Settings } from '../state/settings.js';
 import { heartbeatEffect } from './sending.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 

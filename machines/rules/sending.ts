@@ -1,8 +1,8 @@
 /** Builds the leader's outgoing messages: pipelined entries, heartbeats and snapshot chunks. */
-import type { ServerContext } from '../context.js';
-import type { Effect } from '../effects.js';
-import type { Entry, ServerId } from '../entry.js';
-import type { Leadership } from '../leadership.js';
+import type { ServerContext } from '../state/context.js';
+import type { Effect } from '../state/effects.js';
+import type { Entry, ServerId } from '../state/entry.js';
+import type { Leadership } from '../state/leadership.js';
 import {
   afterChunkSent,
   afterEntriesSent,
@@ -10,7 +10,7 @@ import {
   maySend,
   type Progress,
   startSnapshotting,
-} from '../progress.js';
+} from '../state/progress.js';
 import { send } from './persistence.js';
 
 /**

@@ -1,18 +1,18 @@
 /** Snapshot rules (§7): log compaction, and both sides of InstallSnapshot. */
 
-import { pushAll } from '../arrays.js';
+import { pushAll } from '../basics/arrays.js';
 import {
   type EventOf,
   latestConfiguration,
   type RuleResult,
   type ServerContext,
-} from '../context.js';
-import type { Effect } from '../effects.js';
-import type { ServerId } from '../entry.js';
-import type { Leadership } from '../leadership.js';
-import { Log, type LogBase } from '../log.js';
-import { afterAccepted, afterChunkSent, startSnapshotting } from '../progress.js';
-import * as installation from '../snapshotInstallation.js';
+} from '../state/context.js';
+import type { Effect } from '../state/effects.js';
+import type { ServerId } from '../state/entry.js';
+import type { Leadership } from '../state/leadership.js';
+import { Log, type LogBase } from '../state/log.js';
+import { afterAccepted, afterChunkSent, startSnapshotting } from '../state/progress.js';
+import * as installation from '../state/snapshotInstallation.js';
 import { recordLeaderContact } from './following.js';
 import { handleResponse, withoutSendTime } from './leading.js';
 import { assertOneLeader } from './lostState.js';

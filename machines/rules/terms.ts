@@ -1,8 +1,9 @@
 /** Rules shared by all roles: term changes (§5.1), the election timer, and health updates. */
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import { invariant } from '../invariant.js';
-import type { Message } from '../messages.js';
-import { isQuorum } from '../quorum.js';
+
+import { invariant } from '../basics/invariant.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
+import type { Message } from '../state/messages.js';
+import { isQuorum } from '../state/quorum.js';
 import { isWaitingForLeader } from './election.js';
 import { persistVote } from './persistence.js';
 import { electionResultTimer, followerTimer } from './timeouts.js';

@@ -8,11 +8,11 @@
  * that heartbeat comes at most `commitNoticeMs` later. This bounds the extra latency when a needed
  * follower fails.
  */
-import type { ServerContext } from '../context.js';
-import type { Effect } from '../effects.js';
-import type { ServerId } from '../entry.js';
-import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
-import type { Progress } from '../progress.js';
+import type { ServerContext } from '../state/context.js';
+import type { Effect } from '../state/effects.js';
+import type { ServerId } from '../state/entry.js';
+import { type Leadership, patchLeadership, progressWith } from '../state/leadership.js';
+import type { Progress } from '../state/progress.js';
 import { sendEntries } from './sending.js';
 
 /** Held-back entries are sent once their count or their total size reaches its threshold. */

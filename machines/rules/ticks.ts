@@ -3,8 +3,8 @@
  * and the log is idle. A leader that cannot append remembers the tick until it can. A new leader
  * needs no such memory: its actor looks at the timers again.
  */
-import type { RuleResult, ServerContext } from '../context.js';
-import { patchLeadership } from '../leadership.js';
+import type { RuleResult, ServerContext } from '../state/context.js';
+import { patchLeadership } from '../state/leadership.js';
 
 export function proposeTick({ leadership }: ServerContext): RuleResult {
   return {

@@ -7,8 +7,8 @@
  * The bounds never fall below the settings, because leader stickiness and leases rely on the
  * minimum timeout.
  */
-import type { ServerContext } from '../context.js';
-import type { SetTimer } from '../effects.js';
+import type { ServerContext } from '../state/context.js';
+import type { SetTimer } from '../state/effects.js';
 
 type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 

@@ -1,9 +1,9 @@
 /** Leader rules for handing leadership over to another server (thesis §3.10). */
-import { serversOf } from '../configuration.js';
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import type { Effect } from '../effects.js';
-import type { ServerId } from '../entry.js';
-import type { Leadership } from '../leadership.js';
+import { serversOf } from '../state/configuration.js';
+import type { EventOf, RuleResult, ServerContext } from '../state/context.js';
+import type { Effect } from '../state/effects.js';
+import type { ServerId } from '../state/entry.js';
+import type { Leadership } from '../state/leadership.js';
 import { send } from './persistence.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 

@@ -6,15 +6,18 @@
 
 import * as fc from 'fast-check';
 import type { AnyEventObject } from 'xstate';
-import { isPromiseLogic } from '../../machines/xstateInternals.js';
+import { isPromiseLogic } from '../../machines/xstate/xstateInternals.js';
+import type { OfferedAttempt } from '../../services/replicated/leader/activities/activityRun.js';
+import { shardOf } from '../../services/replicated/log/sharding/shardsOfRequest.js';
 import {
   type ActivityCall,
   activityDefinitionOf,
   type ProgressCall,
-} from '../../services/replicated/activities/activity.js';
-import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
-import { type MachineRelease, publicAddressOf } from '../../services/replicated/machineVersions.js';
-import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
+} from '../../services/replicated/step/activity.js';
+import {
+  type MachineRelease,
+  publicAddressOf,
+} from '../../services/replicated/step/machineVersions.js';
 import type { ActivityFault } from '../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../sim/random.js';
 import type { Timeline } from '../../sim/timeline.js';

@@ -2,10 +2,13 @@
 
 import * as fc from 'fast-check';
 import { sessionLimits } from '../../actors/applying/sessions.js';
-import { type MachineRelease, storedNameOf } from '../../services/replicated/machineVersions.js';
-import { pack } from '../../services/replicated/packing/pack.js';
+import { pack } from '../../services/replicated/model/packing/pack.js';
+import { toStored } from '../../services/replicated/model/state/commandCodec.js';
 import type { ActorCommand, Replicated } from '../../services/replicated/replicate.js';
-import { toStored } from '../../services/replicated/state/commandCodec.js';
+import {
+  type MachineRelease,
+  storedNameOf,
+} from '../../services/replicated/step/machineVersions.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { ActivityFault, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
-import { activity } from '../../services/replicated/activities/activity.js';
-import { instance } from '../../services/replicated/messages/instanceLogic.js';
 import { replicate } from '../../services/replicated/replicate.js';
+import { activity } from '../../services/replicated/step/activity.js';
+import { instance } from '../../services/replicated/step/messages/instanceLogic.js';
 import { assertLaws, LawBroken } from '../search/assertLaws.js';
 import { assertShardLaws } from '../shards/assertShardLaws.js';
 import { type ActorSearch, assertActorLaws, playActors, searchActors } from './assertActorLaws.js';

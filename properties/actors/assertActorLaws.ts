@@ -15,17 +15,17 @@
  * events and faults, but does not simplify generated values. No group is lost.
  */
 import * as fc from 'fast-check';
-import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
 import { DirectBatcher } from '../../services/replicated/client/directConnection.js';
 import { actorRouting } from '../../services/replicated/client/shardedConnection.js';
-import type { InstanceViews } from '../../services/replicated/instanceViews.js';
-import { publicNameOf } from '../../services/replicated/machineVersions.js';
+import type { OfferedAttempt } from '../../services/replicated/leader/activities/activityRun.js';
+import { attachSearch, type Searchable } from '../../services/replicated/leader/searchHooks.js';
+import type { InstanceViews } from '../../services/replicated/reads/instanceViews.js';
 import type {
   ActorCommand,
   MachinesByName,
   Replicated,
 } from '../../services/replicated/replicate.js';
-import { attachSearch, type Searchable } from '../../services/replicated/searchHooks.js';
+import { publicNameOf } from '../../services/replicated/step/machineVersions.js';
 import type { Shardable } from '../../services/sharding/shardable/shardable.js';
 import { sharded } from '../../services/sharding/shards/sharded.js';
 import { filmGroups } from '../../sim/analysis/runRecording.js';

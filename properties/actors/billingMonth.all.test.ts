@@ -7,14 +7,14 @@ import { fileURLToPath } from 'node:url';
 import { createJiti } from 'jiti';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as xstate from 'xstate';
-import { activity } from '../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
-import { instance } from '../../services/replicated/messages/instanceLogic.js';
-import { sendToInstance } from '../../services/replicated/messages/sendToInstance.js';
+import { shardOf } from '../../services/replicated/log/sharding/shardsOfRequest.js';
 import { type Replicated, replicate } from '../../services/replicated/replicate.js';
 import type { MachinesClient } from '../../services/replicated/server/client/machinesClient.js';
 import { startWorker } from '../../services/replicated/server/client/nodeWorker.js';
-import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
+import { activity } from '../../services/replicated/step/activity.js';
+import { instance } from '../../services/replicated/step/messages/instanceLogic.js';
+import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
 import { Dice } from '../testSupport/runs/dice.js';
 import { groupNames, HostCluster } from '../testSupport/searches/cluster/hostCluster.js';
 

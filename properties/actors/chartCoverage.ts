@@ -1,8 +1,11 @@
 /** Records the reached states and transitions of machines and their children. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { hostLogic } from '../../services/replicated/evaluation/hostedLogic.js';
-import { type MachineRelease, publicNameOf } from '../../services/replicated/machineVersions.js';
-import { childLogicsOf, isMachine } from '../../services/replicated/packing/childLogic.js';
+import { childLogicsOf, isMachine } from '../../services/replicated/model/packing/childLogic.js';
+import { hostLogic } from '../../services/replicated/step/evaluation/hostedLogic.js';
+import {
+  type MachineRelease,
+  publicNameOf,
+} from '../../services/replicated/step/machineVersions.js';
 
 /** The parts of the charts that no run reached. Nothing behind them has been tested. */
 export interface Unreached {

@@ -1,13 +1,14 @@
 /** Follows the instances of a simulated cluster, and checks a user's invariants on them. */
-import type { InstanceViews } from '../../services/replicated/instanceViews.js';
-import { publicNameOf } from '../../services/replicated/machineVersions.js';
-import { resolveSnapshot } from '../../services/replicated/packing/packedState.js';
-import type { ListedInstance, MachinesByName } from '../../services/replicated/replicate.js';
+
+import { resolveSnapshot } from '../../services/replicated/model/packing/packedState.js';
 import {
   firesAtMs,
   type Instance,
   parseAddress,
-} from '../../services/replicated/state/instance.js';
+} from '../../services/replicated/model/state/instance.js';
+import type { InstanceViews } from '../../services/replicated/reads/instanceViews.js';
+import type { ListedInstance, MachinesByName } from '../../services/replicated/replicate.js';
+import { publicNameOf } from '../../services/replicated/step/machineVersions.js';
 import type { AppliedInGroup, GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { ActivityAttempt } from './activitySimulator.js';
 import type { ReceivedReply } from './receivedReplies.js';

@@ -1,7 +1,10 @@
 /** Collects the replies that the clients of a search have received. */
 import type { AnyEventObject } from 'xstate';
-import { type MachineRelease, publicNameOf } from '../../services/replicated/machineVersions.js';
-import { copyPacked, unpack } from '../../services/replicated/packing/pack.js';
+import { copyPacked, unpack } from '../../services/replicated/model/packing/pack.js';
+import {
+  type MachineRelease,
+  publicNameOf,
+} from '../../services/replicated/step/machineVersions.js';
 import type { MachineWorkload } from '../shards/machineWorkload.js';
 
 /** The value of the action `reply`, with the call that has received it. */

@@ -4,8 +4,8 @@
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
-import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
-import type { WorkerPort } from '../../services/replicated/activities/groupWorker.js';
+import type { OfferedAttempt } from '../../services/replicated/leader/activities/activityRun.js';
+import type { WorkerPort } from '../../services/replicated/leader/activities/groupWorker.js';
 import type { Replicated } from '../../services/replicated/replicate.js';
 import { GroupClient } from '../../sim/groups/groupClients.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';

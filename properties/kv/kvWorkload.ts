@@ -1,6 +1,6 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 
-import { invariant } from '../../machines/invariant.js';
+import { invariant } from '../../machines/basics/invariant.js';
 import { HostProcess } from '../../services/host/hostProcess.js';
 import { reservedOpcodes } from '../../services/host/protocol/commandEncoding.js';
 import { slotCount } from '../../services/host/protocol/keySlot.js';

@@ -1,7 +1,7 @@
 /** Shows that each check of the shard scenario table can fail, by playing rows with a bug. */
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../services/kv/store/keyspace.js';
-import { HostedMachine } from '../../services/replicated/evaluation/hostedMachine.js';
+import { HostedMachine } from '../../services/replicated/step/evaluation/hostedMachine.js';
 import type { MoveCommand } from '../../services/sharding/shards/controlCommands.js';
 import {
   GroupShards,

@@ -1,6 +1,6 @@
 /** Computes the quiet period: how long a cluster may take to make progress once the faults end. */
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
 /** The minimum time allowed for progress once the faults end: ten election timeouts. */

@@ -1,9 +1,9 @@
 /** Tests that each situation counter counts what its name says. */
 import { describe, expect, it } from 'vitest';
-import type { ServerContext } from '../../machines/context.js';
-import type { Leadership } from '../../machines/leadership.js';
-import { Log } from '../../machines/log.js';
-import type { Installation } from '../../machines/snapshotInstallation.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { Leadership } from '../../machines/state/leadership.js';
+import { Log } from '../../machines/state/log.js';
+import type { Installation } from '../../machines/state/snapshotInstallation.js';
 import { entriesAfter, logBase, snapshotAt } from '../testSupport/charts/script.js';
 import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';
 import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';

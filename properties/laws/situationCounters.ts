@@ -4,9 +4,9 @@
  * situations that a campaign must reach.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
-import type { EventOf, ServerContext } from '../../machines/context.js';
-import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
+import type { EventOf, ServerContext } from '../../machines/state/context.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 
 export const leadershipSituations: Law = {

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import type { Applied } from '../../actors/serverActor.js';
-import { configuration } from '../../machines/configuration.js';
-import { type Entry, proposal } from '../../machines/entry.js';
+import { configuration } from '../../machines/state/configuration.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
 import { benign } from '../../sim/schedule.js';
 import { simulate } from '../../sim/simulation.js';
 import { configurationEntry, entry, logBase, members } from '../testSupport/charts/script.js';

@@ -1,8 +1,8 @@
 /** Tests of transition coverage. */
 import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
-import { initialProgress, progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { initialProgress, progressMachine } from '../../machines/state/progress.js';
 import { play, search } from '../search/assertLaws.js';
 import { subchartCoverage } from '../search/subchartCoverage.js';
 import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';

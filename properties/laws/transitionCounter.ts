@@ -4,8 +4,8 @@
  * instrumented copy of the machine, so the original is unaffected.
  */
 import type { AnyActorScope, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
-import type { TransitionListener } from '../../machines/ruleTable.js';
-import { onTransitionsTaken } from '../../machines/xstateInternals.js';
+import type { TransitionListener } from '../../machines/xstate/ruleTable.js';
+import { onTransitionsTaken } from '../../machines/xstate/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
 type TransitionNames = ReadonlyMap<AnyTransitionDefinition, string>;

@@ -4,7 +4,7 @@
  * An invariant checks at every step that the reasons hold.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 import type { Transitions } from './transitionCounter.js';
 

@@ -8,7 +8,7 @@
  * The result is an ordinary schedule, which the search plays and shrinks. A move that does not
  * reach its goal times out, and the script continues. So a script cannot fail a correct Raft.
  */
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { bootstrapMs } from '../../sim/faults/faultScheduler.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Heal } from '../../sim/heal.js';

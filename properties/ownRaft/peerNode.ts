@@ -1,7 +1,7 @@
 /** One server of a user's Raft, with its persister and the service that it replicates. */
 import type { Cancel } from '../../actors/time/clock.js';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { Deed } from '../../sim/faults/trigger.js';
 import type { MessageCodec } from '../../sim/network/network.js';
 import { type NodeEnvironment, SimulatedNode, type StepInput } from '../protocols/simulatedNode.js';

@@ -1,5 +1,5 @@
 /** Records the replay of a failure, and makes its page and the lines of its message. */
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { truncate } from '../../sim/analysis/truncate.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Run } from '../../sim/run.js';

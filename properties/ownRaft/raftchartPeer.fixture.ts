@@ -10,8 +10,8 @@ import { systemClock } from '../../actors/time/clock.js';
 import type { Transport } from '../../actors/transport/transport.js';
 import { ByteReader, ByteWriter, concatChunks } from '../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
-import { type Entry, proposal } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { ApplyMessage, PeerEntry, Persister, RaftHost, RaftPeer } from './raftPeer.js';
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

@@ -1,13 +1,19 @@
 /** The server's machine with each bug that the playground offers. They are mutants too. */
-import type { EventOf, RuleResult, ServerContext, ServerEvent } from '../../machines/context.js';
-import type { Effect } from '../../machines/effects.js';
-import { quorumValue } from '../../machines/quorum.js';
-import { rule } from '../../machines/rule.js';
+
 import * as election from '../../machines/rules/election.js';
 import * as following from '../../machines/rules/following.js';
 import * as leading from '../../machines/rules/leading.js';
 import * as reading from '../../machines/rules/reads.js';
 import { server } from '../../machines/server.js';
+import type {
+  EventOf,
+  RuleResult,
+  ServerContext,
+  ServerEvent,
+} from '../../machines/state/context.js';
+import type { Effect } from '../../machines/state/effects.js';
+import { quorumValue } from '../../machines/state/quorum.js';
+import { rule } from '../../machines/xstate/rule.js';
 
 /** What a guard of the server's machine receives for an event of type `T`. */
 export interface GuardArguments<T extends ServerEvent['type'] = ServerEvent['type']> {

@@ -20,7 +20,7 @@
  * Limits: machines must be synchronous and deterministic. Disks are not simulated. Liveness is
  * checked only within a bounded time after the faults.
  */
-import { outlineOf } from '../../services/replicated/listing/describeMachines.js';
+import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
 import { protocolPageRun } from '../../ui/runPage/protocolViewModel.js';
 import { assertTried, runSearch, type SearchResult } from '../search/assertLaws.js';
 import type { Case, Failure } from '../search/campaign.js';

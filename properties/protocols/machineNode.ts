@@ -2,9 +2,9 @@
 
 import { type AnyActor, type AnyMachineSnapshot, createActor, type InspectionEvent } from 'xstate';
 import type { Cancel } from '../../actors/time/clock.js';
-import { LoopDetector } from '../../machines/loopDetector.js';
-import type { Message } from '../../machines/messages.js';
-import { activeStateNodes, isPromiseLogic } from '../../machines/xstateInternals.js';
+import type { Message } from '../../machines/state/messages.js';
+import { LoopDetector } from '../../machines/xstate/loopDetector.js';
+import { activeStateNodes, isPromiseLogic } from '../../machines/xstate/xstateInternals.js';
 import type { Deed } from '../../sim/faults/trigger.js';
 import type { NodeDefinition, NodeInput, NodeView, SendEvent } from './protocol.js';
 import { type NodeEnvironment, SimulatedNode, type StepInput } from './simulatedNode.js';

@@ -1,6 +1,6 @@
 /** Connects nodes that run a user's code to the simulator's clock, network and fault scheduler. */
 import type { Link } from '../../actors/observing/linkOperators.js';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { Digest } from '../../sim/digest.js';
 import { bootstrapMs, FaultScheduler } from '../../sim/faults/faultScheduler.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';

@@ -1,7 +1,7 @@
 /** Runs one schedule of a protocol and checks its properties. */
 import type { Link } from '../../actors/observing/linkOperators.js';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { MessageCodec } from '../../sim/network/network.js';
 import type { Run } from '../../sim/run.js';

@@ -1,6 +1,6 @@
 /** Finds what the runs of a protocol left untested. */
 import type { AnyStateMachine, InspectionEvent } from 'xstate';
-import { parseBuiltInEvent, transitionsTakenIn } from '../../machines/xstateInternals.js';
+import { parseBuiltInEvent, transitionsTakenIn } from '../../machines/xstate/xstateInternals.js';
 import { ChartCoverage, type Unreached } from '../actors/chartCoverage.js';
 import { eventDescriptorsIn, isDescribed } from '../eventDescriptors.js';
 import type { Protocol } from './protocol.js';

@@ -1,5 +1,5 @@
 /** Records what the run page shows of a run of a user's nodes. */
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { Film, Frame } from '../../sim/analysis/runRecording.js';
 import type { StateChange } from '../../sim/analysis/stateChanges.js';
 import { truncate } from '../../sim/analysis/truncate.js';

@@ -2,7 +2,7 @@
 import type { AnyEventObject } from 'xstate';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 import type { Transport, TransportOptions } from '../../actors/transport/transport.js';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { Deed } from '../../sim/faults/trigger.js';
 import { type Heal, type OnFaultEffect, reportFaultEffect } from '../../sim/heal.js';
 import type { Network } from '../../sim/network/network.js';

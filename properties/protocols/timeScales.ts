@@ -4,7 +4,7 @@
  * runs, ten times as slow.
  */
 import type { AnyStateNode } from 'xstate';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { benign } from '../../sim/schedule.js';
 import { drawn } from '../search/campaign.js';
 import { ProtocolSimulation } from './playProtocol.js';

@@ -2,10 +2,10 @@
  * Detects activities that await promises. A simulation is synchronous, so they would never end, and
  * the search would pass without seeing any state behind them.
  */
-import { isPromiseLogic } from '../../machines/xstateInternals.js';
-import { logicNameOf } from '../../services/replicated/activities/activity.js';
-import type { OfferedAttempt } from '../../services/replicated/activities/activityRun.js';
-import { attachSearch, type Searchable } from '../../services/replicated/searchHooks.js';
+import { isPromiseLogic } from '../../machines/xstate/xstateInternals.js';
+import type { OfferedAttempt } from '../../services/replicated/leader/activities/activityRun.js';
+import { attachSearch, type Searchable } from '../../services/replicated/leader/searchHooks.js';
+import { logicNameOf } from '../../services/replicated/step/activity.js';
 
 /** Returns the name of an attempt's logic among the `actors` of its machine. */
 export function activityNameOf({ pending: { activity } }: OfferedAttempt): string {

@@ -3,7 +3,7 @@
  * kind of fault. The sketch is turned into a concrete fault once the run's fault kinds are known.
  */
 import * as fc from 'fast-check';
-import type { MessageType } from '../../machines/messages.js';
+import type { MessageType } from '../../machines/state/messages.js';
 import {
   type Fault,
   type FaultKind,

@@ -4,7 +4,7 @@
  * the faults. This works because the parts of a schedule are independent: each fault ends by
  * itself, each purpose has its own random stream, and nothing fails unless the schedule says so.
  */
-import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
+import { defaultSettings, settingsFlaw } from '../../machines/state/settings.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type GroupsSchedule, isGroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Violation } from '../../sim/law.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { drawn } from './campaign.js';
 import { playForTrace } from './play.js';
 import { returningLeaders } from './returningLeaders.js';

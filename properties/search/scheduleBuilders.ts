@@ -1,5 +1,5 @@
 /** Builders for hand-written schedules. A fault without a duration lasts until the run ends. */
-import type { Settings } from '../../machines/settings.js';
+import type { Settings } from '../../machines/state/settings.js';
 import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 

@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import type { ClientSettings } from '../../machines/client/clientContext.js';
-import type { Settings } from '../../machines/settings.js';
+import type { Settings } from '../../machines/state/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';

@@ -1,7 +1,7 @@
 /** Tests that the search damages snapshots, and finds a leader that does not recover from it. */
 import { describe, expect, it } from 'vitest';
-import { rule } from '../../machines/rule.js';
 import { noChange } from '../../machines/rules/terms.js';
+import { rule } from '../../machines/xstate/rule.js';
 import { provide } from '../testSupport/mutants/mutant.js';
 import { type Case, drawn } from './campaign.js';
 import { play } from './play.js';

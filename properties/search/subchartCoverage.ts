@@ -5,11 +5,11 @@
  * step.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
-import type { Configuration } from '../../machines/configuration.js';
-import type { ServerContext } from '../../machines/context.js';
-import { changeMachine, changeState } from '../../machines/membershipChange.js';
-import { type Progress, progressMachine } from '../../machines/progress.js';
-import { installationMachine } from '../../machines/snapshotInstallation.js';
+import type { Configuration } from '../../machines/state/configuration.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import { changeMachine, changeState } from '../../machines/state/membershipChange.js';
+import { type Progress, progressMachine } from '../../machines/state/progress.js';
+import { installationMachine } from '../../machines/state/snapshotInstallation.js';
 import type { Law } from '../../sim/law.js';
 import type { TransitionCounter } from '../laws/transitionCounter.js';
 

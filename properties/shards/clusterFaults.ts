@@ -7,7 +7,7 @@
  * they often hit shards in migration.
  */
 import * as fc from 'fast-check';
-import type { Settings } from '../../machines/settings.js';
+import type { Settings } from '../../machines/state/settings.js';
 import type { ShardsEvent } from '../../services/sharding/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';

@@ -2,7 +2,7 @@
  * Collects the changes of all groups, as the witness of a history. A transaction across groups is
  * one commit, at the moment of its decision: its other parts are locked until they are applied.
  */
-import { pushAll } from '../../machines/arrays.js';
+import { pushAll } from '../../machines/basics/arrays.js';
 import type { TransactionCommand } from '../../services/sharding/transactions/transactionCommand.js';
 import type { Change, Commit } from '../../sim/linearizability/witness.js';
 

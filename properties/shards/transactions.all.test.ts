@@ -1,6 +1,6 @@
 /** Checks how long the recovery of a cross-group transaction takes under Raft. */
 import { describe, expect, it } from 'vitest';
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { moveCommand } from '../testSupport/searches/layers/moves/runShardSchedule.js';
 import {

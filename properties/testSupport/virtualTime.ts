@@ -2,7 +2,7 @@
 
 import { RaftError } from '../../actors/raftError.js';
 import { type Cancel } from '../../actors/time/clock.js';
-import { minOf } from '../../machines/arrays.js';
+import { minOf } from '../../machines/basics/arrays.js';
 import { nextEventLoopTick } from '../../testing/nodeTick.js';
 import { ManualClock } from './manualClock.js';
 import { check } from './runs/programChecks.js';

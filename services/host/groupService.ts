@@ -7,7 +7,7 @@
 import type { commandKindOf } from '../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
-import type { ProposedEntry, ServerId } from '../../machines/entry.js';
+import type { ProposedEntry, ServerId } from '../../machines/state/entry.js';
 import type { BackupHeader } from '../operations/backup/backupFormat.js';
 import type { AdminCodec, GroupClient } from '../sharding/admin/storeAccess.js';
 import type { ShardNeighbours } from '../sharding/shards/planning/planExchange.js';

@@ -6,7 +6,7 @@
 
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 import { scheduleRetry } from '../../actors/time/retry.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { GroupClient } from '../sharding/admin/storeAccess.js';
 import {
   decodeFullServers,

@@ -11,8 +11,6 @@ import {
 } from '../../properties/testSupport/searches/nodeHosts/nodeGroupProcess.js';
 import { VirtualNode } from '../../properties/testSupport/virtualNode/nodeVirtualNode.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
-import { activity } from '../replicated/activities/activity.js';
-import { sendToInstance } from '../replicated/messages/sendToInstance.js';
 import { acquire, tryAcquire } from '../replicated/recipes/acquire.js';
 import { queue } from '../replicated/recipes/queue.js';
 import { queueOf } from '../replicated/recipes/queueClient.js';
@@ -21,6 +19,8 @@ import { replicate } from '../replicated/replicate.js';
 import type { MachinesClient } from '../replicated/server/client/machinesClient.js';
 import { openClient } from '../replicated/server/client/nodeOpenClient.js';
 import { startWorker } from '../replicated/server/client/nodeWorker.js';
+import { activity } from '../replicated/step/activity.js';
+import { sendToInstance } from '../replicated/step/messages/sendToInstance.js';
 import { journal, openRules, write } from '../replicated/testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../replicated/testSupport/virtualWeb.fixture.js';
 

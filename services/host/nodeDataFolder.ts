@@ -6,7 +6,7 @@ import { systemRandom } from '../../actors/random.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { groupNumberMax } from '../sharding/admin/groupName.js';
 
 /** The content of a data folder: either nothing (`empty`) or a bootstrapped server (`founded`). */

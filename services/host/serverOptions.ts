@@ -1,7 +1,7 @@
 /** The options of a server process. */
 import type { TlsSource } from '../../actors/transport/tcp/nodeTls.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { Settings } from '../../machines/settings.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Settings } from '../../machines/state/settings.js';
 import type { RedisTlsSource } from './redis/platform.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Notifies workers that their job has ended, so they can stop. Workers share one watch per job. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import type { ActorConnection } from '../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../replicated/client/followChanges.js';
 import { jobAt } from './mapReduceMachines.js';
 import { watchState } from './watchState.js';
 

@@ -31,7 +31,7 @@
  * for data locality. `planLimits` bounds the number of tasks and the length of the file names,
  * because the plan is replicated.
  */
-import type { ActorConnection } from '../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../replicated/client/followChanges.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
 import { replicate } from '../replicated/replicate.js';
 import { type Job, job } from './job/job.js';

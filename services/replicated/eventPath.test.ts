@@ -2,9 +2,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
-import { activity } from './activities/activity.js';
-import { sendToInstance } from './messages/sendToInstance.js';
 import { replicate } from './replicate.js';
+import { activity } from './step/activity.js';
+import { sendToInstance } from './step/messages/sendToInstance.js';
 
 it("a machine's assign runs at most 35 frames deep, outside the legacy code", async () => {
   const { stackTraceLimit } = Error;

@@ -16,15 +16,15 @@ import { Dice } from '../../properties/testSupport/runs/dice.js';
 import { check, checkEqual } from '../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../properties/testSupport/searches/components/checks.js';
 import { withLimits } from '../../properties/testSupport/searches/components/draws.js';
-import { type InstanceUpdate } from './changes/watchable.js';
 import { Instances } from './instances.js';
-import { reasonOfText } from './legacy/rejectionTexts.js';
-import { parseState } from './packing/packedState.js';
+import { shardOf } from './log/sharding/shardsOfRequest.js';
+import { parseState } from './model/packing/packedState.js';
+import { reasonOfText } from './model/rejectionTexts.js';
+import { encodeRelease } from './model/semanticsVersions.js';
+import { firesAtMs, type Instance } from './model/state/instance.js';
+import { type InstanceUpdate } from './reads/changes/watchable.js';
 import { interrupterOption, replicate } from './replicate.js';
-import { encodeRelease } from './semanticsVersions.js';
-import { shardOf } from './sharding/shardsOfRequest.js';
-import { firesAtMs, type Instance } from './state/instance.js';
-import { timeoutOf } from './stepRunner.js';
+import { timeoutOf } from './step/stepRunner.js';
 import { ClerkCommands } from './testSupport/clerkCommands.fixture.js';
 import {
   badKey,

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstate';
-import { EntryGates } from './entryGates.js';
+import { EntryGates } from './leader/entryGates.js';
+import { attachSearch } from './leader/searchHooks.js';
+import { limits } from './model/limits.js';
+import { newestRules } from './model/semanticsVersions.js';
+import { createMessage } from './model/state/outbox.js';
 import { replicate } from './replicate.js';
-import { limits } from './sandbox/limits.js';
 import { now, random } from './sandbox/stepContext.js';
-import { attachSearch } from './searchHooks.js';
-import { newestRules } from './semanticsVersions.js';
-import { createMessage } from './state/outbox.js';
 import { createActivityLog } from './testSupport/activityLog.fixture.js';
 import { InstancesLog as Log } from './testSupport/instancesLog.fixture.js';
 import { InstantGroup } from './testSupport/instantGroup.fixture.js';

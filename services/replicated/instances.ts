@@ -28,41 +28,30 @@ import type {
 } from '../operations/monitoring/machineOverview.js';
 import type { IncrementalTake, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
-import { type SystemCommand } from './activities/systemCommand.js';
-import { WorkerFeed } from './activities/workerFeed.js';
-import { Diagnostics } from './admin/diagnostics.js';
+import { WorkerFeed } from './leader/activities/workerFeed.js';
+import { Deployment, type DeploymentHost, hasCodeFor } from './leader/deploys/deployment.js';
+import { serverStatus } from './leader/deploys/describeVersions.js';
+import { VersionUse } from './leader/deploys/versionUse.js';
+import { Diagnostics } from './leader/diagnostics.js';
+import { EntryGates } from './leader/entryGates.js';
+import { type ActionErrorListener, LeaderTasks } from './leader/leaderTasks.js';
+import { type GroupOf, type RouteCommand } from './leader/outboxSender.js';
+import { attachSearch, type SearchHooks } from './leader/searchHooks.js';
+import { MemoryGuard } from './leader/speculation/memoryGuard.js';
+import type { Entries } from './log/applying/entries.js';
+import type { EntryContext, EntryObserver } from './log/applying/entryContext.js';
 import {
   dropDisabledHistories,
   type HistoryByMachine,
   HistoryRecorder,
-} from './admin/historyRecorder.js';
-import { traceStep } from './admin/stepSpans.js';
-import type { Entries } from './applying/entries.js';
-import type { EntryContext, EntryObserver } from './applying/entryContext.js';
-import {
-  type InstanceUpdate,
-  type LocalQuery,
-  localInstances,
-  type Watchable,
-} from './changes/watchable.js';
-import { EntryGates } from './entryGates.js';
-import { describeFailure, listFailures } from './failure.js';
-import type { InstanceViews, ViewsOptions } from './instanceViews.js';
-import { Interruptions } from './interruptions.js';
-import { type ActionErrorListener, LeaderTasks } from './leaderTasks.js';
-import { DigestChecks } from './legacy/divergenceDetection.js';
-import { isSealedAsUnknown } from './legacy/legacyEntries.js';
-import { describeMachines } from './listing/describeMachines.js';
-import { publicNameOf } from './machineVersions.js';
-import { type GroupOf, type RouteCommand } from './messages/outboxSender.js';
-import { withBufferPaths } from './packing/bufferPaths.js';
-import { Queries, type WireQuery } from './queries.js';
-import { UnhandledActivityError } from './rejection.js';
-import { Replica } from './replica.js';
-import { attachSearch, type SearchHooks } from './searchHooks.js';
-import { newestRules, rulesUpgradeCommand } from './semanticsVersions.js';
-import { type ChartsInUse, chartsInUse } from './sharding/chartsInUse.js';
-import { shardsOfRequest } from './sharding/shardsOfRequest.js';
+} from './log/applying/historyRecorder.js';
+import { traceStep } from './log/applying/stepSpans.js';
+import { InstancesSnapshotReader, writeInstancesSnapshot } from './log/instancesSnapshot.js';
+import { DigestChecks } from './log/legacy/divergenceDetection.js';
+import { isSealedAsUnknown } from './log/legacy/legacyEntries.js';
+import { Replica } from './log/replica.js';
+import { type ChartsInUse, chartsInUse } from './log/sharding/chartsInUse.js';
+import { shardsOfRequest } from './log/sharding/shardsOfRequest.js';
 import {
   beginImport,
   dropShards,
@@ -72,21 +61,22 @@ import {
   lastShardThatFits,
   measureShards,
   prerequisiteOf,
-} from './sharding/shardTransfer.js';
-import { MemoryGuard } from './speculation/memoryGuard.js';
-import { isClientCall, type Stored, toStored } from './state/commandCodec.js';
-import { describeInstanceCommand } from './state/describeCommand.js';
-import { idStatistics } from './state/ids/idExpiry.js';
-import { firesAtMs, formatDigest, type Instance } from './state/instance.js';
+} from './log/sharding/shardTransfer.js';
+import { withBufferPaths } from './model/packing/bufferPaths.js';
+import { UnhandledActivityError } from './model/rejection.js';
+import { newestRules, rulesUpgradeCommand } from './model/semanticsVersions.js';
+import { isClientCall, type Stored, toStored } from './model/state/commandCodec.js';
+import { describeInstanceCommand } from './model/state/describeCommand.js';
+import { idStatistics } from './model/state/ids/idExpiry.js';
+import { firesAtMs, formatDigest, type Instance } from './model/state/instance.js';
 import {
   type InstanceChanges,
   type InstanceCommand,
   type InstanceQuery,
   type InstanceResult,
   type InstanceView,
-} from './state/instanceCommand.js';
-import type { InstanceStore } from './state/instanceStore.js';
-import { InstancesSnapshotReader, writeInstancesSnapshot } from './state/instancesSnapshot.js';
+} from './model/state/instanceCommand.js';
+import type { InstanceStore } from './model/state/instanceStore.js';
 import {
   cacheLengthMax,
   describeUsage,
@@ -95,15 +85,25 @@ import {
   type GroupMemory,
   logBudgetOf,
   type StoreUsage,
-} from './state/memoryBudget.js';
-import { shardCount } from './state/shardMapping.js';
-import { unparsedStateOf } from './state/stateText.js';
-import type { ChartSet } from './state/storedCharts.js';
-import { Deployment, type DeploymentHost, hasCodeFor } from './upgrades/deployment.js';
-import { serverStatus } from './upgrades/describeVersions.js';
-import { roomFor } from './upgrades/migrationGrowth.js';
-import { chartSetOf } from './upgrades/skeleton.js';
-import { VersionUse } from './upgrades/versionUse.js';
+} from './model/state/memoryBudget.js';
+import { shardCount } from './model/state/shardMapping.js';
+import { unparsedStateOf } from './model/state/stateText.js';
+import type { ChartSet } from './model/state/storedCharts.js';
+import { type SystemCommand } from './model/systemCommand.js';
+import { Queries, type WireQuery } from './queries.js';
+import {
+  type InstanceUpdate,
+  type LocalQuery,
+  localInstances,
+  type Watchable,
+} from './reads/changes/watchable.js';
+import type { InstanceViews, ViewsOptions } from './reads/instanceViews.js';
+import { describeMachines } from './reads/listing/describeMachines.js';
+import { roomFor } from './step/adapting/migrationGrowth.js';
+import { chartSetOf } from './step/adapting/skeleton.js';
+import { describeFailure, listFailures } from './step/failure.js';
+import { Interruptions } from './step/interruptions.js';
+import { publicNameOf } from './step/machineVersions.js';
 
 export interface InstancesOptions extends ViewsOptions {
   readonly history?: HistoryByMachine | false | undefined;

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
 import { triesAll } from '../../properties/testSupport/sampling.js';
 import type { Instances } from './instances.js';
+import { limits } from './model/limits.js';
 import { replicate } from './replicate.js';
-import { limits } from './sandbox/limits.js';
 import { InstancesLog } from './testSupport/instancesLog.fixture.js';
 
 const turnstile = setup({}).createMachine({

@@ -2,10 +2,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { createTestCluster } from '../../testing/createTestCluster.js';
-import { activity } from './activities/activity.js';
-import type { ActorConnection } from './changes/followChanges.js';
+import type { ActorConnection } from './client/followChanges.js';
 import { type Replicated, replicate } from './replicate.js';
 import { startWorker } from './server/client/nodeWorker.js';
+import { activity } from './step/activity.js';
 import { machines, openRules } from './testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from './testSupport/virtualWeb.fixture.js';
 

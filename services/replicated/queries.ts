@@ -1,20 +1,20 @@
 /** Serves the reads and watches of one server. */
 
 import type { LogAhead } from '../../actors/applying/logAhead.js';
-import type { WorkerFeed } from './activities/workerFeed.js';
-import type { ClaimsQuery } from './activities/workerProtocol.js';
-import { WorkerReport } from './activities/workerReport.js';
-import { reportDeploy } from './admin/deployReport.js';
-import type { Diagnostics } from './admin/diagnostics.js';
-import { type InspectQuery, inspect } from './admin/inspectQueries.js';
-import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
-import type { Unsubscribe } from './changes/watchable.js';
-import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
-import { withoutBareTags } from './packing/barePaths.js';
-import { encodeRejection } from './rejectionCodec.js';
-import type { Replica } from './replica.js';
-import type { InstanceQuery, RequestOptions } from './state/instanceCommand.js';
-import type { UpgradeQuery } from './upgrades/fitCheck.js';
+import type { WorkerFeed } from './leader/activities/workerFeed.js';
+import { WorkerReport } from './leader/activities/workerReport.js';
+import type { Diagnostics } from './leader/diagnostics.js';
+import { reportDeploy } from './leader/inspection/deployReport.js';
+import { type InspectQuery, inspect } from './leader/inspection/inspectQueries.js';
+import type { Replica } from './log/replica.js';
+import { withoutBareTags } from './model/packing/barePaths.js';
+import { encodeRejection } from './model/rejectionCodec.js';
+import type { InstanceQuery, RequestOptions } from './model/state/instanceCommand.js';
+import type { ClaimsQuery } from './model/workerProtocol.js';
+import { ChangeFeed, validateAfter } from './reads/changes/changeFeed.js';
+import type { Unsubscribe } from './reads/changes/watchable.js';
+import { type ScanQuery, scanInstances } from './reads/listing/scanInstances.js';
+import type { UpgradeQuery } from './step/adapting/fitCheck.js';
 
 /** A query as every release sends it: without a tag. */
 export type WireQuery = RequestOptions &

@@ -11,16 +11,16 @@ import {
 import { refused } from '../../properties/testSupport/searches/cluster/world.js';
 import { recipes } from '../../properties/testSupport/searches/raft/recipeSearch.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
-import { activity } from './activities/activity.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
-import type { ActorConnection } from './changes/followChanges.js';
+import type { ActorConnection } from './client/followChanges.js';
 import type { Instances } from './instances.js';
+import { toStored } from './model/state/commandCodec.js';
 import { acquire } from './recipes/acquire.js';
 import { every } from './recipes/runCron.js';
 import { semaphore } from './recipes/semaphore.js';
 import { type MachinesByName, replicate } from './replicate.js';
 import { startWorker } from './server/client/nodeWorker.js';
-import { toStored } from './state/commandCodec.js';
+import { activity } from './step/activity.js';
 import { createWebHandler } from './web/webHandler.js';
 
 const note = createMachine({ context: {}, on: { set: { actions: assign(({ event }) => event) } } });

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
+import { attachSearch } from './leader/searchHooks.js';
 import { definitionOf, replicate } from './replicate.js';
 import { now } from './sandbox/stepContext.js';
-import { attachSearch } from './searchHooks.js';
+import { NotReplicable } from './step/validation/notReplicable.js';
 import { InstantGroup } from './testSupport/instantGroup.fixture.js';
-import { NotReplicable } from './validation/notReplicable.js';
 
 const turnstile = setup({
   types: {

@@ -31,32 +31,48 @@
  * - Of the servers, only one with the charts that the log records runs steps and activities.
  *
  * Limits: all instances are in memory, and a state may be up to 1 MiB of JSON. Steps share the
- * parts of a large one (`evaluation/largeStates.ts`). `sandbox/limits.ts` has the other bounds.
+ * parts of a large one (`evaluation/largeStates.ts`). `model/limits.ts` has the other bounds.
  */
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
-import { GroupWorker, type GroupWorkerOptions } from './activities/groupWorker.js';
-import { reportActionError } from './activities/reportActionError.js';
-import { Diagnostics } from './admin/diagnostics.js';
+import type { ActorConnection } from './client/followChanges.js';
+import { warnOnce } from './client/listWarnings.js';
+import { MachineAccess } from './client/machineAccess.js';
+import type { ReplicatedLogic } from './client/replicatedLogic.js';
+import { upgrade as upgradeLog } from './client/requestUpgrade.js';
+import { Instances } from './instances.js';
+import { GroupWorker, type GroupWorkerOptions } from './leader/activities/groupWorker.js';
+import { reportActionError } from './leader/activities/reportActionError.js';
+import { activityTextsOf } from './leader/deploys/outdatedWorkers.js';
+import { Diagnostics } from './leader/diagnostics.js';
 import {
   type HistoryByMachine,
   type HistoryOptions,
   validateHistory,
-} from './admin/historyRecorder.js';
-import { callListener } from './callListener.js';
-import type { ActorConnection } from './changes/followChanges.js';
-import { MachineAccess } from './client/machineAccess.js';
-import type { ReplicatedLogic } from './client/replicatedLogic.js';
-import { HostedMachine } from './evaluation/hostedMachine.js';
-import { Instances } from './instances.js';
-import { NotDeterministic } from './legacy/nondeterminismGuards.js';
-import { warnOnce } from './listing/listWarnings.js';
-import type { InstanceCounts, InstanceFilter } from './listing/scanInstances.js';
+} from './log/applying/historyRecorder.js';
+import { NotDeterministic } from './log/legacy/nondeterminismGuards.js';
+import { shardOf, shardsOfRequest } from './log/sharding/shardsOfRequest.js';
+import { callListener } from './model/callListener.js';
+import { limits } from './model/limits.js';
+import { NotPackable } from './model/packing/pack.js';
+import { versionsMax } from './model/semanticsVersions.js';
+import { fieldProblemOf } from './model/state/fieldIndex.js';
+import { idKeptMsDefault } from './model/state/ids/idExpiry.js';
+import { receiptLimits } from './model/state/ids/receipts.js';
+import { parseAddress } from './model/state/instance.js';
+import type { InstanceResult, InstanceView } from './model/state/instanceCommand.js';
+import { shardCount } from './model/state/shardMapping.js';
+import type { InstanceCounts, InstanceFilter } from './reads/listing/scanInstances.js';
+import type { Interrupter } from './sandbox/interrupter.js';
+import { systemInterrupter } from './sandbox/nodeInterrupter.js';
+import { now } from './sandbox/stepContext.js';
+import { activitiesByKey, chartSetOf } from './step/adapting/skeleton.js';
+import { HostedMachine } from './step/evaluation/hostedMachine.js';
 import {
   type MachineRelease,
   type Migrate,
@@ -66,30 +82,14 @@ import {
   publicNameOf,
   Releases,
   storedNameOf,
-} from './machineVersions.js';
-import { NotPackable } from './packing/pack.js';
-import type { Interrupter } from './sandbox/interrupter.js';
-import { limits } from './sandbox/limits.js';
-import { systemInterrupter } from './sandbox/nodeInterrupter.js';
-import { now } from './sandbox/stepContext.js';
-import { versionsMax } from './semanticsVersions.js';
-import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
-import { fieldProblemOf } from './state/fieldIndex.js';
-import { idKeptMsDefault } from './state/ids/idExpiry.js';
-import { receiptLimits } from './state/ids/receipts.js';
-import { parseAddress } from './state/instance.js';
-import type { InstanceResult, InstanceView } from './state/instanceCommand.js';
-import { shardCount } from './state/shardMapping.js';
-import { activityTextsOf } from './upgrades/outdatedWorkers.js';
-import { upgrade as upgradeLog } from './upgrades/requestUpgrade.js';
-import { activitiesByKey, chartSetOf } from './upgrades/skeleton.js';
-import { type Finding, NotReplicable } from './validation/notReplicable.js';
+} from './step/machineVersions.js';
+import { type Finding, NotReplicable } from './step/validation/notReplicable.js';
 import {
   linkedMachinesOf,
   unnamedSiblingsIn,
   validateMachine,
-} from './validation/validateMachine.js';
-import { validatePayloads } from './validation/validatePayloads.js';
+} from './step/validation/validateMachine.js';
+import { validatePayloads } from './step/validation/validatePayloads.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 

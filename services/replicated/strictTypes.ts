@@ -12,11 +12,9 @@ import type {
   SnapshotFrom,
   StateValueFrom,
 } from 'xstate';
-import type { ActorConnection } from './changes/followChanges.js';
+import type { ActorConnection } from './client/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
-import type { InstanceCounts } from './listing/scanInstances.js';
-import type { OldInstance } from './machineVersions.js';
-import { type Computed, type MessageOptions, sendToInstance } from './messages/sendToInstance.js';
+import type { InstanceCounts } from './reads/listing/scanInstances.js';
 import {
   type InstancePage,
   type ListOptions,
@@ -25,6 +23,12 @@ import {
   type ReplicateOptions,
   replicate,
 } from './replicate.js';
+import type { OldInstance } from './step/machineVersions.js';
+import {
+  type Computed,
+  type MessageOptions,
+  sendToInstance,
+} from './step/messages/sendToInstance.js';
 
 /** The paths of the states in a state value, such as `paying` and `paying.card`. */
 type StatePath<Value> = string extends Value

@@ -17,7 +17,7 @@
  *
  * Limits: changes of the members, and faults of files and folders, are not supported.
  */
-import { type Entry, proposal } from '../../machines/entry.js';
+import { type Entry, proposal } from '../../machines/state/entry.js';
 import type { ActiveFaults } from '../network/activeFaults.js';
 import { draw, purposes } from '../random.js';
 import type { VirtualClock } from '../time/virtualClock.js';

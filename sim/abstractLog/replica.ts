@@ -5,7 +5,11 @@
 import type { ServerActorOptions } from '../../actors/serverActorOptions.js';
 import type { LogStore } from '../../actors/store/logStore.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
-import { pushAll } from '../../machines/arrays.js';
+import { pushAll } from '../../machines/basics/arrays.js';
+import { becomeLeader, toEntries } from '../../machines/rules/leading.js';
+import { compactLog, installSnapshot } from '../../machines/rules/snapshots.js';
+import { postponeTick, proposeTick } from '../../machines/rules/ticks.js';
+import type { ServerSnapshot } from '../../machines/server.js';
 import {
   type EventOf,
   initialContext,
@@ -13,16 +17,12 @@ import {
   type RuleResult,
   type ServerContext,
   type ServerEvent,
-} from '../../machines/context.js';
-import type { Effect } from '../../machines/effects.js';
-import type { Entry, ServerId } from '../../machines/entry.js';
-import { type Leadership, patchLeadership } from '../../machines/leadership.js';
-import { Log, type LogBase } from '../../machines/log.js';
-import { initialProgress } from '../../machines/progress.js';
-import { becomeLeader, toEntries } from '../../machines/rules/leading.js';
-import { compactLog, installSnapshot } from '../../machines/rules/snapshots.js';
-import { postponeTick, proposeTick } from '../../machines/rules/ticks.js';
-import type { ServerSnapshot } from '../../machines/server.js';
+} from '../../machines/state/context.js';
+import type { Effect } from '../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import { type Leadership, patchLeadership } from '../../machines/state/leadership.js';
+import { Log, type LogBase } from '../../machines/state/log.js';
+import { initialProgress } from '../../machines/state/progress.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 
 export interface ReplicaHost {

@@ -2,7 +2,7 @@
  * A detailed recording ("film") of a run, with everything that its page and diagram show: the
  * trace, the state changes of each step, and the linearization of the history.
  */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { SimulatedGroups, type SimulatedGroupsOptions } from '../groups/simulatedGroups.js';
 import type { Law } from '../law.js';
 import type { Model } from '../linearizability/model.js';

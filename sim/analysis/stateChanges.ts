@@ -1,6 +1,6 @@
 /** Describes what a step changed in a server's context, for the run page. */
-import type { ServerContext } from '../../machines/context.js';
-import type { Progress } from '../../machines/progress.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { Progress } from '../../machines/state/progress.js';
 import { truncate } from './truncate.js';
 
 /** A field with its values before and after a step. An absent value is an empty string. */

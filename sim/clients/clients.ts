@@ -7,7 +7,7 @@
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { EntryOutcome } from '../../actors/outcome.js';
-import { proposal } from '../../machines/entry.js';
+import { proposal } from '../../machines/state/entry.js';
 import type { CommandId } from '../law.js';
 import type { EventSource } from '../observer.js';
 import { draw, purposes } from '../random.js';

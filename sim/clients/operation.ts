@@ -1,5 +1,5 @@
 /** Defines the entries of a client history, which records every request and its outcome. */
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 
 /** A client request and its outcome. */
 export interface Operation<C = unknown, R = unknown> {

@@ -13,7 +13,7 @@ import {
   type ClientSettings,
   defaultClientSettings,
 } from '../../machines/client/clientContext.js';
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 import type { CommandId, ObservedClientEvent } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';

@@ -3,7 +3,7 @@
  * error with which the server must then refuse to start.
  */
 import type { RaftErrorCode } from '../../actors/raftError.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Overwrite } from './corruption.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskImage } from './diskPolicies.js';

@@ -7,7 +7,7 @@ import type { Disk, DiskFile } from '../../actors/store/disk.js';
 import type { Recovered } from '../../actors/store/logStore.js';
 import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFormat.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { HostEnvironment } from '../hostEnvironment.js';
 import type { DataFolder } from './dataFolder.js';
 import { SectorDisk } from './disk.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/bootstrap.js';
 import { server as productionMachine } from '../../machines/server.js';
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { defaultBounds } from './bounds.js';
 import { explore } from './explore.js';
 import { bootstrappedState, ServerStepper } from './exploredServer.js';

@@ -20,9 +20,9 @@
  */
 
 import { firstEntry } from '../../actors/bootstrap.js';
-import type { Leadership } from '../../machines/leadership.js';
 import { server as productionMachine, type ServerSnapshot } from '../../machines/server.js';
-import { defaultSettings, type Settings } from '../../machines/settings.js';
+import type { Leadership } from '../../machines/state/leadership.js';
+import { defaultSettings, type Settings } from '../../machines/state/settings.js';
 import type { ServerView } from '../run.js';
 import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
 import { type Bounds, defaultBounds } from './bounds.js';

@@ -2,10 +2,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DurabilityGate } from '../../actors/durability/durabilityGate.js';
-import type { Effect, Send } from '../../machines/effects.js';
-import { Log } from '../../machines/log.js';
 import { server as productionMachine, roleOf } from '../../machines/server.js';
-import { defaultSettings } from '../../machines/settings.js';
+import type { Effect, Send } from '../../machines/state/effects.js';
+import { Log } from '../../machines/state/log.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { createStepper } from '../../machines/stepper.js';
 import {
   type EventBuilder,

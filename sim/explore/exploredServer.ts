@@ -9,13 +9,13 @@
  * allows. These must be safe too, because only leases depend on time, and leases are not explored.
  */
 
-import { pushAll } from '../../machines/arrays.js';
-import { noSnapshot, type ServerEvent, type Snapshot } from '../../machines/context.js';
-import type { Effect, Persist, Send } from '../../machines/effects.js';
-import type { Entry, ServerId } from '../../machines/entry.js';
-import { Log } from '../../machines/log.js';
+import { pushAll } from '../../machines/basics/arrays.js';
 import type { ServerSnapshot, server } from '../../machines/server.js';
-import type { Settings } from '../../machines/settings.js';
+import { noSnapshot, type ServerEvent, type Snapshot } from '../../machines/state/context.js';
+import type { Effect, Persist, Send } from '../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import { Log } from '../../machines/state/log.js';
+import type { Settings } from '../../machines/state/settings.js';
 import { createStepper, type Stepper } from '../../machines/stepper.js';
 
 /** A time, in ms, by which every election timeout that started at time 0 has expired. */

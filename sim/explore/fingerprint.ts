@@ -11,7 +11,7 @@
  */
 
 import { fnvOfText } from '../../actors/wire/fnv.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { exploredServersMax } from './bounds.js';
 import type { Fact } from './stateFacts.js';
 

@@ -2,8 +2,9 @@
  * Defines the history variables, as in raft.tla. They record past elections, commits and action
  * counts for the invariants. The servers cannot see them.
  */
-import type { ServerId } from '../../machines/entry.js';
+
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
+import type { ServerId } from '../../machines/state/entry.js';
 
 export interface Election {
   readonly term: number;

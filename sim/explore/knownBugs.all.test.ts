@@ -3,10 +3,10 @@
  * violation, and at the same depth it finds none in the unmodified machine.
  */
 import { describe, expect, it } from 'vitest';
-import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
-import { rule } from '../../machines/rule.js';
 import * as election from '../../machines/rules/election.js';
 import type { server } from '../../machines/server.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/state/context.js';
+import { rule } from '../../machines/xstate/rule.js';
 import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
 import { provide } from '../../properties/testSupport/mutants/mutant.js';
 import { busySchedule, start } from '../../properties/testSupport/runs/busyRun.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { ServerContext } from '../../machines/context.js';
-import { Log } from '../../machines/log.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import { Log } from '../../machines/state/log.js';
 import { logOfTerms } from '../../properties/testSupport/charts/script.js';
 import { type HistoryVariables, noHistory } from './history.js';
 import { type ClusterView, figureThreeInvariants } from './safetyProperties.js';

@@ -3,7 +3,7 @@
  * property of steps, so it is not checked directly. A violation of Leader Append-Only leads to a
  * violation of one of the other four properties.
  */
-import type { ServerContext } from '../../machines/context.js';
+import type { ServerContext } from '../../machines/state/context.js';
 import type { HistoryVariables } from './history.js';
 
 export interface ClusterView {

@@ -1,11 +1,11 @@
 /** Tests that what the facts omit does not affect a server's behaviour. */
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/bootstrap.js';
-import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
-import { proposal } from '../../machines/entry.js';
-import { changeTo, settledConfiguration } from '../../machines/membershipChange.js';
 import { server as productionMachine } from '../../machines/server.js';
-import { defaultSettings } from '../../machines/settings.js';
+import { type Configuration, encodeConfiguration } from '../../machines/state/configuration.js';
+import { proposal } from '../../machines/state/entry.js';
+import { changeTo, settledConfiguration } from '../../machines/state/membershipChange.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { defaultBounds } from './bounds.js';
 import {
   bootstrappedState,

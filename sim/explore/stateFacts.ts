@@ -7,12 +7,12 @@
  * identify an entry).
  */
 
-import { pushAll } from '../../machines/arrays.js';
-import type { ServerContext } from '../../machines/context.js';
-import type { Entry, ServerId } from '../../machines/entry.js';
-import type { Log } from '../../machines/log.js';
-import type { Message } from '../../machines/messages.js';
+import { pushAll } from '../../machines/basics/arrays.js';
 import type { ServerSnapshot } from '../../machines/server.js';
+import type { ServerContext } from '../../machines/state/context.js';
+import type { Entry, ServerId } from '../../machines/state/entry.js';
+import type { Log } from '../../machines/state/log.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { ExploredServer } from './exploredServer.js';
 import type { HistoryVariables } from './history.js';
 

@@ -6,9 +6,9 @@
  * servers ignore them.
  */
 
-import { maxOf } from '../../machines/arrays.js';
-import type { ServerId } from '../../machines/entry.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { roleOf } from '../../machines/server.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import {
   type ActionName,
   actionIndexOf,

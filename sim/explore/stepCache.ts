@@ -1,10 +1,10 @@
 /** Memoizes server steps: the statechart runs once for each pair of server state and event. */
 
-import type { ServerEvent } from '../../machines/context.js';
-import type { Send } from '../../machines/effects.js';
-import { proposal, type ServerId } from '../../machines/entry.js';
-import { InvariantBroken } from '../../machines/invariant.js';
-import type { Message } from '../../machines/messages.js';
+import { InvariantBroken } from '../../machines/basics/invariant.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { Send } from '../../machines/state/effects.js';
+import { proposal, type ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import { type ActionName, encodeAction } from './action.js';
 import {
   type ExploredServer,

@@ -1,10 +1,10 @@
 /** Detects the server steps that fire a fault trigger, which is an event that a fault waits for. */
 import type { ServerStep } from '../../actors/serverActor.js';
-import { maxOf, pushAll } from '../../machines/arrays.js';
-import type { Persist } from '../../machines/effects.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import { maxOf, pushAll } from '../../machines/basics/arrays.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
+import type { Persist } from '../../machines/state/effects.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { Deed } from './trigger.js';
 

@@ -2,7 +2,7 @@
  * Describes faults as plain data: kind, target server, start time and duration. `faults.ts` maps
  * each kind to its implementation, and `docs/internals/faults.md` lists all kinds.
  */
-import type { MessageType } from '../../machines/messages.js';
+import type { MessageType } from '../../machines/state/messages.js';
 import type { Deed } from './trigger.js';
 
 export type { Deed } from './trigger.js';

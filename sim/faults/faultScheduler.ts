@@ -1,6 +1,6 @@
 /** Starts each fault of a simulation at its scheduled time or trigger event, and ends it later. */
 import type { ServerStep } from '../../actors/serverActor.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { type Heal, noopHeal } from '../heal.js';
 import type { Host } from '../host.js';
 import type { MembershipTracker } from '../membershipTracker.js';

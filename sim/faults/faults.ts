@@ -1,6 +1,6 @@
 /** Maps each fault kind to its implementation. */
 
-import { type Halves, isQuorum } from '../../machines/quorum.js';
+import { type Halves, isQuorum } from '../../machines/state/quorum.js';
 import type { Heal } from '../heal.js';
 import type { MembershipTracker } from '../membershipTracker.js';
 import { dataLossFaults } from './dataLossFaults.js';

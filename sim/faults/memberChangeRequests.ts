@@ -1,9 +1,9 @@
 /** Simulates an operator who requests a membership change until a leader accepts it. */
 
 import type { MembersChange } from '../../actors/membersFormat.js';
-import type { Configuration } from '../../machines/configuration.js';
-import type { ServerId } from '../../machines/entry.js';
-import { votersOf } from '../../machines/membershipChange.js';
+import type { Configuration } from '../../machines/state/configuration.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import { votersOf } from '../../machines/state/membershipChange.js';
 import type { Heal, OnFaultEffect } from '../heal.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';

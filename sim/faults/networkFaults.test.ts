@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { appendEntries, vote } from '../../properties/testSupport/charts/script.js';
 import { networkFaultHarness } from '../../properties/testSupport/harnesses/networkFaultHarness.js';
 import { Network } from '../network/network.js';

@@ -1,5 +1,5 @@
 /** The JSON schema of faults, with one variant for each kind. */
-import type { MessageType } from '../../machines/messages.js';
+import type { MessageType } from '../../machines/state/messages.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
 import { triggerDescriptions } from '../faults/trigger.js';
 import type { Schema } from './schema.js';

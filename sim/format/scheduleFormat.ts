@@ -1,6 +1,6 @@
 /** Reads and writes schedule files. Every field but `servers` has a default. */
 import { type TickLimits, tickLimits } from '../../actors/tickLimits.js';
-import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
+import { defaultSettings, settingsFlaw } from '../../machines/state/settings.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import { isGroupsSchedule } from '../groups/groupsSchedule.js';
 import type { Schedule } from '../schedule.js';

@@ -1,5 +1,5 @@
 /** The trace file format: a header line, then one line for each event. */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { TraceEvent } from '../trace.js';
 import { faultSchema } from './faultSchema.js';
 import { runResultSchema } from './resultFormat.js';

@@ -1,7 +1,7 @@
 /** Simulates the links between groups, and network partitions between them. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { addActiveFault, type Heal } from '../heal.js';
 import type { Simulation } from '../simulation.js';
 import { exactClock } from '../time/exactClock.js';

@@ -5,7 +5,7 @@
  */
 
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
-import type { FailureType } from '../../machines/outcome.js';
+import type { FailureType } from '../../machines/state/outcome.js';
 import { ClientPort } from '../clients/clientPort.js';
 import { ActiveFaults } from '../network/activeFaults.js';
 import { type RunningProcess, SharedProcess } from '../sharedProcess.js';

@@ -8,10 +8,10 @@
  */
 
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import { maxOf } from '../../machines/arrays.js';
-import type { ServerId } from '../../machines/entry.js';
-import { InvariantBroken, latestViolation } from '../../machines/invariant.js';
+import { maxOf } from '../../machines/basics/arrays.js';
+import { InvariantBroken, latestViolation } from '../../machines/basics/invariant.js';
 import type { server as serverMachine } from '../../machines/server.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { Digest } from '../digest.js';
 import type { Heal } from '../heal.js';
 import type { Law, Violation, Watch } from '../law.js';

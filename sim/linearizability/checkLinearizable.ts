@@ -17,7 +17,7 @@
  * NP-complete: a search that reaches `Limits.states` returns `undecided`.
  */
 
-import { minOf } from '../../machines/arrays.js';
+import { minOf } from '../../machines/basics/arrays.js';
 import { valueText } from '../clients/formatValue.js';
 import { checksResultOf, type Model } from './model.js';
 import { isDone, linearizationPointsOf, type Operation } from './operation.js';

@@ -1,5 +1,5 @@
 /** The operations of a concurrent history. */
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 
 /**
  * A client operation. Its outcome is one of:

@@ -2,8 +2,8 @@
 import { Subject } from '../../actors/observing/rxjsImports.js';
 import type { Handshake } from '../../actors/transport/handshake.js';
 import type { Forwarded, TransportNotice } from '../../actors/transport/transport.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { ConnectionEnd, SimulatedConnection } from './connection.js';
 
 /** Minimum latency, in ms. Up to 1 ms of jitter is added, except to handshakes. */

@@ -21,7 +21,7 @@ import type {
   TransportOptions,
 } from '../../actors/transport/transport.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { ActiveFaults } from './activeFaults.js';
 import { type Endpoint, latencyMs } from './endpoint.js';

@@ -3,7 +3,7 @@ import { asyncScheduler, type SchedulerLike } from 'rxjs';
 import { clockScheduler } from '../../actors/observing/clockScheduler.js';
 import { type Link, Links } from '../../actors/observing/linkOperators.js';
 import type { Clock } from '../../actors/time/clock.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Network } from './network.js';
 
 export class VirtualLinks {

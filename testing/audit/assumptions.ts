@@ -9,7 +9,7 @@ import {
   hostedActor,
   implementationsOf,
   isIdleParent,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import { childName, isMachine, type PendingChild } from '../model/childActors.js';
 import { statesIn } from '../model/model.js';
 

@@ -8,7 +8,7 @@
  * A search is complete only if it met no gap. Side effects are no gaps, but assumptions.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import { hostedActor, isCallbackLogic } from '../../machines/xstateInternals.js';
+import { hostedActor, isCallbackLogic } from '../../machines/xstate/xstateInternals.js';
 import { isOpaque, type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText } from '../formatState.js';
 import {

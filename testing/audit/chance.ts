@@ -3,7 +3,7 @@
  * that only stores or logs them, as in a timestamp or an id, takes the same steps with any values.
  */
 import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
-import { activeStateNodes, evaluateGuard } from '../../machines/xstateInternals.js';
+import { activeStateNodes, evaluateGuard } from '../../machines/xstate/xstateInternals.js';
 import { isDescribed } from '../../properties/eventDescriptors.js';
 import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';

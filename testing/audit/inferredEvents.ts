@@ -1,6 +1,6 @@
 /** The events that a search tries although the test does not list them. */
 import type { AnyStateMachine, EventObject } from 'xstate';
-import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstateInternals.js';
+import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
 import { isPromise, testIdOf } from '../model/childActors.js';
 import { type Model, type ModelState, statesIn } from '../model/model.js';

@@ -6,8 +6,8 @@ import type {
   SnapshotWriter,
   Write,
 } from '../../actors/store/logStore.js';
-import { entryKinds } from '../../machines/entry.js';
-import type { LogBase } from '../../machines/log.js';
+import { entryKinds } from '../../machines/state/entry.js';
+import type { LogBase } from '../../machines/state/log.js';
 import {
   check,
   checkAll,

@@ -1,7 +1,7 @@
 /** Helpers of the log store contract: builders for entries and writes, and promise wrappers. */
 import type { Identity, LogStore, Recovered, Write } from '../../actors/store/logStore.js';
-import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
-import { type LogBase, logStart } from '../../machines/log.js';
+import { type Entry, type EntryKind, proposal } from '../../machines/state/entry.js';
+import { type LogBase, logStart } from '../../machines/state/log.js';
 import { check, encodeUtf8, resultOf } from './contractHelpers.js';
 
 /** The cluster, server and store ids with which the stores under test are bootstrapped. */

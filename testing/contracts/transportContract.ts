@@ -8,7 +8,7 @@ import type {
   Transport,
   TransportNotice,
 } from '../../actors/transport/transport.js';
-import type { Message } from '../../machines/messages.js';
+import type { Message } from '../../machines/state/messages.js';
 import { check, checkAll } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 import {

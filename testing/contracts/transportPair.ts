@@ -4,8 +4,8 @@ import type {
   Transport,
   TransportOptions,
 } from '../../actors/transport/transport.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { AppendEntriesRequest } from '../../machines/messages.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { AppendEntriesRequest } from '../../machines/state/messages.js';
 import { check } from './contractHelpers.js';
 
 /** Two unopened transports, for the servers `a` and `b`, that can reach each other once open. */

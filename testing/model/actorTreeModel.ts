@@ -14,7 +14,7 @@ import {
   type EventObject,
   fromTransition,
 } from 'xstate';
-import { LoopDetector } from '../../machines/loopDetector.js';
+import { LoopDetector } from '../../machines/xstate/loopDetector.js';
 import {
   type BoundAction,
   builtInActionTypes,
@@ -26,7 +26,7 @@ import {
   parseBuiltInEvent,
   type ScheduledEvent,
   type SystemHost,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import {
   actorEndedBy,
   type Child,

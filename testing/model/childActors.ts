@@ -8,7 +8,7 @@ import {
   hostedActor,
   isPromiseLogic,
   parseBuiltInEvent,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 
 export interface Child {
   readonly id: string;

@@ -12,7 +12,7 @@ import type {
   AnyTransitionDefinition,
   EventObject,
 } from 'xstate';
-import { LoopDetector } from '../../machines/loopDetector.js';
+import { LoopDetector } from '../../machines/xstate/loopDetector.js';
 import {
   activeNodes,
   allowRepeatedSystemIds,
@@ -26,7 +26,7 @@ import {
   inertScope,
   onTransitionsTaken,
   parseBuiltInEvent,
-} from '../../machines/xstateInternals.js';
+} from '../../machines/xstate/xstateInternals.js';
 import {
   actorEndedBy,
   type Child,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, SimulatedClock, setup } from 'xstate';
-import { activity } from '../../services/replicated/activities/activity.js';
+import { activity } from '../../services/replicated/step/activity.js';
 import { paths } from '../paths.js';
 import type { Sut } from '../systemUnderTest.js';
 import { testPaths } from '../testPaths.js';

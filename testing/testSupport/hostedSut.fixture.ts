@@ -4,8 +4,11 @@
  */
 import { expect } from 'vitest';
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
-import { HostedMachine } from '../../services/replicated/evaluation/hostedMachine.js';
-import { packSnapshot, resolveSnapshot } from '../../services/replicated/packing/packedState.js';
+import {
+  packSnapshot,
+  resolveSnapshot,
+} from '../../services/replicated/model/packing/packedState.js';
+import { HostedMachine } from '../../services/replicated/step/evaluation/hostedMachine.js';
 import type { Sut } from '../systemUnderTest.js';
 
 /** The log time of every step. The model must see the same time. */

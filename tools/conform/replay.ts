@@ -12,20 +12,20 @@ import {
   tracedMessages,
   tracedState,
 } from '../../actors/protocolTrace.js';
-import { pushAll } from '../../machines/arrays.js';
-import { configuration, type Member, noConfiguration } from '../../machines/configuration.js';
+import { pushAll } from '../../machines/basics/arrays.js';
+import { server } from '../../machines/server.js';
+import { configuration, type Member, noConfiguration } from '../../machines/state/configuration.js';
 import {
   latestConfiguration,
   type ServerEvent,
   type ServerInput,
   type Snapshot,
-} from '../../machines/context.js';
-import type { Effect } from '../../machines/effects.js';
-import { type Entry, proposal, type ServerId } from '../../machines/entry.js';
-import { logStart } from '../../machines/log.js';
-import type { Message } from '../../machines/messages.js';
-import { server } from '../../machines/server.js';
-import { defaultSettings } from '../../machines/settings.js';
+} from '../../machines/state/context.js';
+import type { Effect } from '../../machines/state/effects.js';
+import { type Entry, proposal, type ServerId } from '../../machines/state/entry.js';
+import { logStart } from '../../machines/state/log.js';
+import type { Message } from '../../machines/state/messages.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 import { createStepper, type Stepper } from '../../machines/stepper.js';
 import {
   type Config,

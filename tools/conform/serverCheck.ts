@@ -13,7 +13,7 @@ import type {
   TracedWrite,
   TraceRecord,
 } from '../../actors/protocolTrace.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import {
   type Durable,
   differences,

@@ -9,7 +9,7 @@ import type {
   TracedMessage,
   TracedState,
 } from '../../actors/protocolTrace.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 
 export type Config = Readonly<Record<keyof TracedConfiguration, ReadonlySet<ServerId>>>;
 

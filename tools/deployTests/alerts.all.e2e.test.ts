@@ -11,12 +11,12 @@ import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fi
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
+import { toStored } from '../../services/replicated/model/state/commandCodec.js';
 import {
   patient,
   stoppedLater,
   temporaryFolder,
 } from '../../services/replicated/server/testSupport/localServer.fixture.js';
-import { toStored } from '../../services/replicated/state/commandCodec.js';
 import { machineMemoryBytes, type Server, Site, withMachines } from './alertSite.fixture.js';
 import { poll } from './poll.fixture.js';
 import { expectAlert, rules } from './prometheus.fixture.js';

@@ -156,7 +156,7 @@ function adaptCommand(line: string): string {
     .replace(/^npm install .*/u, 'true')
     .replace('npm pack', '$& --dry-run --ignore-scripts')
     .replace('npm ci', 'npm ci --dry-run --offline')
-    .replace(/npm test$/u, '$& -- machines/quorum.test.ts')
+    .replace(/npm test$/u, '$& -- machines/state/quorum.test.ts')
     .replace(/--runs \d+/u, '--runs 4')
     .replace(/simulate --groups \d --runs 4$/u, '$& --seed 777')
     .replace(/--futures \d+/u, '--futures 2')

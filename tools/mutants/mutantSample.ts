@@ -6,7 +6,7 @@ import { compiledUrl, coreFolders, findInBoth, shippedFiles } from '../search/me
 import { applyMutation, digestOf, type Mutation, mutationsOf } from './mutations.js';
 
 export interface SampledMutant {
-  /** The file and the key of the mutation, such as `machines/quorum.ts@1f0c22ab`. */
+  /** The file and the key of the mutation, such as `machines/state/quorum.ts@1f0c22ab`. */
   readonly id: string;
   readonly file: string;
   readonly source: Mutation;

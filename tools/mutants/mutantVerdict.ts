@@ -202,8 +202,8 @@ function searchInChildProcess(
 /** The test files that remove each statechart part in turn, and expect a unit test to fail. */
 const removalTests = [
   'properties/testSupport/mutants/removal.all.test.ts',
-  'machines/progress.test.ts',
-  'machines/snapshotInstallation.test.ts',
+  'machines/state/progress.test.ts',
+  'machines/state/snapshotInstallation.test.ts',
 ];
 
 /** Runs the files in `removalTests`. Returns a description of the failure, if they fail. */

@@ -2,7 +2,7 @@
 
 import { type Chart, statesOf } from '../../diagram/chart.js';
 import { escapeXml } from '../../diagram/escaping.js';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 
 const lineHeight = 16;
 const fontSize = 11.5;

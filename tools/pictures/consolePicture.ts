@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setup } from 'xstate';
 import { freePorts } from '../../cli/freePorts.js';
-import { activity } from '../../services/replicated/activities/activity.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { devServer } from '../../services/replicated/server/dev/nodeDevServer.js';
+import { activity } from '../../services/replicated/step/activity.js';
 import { writeScreenshot } from './screenshot.js';
 
 let chargeCount = 0;

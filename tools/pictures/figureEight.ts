@@ -9,7 +9,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { type Found, search } from '../../properties/search/assertLaws.js';
 import { recordCase } from '../../properties/search/recordCase.js';

@@ -4,7 +4,7 @@
  * which the reference shows their examples. It marks every other export as advanced.
  */
 
-import { defaultSettings } from '../../machines/settings.js';
+import { defaultSettings } from '../../machines/state/settings.js';
 
 /** All that a newcomer imports. To add a name, move the material of another to the reference. */
 export const recommendedNames: Readonly<Record<string, string>> = {

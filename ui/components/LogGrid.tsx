@@ -1,6 +1,6 @@
 /** The ends of all logs as a grid: a row for each server, and a column for each index. */
 import type { JSX } from 'preact';
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import { entryAt, type LogTail } from '../logTail.js';
 import { Crown, useSize } from './parts.js';
 import { termColour } from './theme.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { server } from '../../machines/server.js';
-import { transitionsByEvent } from '../../machines/xstateInternals.js';
+import { transitionsByEvent } from '../../machines/xstate/xstateInternals.js';
 import { isWithin, serverChartLayout } from './chartLayout.js';
 
 type StateNode = (typeof server.root.states)[string];

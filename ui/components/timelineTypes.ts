@@ -1,5 +1,5 @@
 /** The data model of a timeline. Each page converts its own data to these types. */
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 
 export interface Interval {
   readonly fromMs: number;

@@ -4,7 +4,7 @@ import { createActor, createMachine, enqueueActions, raise } from 'xstate';
 import { randomMachines } from '../../diagram/testSupport/randomCharts.fixture.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import type { HistoryEntry } from '../../services/operations/admin/actorAdmin.js';
-import { outlineOf } from '../../services/replicated/listing/describeMachines.js';
+import { outlineOf } from '../../services/replicated/reads/listing/describeMachines.js';
 import { pathsOf } from './statePaths.js';
 import { arrowsOfHistory, takenArrows } from './takenArrows.js';
 

@@ -1,12 +1,12 @@
 /** Runs a scenario to its end, and records everything that the playground shows. */
 import type { ServerStep } from '../../actors/serverActor.js';
-import type { ServerId } from '../../machines/entry.js';
 import { withGuardOutcomes } from '../../machines/guardOutcomes.js';
-import type { Log } from '../../machines/log.js';
-import type { Message } from '../../machines/messages.js';
-import { type RuleAction, rule } from '../../machines/rule.js';
 import { server as serverMachine } from '../../machines/server.js';
-import { implementationsOf } from '../../machines/xstateInternals.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { Log } from '../../machines/state/log.js';
+import type { Message } from '../../machines/state/messages.js';
+import { type RuleAction, rule } from '../../machines/xstate/rule.js';
+import { implementationsOf } from '../../machines/xstate/xstateInternals.js';
 import { linearizationOf } from '../../sim/analysis/linearization.js';
 import { stateChanges, stateName } from '../../sim/analysis/stateChanges.js';
 import type { Fault } from '../../sim/faults/fault.js';

@@ -1,11 +1,11 @@
 /** Describes a server's steps, messages and effects in the words of the Raft paper. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { ServerStep } from '../../actors/serverActor.js';
-import type { ServerEvent } from '../../machines/context.js';
-import type { Effect } from '../../machines/effects.js';
-import type { Entry } from '../../machines/entry.js';
-import type { Message } from '../../machines/messages.js';
 import { roleOf } from '../../machines/server.js';
+import type { ServerEvent } from '../../machines/state/context.js';
+import type { Effect } from '../../machines/state/effects.js';
+import type { Entry } from '../../machines/state/entry.js';
+import type { Message } from '../../machines/state/messages.js';
 import type { StateChange } from '../../sim/analysis/stateChanges.js';
 
 /** Turns the ids in a text into the names that the page shows: `s1` becomes `S1`. */

@@ -3,8 +3,8 @@
  * (faults) and bars (client operations), in virtual ms. It is plain JSON, which the page embeds.
  */
 
-import type { ServerId } from '../../machines/entry.js';
-import type { OutcomeType } from '../../machines/outcome.js';
+import type { ServerId } from '../../machines/state/entry.js';
+import type { OutcomeType } from '../../machines/state/outcome.js';
 import type { ChartOutline } from '../../services/operations/admin/chartOutline.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';

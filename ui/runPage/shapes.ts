@@ -1,6 +1,6 @@
 /** Draws and labels the parts of a run's SVG: axis, messages, lanes, faults and operations. */
 
-import { maxOf } from '../../machines/arrays.js';
+import { maxOf } from '../../machines/basics/arrays.js';
 import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './runViewModel.js';
 import { escapeXml, textWidth, wrapText } from './svgText.js';
 

@@ -1,5 +1,5 @@
 /** Renders a run as a compact SVG, in the viewer's light or dark colour scheme. */
-import type { ServerId } from '../../machines/entry.js';
+import type { ServerId } from '../../machines/state/entry.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import { type PageRun, pageRun } from './runViewModel.js';
 import {

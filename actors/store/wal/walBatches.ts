@@ -1,6 +1,6 @@
 /** The WAL's write queue: encodes records into reusable batches that each fit in a segment. */
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { ByteWriter } from '../../wire/bytes.js';
 import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
 import type { WalLimits } from './walLimits.js';

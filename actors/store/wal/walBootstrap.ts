@@ -3,7 +3,7 @@
  * folder with an identity therefore always has a log. A folder without an identity has never been
  * used by a server, so it can safely be bootstrapped again.
  */
-import type { Entry } from '../../../machines/entry.js';
+import type { Entry } from '../../../machines/state/entry.js';
 import type { Disk, Done } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { isZero } from '../sectors.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { firstSegment, secondSegment, WalHarness } from '../../testSupport/walHarness.fixture.js';
 import { nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import type { SnapshotWriter } from '../logStore.js';

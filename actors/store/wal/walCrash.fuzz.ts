@@ -5,8 +5,8 @@
  */
 
 import * as fc from 'fast-check';
-import type { Entry } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { Entry } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import type { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { differenceOf } from '../../../properties/testSupport/runs/nodeDifference.js';
 import { Violated } from '../../../properties/testSupport/runs/programChecks.js';

@@ -1,8 +1,8 @@
 /** Crashes the machine, or kills the process, at every disk operation of a fixed workload. */
 
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { Entry } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { sampleOf } from '../../../properties/testSupport/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { KeepSector } from '../../../sim/disks/diskPolicies.js';

@@ -6,7 +6,7 @@
  * page cache. Both are rewritten and synced, and a torn batch is overwritten with zeros. A sync
  * alone is not enough, because some systems mark pages as clean after a failed sync.
  */
-import { type LogBase, logStart } from '../../../machines/log.js';
+import { type LogBase, logStart } from '../../../machines/state/log.js';
 import { withoutSkipped } from '../../wire/skippedEntries.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';

@@ -12,8 +12,8 @@
  * | checkpoint | the fields of a vote, index and term of the last entry, the number of known |
  * |            | stores, and the two ids of each                                             |
  */
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import type { ByteWriter } from '../../wire/bytes.js';
 import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 

@@ -14,7 +14,7 @@
  *
  * Recovery does no I/O: it takes bytes, and returns a value or throws {@link StoreDamaged}.
  */
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import { UnknownCode } from '../../wire/wireError.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { entry, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
 import {

@@ -5,8 +5,8 @@
  * entry may then have any index up to the checkpoint's last index + 1, because it may overwrite
  * entries of the deleted segments.
  */
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import { type LogBase, logStart } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import { type LogBase, logStart } from '../../../machines/state/log.js';
 import type { ByteReader } from '../../wire/bytes.js';
 import { readEntry } from '../../wire/entryFormat.js';
 import { UnknownCode } from '../../wire/wireError.js';

@@ -2,7 +2,7 @@
  * Snapshot file names. A name encodes all that the store knows about a snapshot: the group, and the
  * index, term and log time of the last included entry. The file's content is opaque.
  */
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 
 const snapshotPattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
 /** Matches the temporary file of a snapshot that is being written or was never committed. */

@@ -1,6 +1,6 @@
 /** Creates, opens and deletes the snapshot files of a data folder. */
 
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import type { Disk, Done, GrowingFile, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
 import { isNewerSnapshot, snapshotFileName, snapshotPartName } from './walSnapshotName.js';

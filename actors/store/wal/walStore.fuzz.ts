@@ -3,7 +3,7 @@
  * purges, reopening and damage. The write-ahead log must recover what a memory store recovers.
  */
 
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { Dice } from '../../../properties/testSupport/runs/dice.js';
 import {

@@ -5,8 +5,8 @@
  * Writes are encoded into the open batch as they arrive. At most one batch is in flight, with one
  * write and one sync; when it is durable, the next batch follows at once. There are no timers.
  */
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import type { Disk, DiskSpace, Done, Release } from '../disk.js';
 import type {
   Identity,

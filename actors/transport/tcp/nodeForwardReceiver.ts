@@ -1,6 +1,6 @@
 /** The receiving end of a TCP request stream: decodes, responds and applies backpressure. */
 import type { Subject } from 'rxjs';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { WireError } from '../../wire/wireError.js';
 import type { BufferRetainer } from '../bufferRetention.js';
 import {

@@ -6,7 +6,7 @@
  * once, and never with an unhandled error.
  */
 import type { Socket } from 'node:net';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { ByteWriter } from '../../wire/bytes.js';
 import {
   beginFrame,

@@ -1,6 +1,6 @@
 /** State shared by a TCP transport's connections: limits, handshake, credentials, sockets. */
 import type { Socket } from 'node:net';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { MemoryBudget } from '../../wire/frameFragments.js';
 import type { Address } from '../address.js';
 import type { Handshake } from '../handshake.js';

@@ -1,5 +1,5 @@
 /** Detects two processes with one server id, which keep replacing each other's connection. */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 /** This many reconnects by one peer within `windowMs` mean that two processes share its id. */
 const replacementsMax = 4;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { AppendEntriesRequest } from '../../../machines/messages.js';
+import type { AppendEntriesRequest } from '../../../machines/state/messages.js';
 import {
   awaitConnection,
   eventually,

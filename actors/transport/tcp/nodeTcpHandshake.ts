@@ -1,5 +1,5 @@
 /** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Address } from '../address.js';
 import type { DialerHandshake, ProbeCallback } from '../handshake.js';
 import {

@@ -6,8 +6,8 @@
  * first request.
  */
 
-import type { ServerId } from '../../../machines/entry.js';
-import type { Message } from '../../../machines/messages.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Message } from '../../../machines/state/messages.js';
 import { backoffMs } from '../../time/retry.js';
 import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';

@@ -5,7 +5,7 @@ import {
   type TLSSocket,
   type Server as TlsServer,
 } from 'node:tls';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { type Address, isLoopback } from '../address.js';
 import type { ConnectionKind, Hello } from '../handshakeFormat.js';
 import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';

@@ -5,8 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import nodeTls from 'node:tls';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { proposal } from '../../../machines/entry.js';
-import type { AppendEntriesRequest } from '../../../machines/messages.js';
+import { proposal } from '../../../machines/state/entry.js';
+import type { AppendEntriesRequest } from '../../../machines/state/messages.js';
 import {
   appendEntries,
   installSnapshot,

@@ -5,8 +5,8 @@
  * Each server dials every other server and sends its messages on that connection, so a link has one
  * direction and one order. Forward streams use separate connections.
  */
-import type { ServerId } from '../../../machines/entry.js';
-import type { Message } from '../../../machines/messages.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Message } from '../../../machines/state/messages.js';
 import { Subject } from '../../observing/rxjsImports.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';

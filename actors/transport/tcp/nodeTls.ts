@@ -6,8 +6,8 @@
  */
 import { constants, type X509Certificate } from 'node:crypto';
 import type { ConnectionOptions, SecureContextOptions, Server, TLSSocket } from 'node:tls';
-import { maxOf, minOf } from '../../../machines/arrays.js';
-import type { ServerId } from '../../../machines/entry.js';
+import { maxOf, minOf } from '../../../machines/basics/arrays.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
 import {
   describePart,

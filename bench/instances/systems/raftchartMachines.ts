@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { ActivityCall } from '../../../services/replicated/activities/activity.js';
 import type { Replicated } from '../../../services/replicated/replicate.js';
+import type { ActivityCall } from '../../../services/replicated/step/activity.js';
 import { createAlarm, createWorkflow, increment, turnstile } from '../charts.js';
 
 const { BENCH_CHECKOUT: checkout, BENCH_OPTIONS: options } = process.env;

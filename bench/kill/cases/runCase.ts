@@ -1,6 +1,6 @@
 /** Runs one kill test case: kills raftchart leaders, then etcd leaders, in an adverse condition. */
 import { connect } from 'node:net';
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
 import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
 import { withCluster } from '../../harness/processCluster.js';

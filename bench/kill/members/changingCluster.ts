@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
-import { pushAll } from '../../../machines/arrays.js';
+import { pushAll } from '../../../machines/basics/arrays.js';
 import { ClusterLayout, serverArgs } from '../../harness/clusterLayout.js';
 import { fetchStatus } from '../../harness/clusterPolling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';

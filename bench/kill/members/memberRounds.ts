@@ -1,6 +1,6 @@
 /** Plans the kill test's membership changes, and checks how long each one stalls the clients. */
 
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { tableLines } from '../../table.js';
 import { gapMs, longestGap } from '../availabilityGaps.js';

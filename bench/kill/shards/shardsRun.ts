@@ -1,7 +1,7 @@
 /** Scenario that keeps moving slots between groups, under load and while processes are killed. */
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
-import { pushAll } from '../../../machines/arrays.js';
+import { pushAll } from '../../../machines/basics/arrays.js';
 import { slotCount } from '../../../services/host/protocol/keySlot.js';
 import { rangeContaining } from '../../../services/sharding/shardable/shardRanges.js';
 import { draw } from '../../../sim/random.js';

@@ -1,5 +1,5 @@
 /** `raftchart finalize`: ends the hold on the feature level, which makes an upgrade permanent. */
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import { CliError } from '../../cliError.js';
 import { poll } from '../../polling.js';
 import { type ClusterView, fetchClusterView, type GroupServer } from '../client/clusterView.js';

@@ -9,7 +9,7 @@ import {
   isSameAddress,
   parseAddress,
 } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { isUsableFrom } from '../../../services/sharding/admin/adminClient.js';
 import type { GroupDirectory } from '../../../services/sharding/admin/groupDirectory.js';

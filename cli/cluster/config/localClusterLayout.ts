@@ -1,7 +1,7 @@
 /** The layout of the local cluster that `start` runs: server ids, ports and folders. */
 import { join } from 'node:path';
 import { type Address, parseAddress } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { CliError } from '../../cliError.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { type RedisProtectionOptions, redisProtectionArguments } from '../client/redisOptions.js';

@@ -1,6 +1,6 @@
 /** Options shared by the commands that bootstrap or run one server. */
 import { type Command, Option } from 'commander';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import {
   folderValue,
   groupValue,

@@ -6,7 +6,7 @@ import {
   isSameAddress,
   parseAddress,
 } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { nextServerId, shellWord } from '../config/localClusterLayout.js';
 

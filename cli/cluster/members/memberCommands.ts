@@ -1,6 +1,6 @@
 /** Defines the subcommands of `raftchart member` and their help. */
 import type { Command } from 'commander';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Actions } from '../../actions.js';
 import { groupValue, serverIdValue, serversValue } from '../../optionValues.js';
 import type { MemberOptions } from './member.js';

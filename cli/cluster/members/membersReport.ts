@@ -1,5 +1,5 @@
 /** Formats a cluster's membership and the progress of a change, as text and as JSON. */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { leftColumn, rightColumn, textTable } from '../../terminal/textTable.js';
 import { isSettled, type MembersView } from './membersView.js';
 

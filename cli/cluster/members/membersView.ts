@@ -8,7 +8,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { CliError } from '../../cliError.js';
 import { errorCodeOf } from '../client/errorCodes.js';

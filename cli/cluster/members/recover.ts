@@ -14,8 +14,8 @@ import {
 } from '../../../actors/membership/recovery.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
-import { maxOf } from '../../../machines/arrays.js';
-import { serversOf } from '../../../machines/configuration.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
+import { serversOf } from '../../../machines/state/configuration.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
 import {

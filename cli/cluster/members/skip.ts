@@ -19,7 +19,7 @@ import {
 import { oneLine } from '../../../actors/sanitizeText.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { nodeProgressNote } from '../../../actors/store/nodeProgressNote.js';
-import { serversOf } from '../../../machines/configuration.js';
+import { serversOf } from '../../../machines/state/configuration.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupNamed, readStoredGroups, type StoredGroup } from '../config/dataFolder.js';
 

@@ -2,7 +2,7 @@
 import { promisify } from 'node:util';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import {
   foundKvServer,
   groupFolder,

@@ -5,7 +5,7 @@
 import process from 'node:process';
 import type { Address } from '../../../actors/transport/address.js';
 import { addressText } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { StateChangeTracker } from '../../../services/operations/monitoring/eventLogging.js';
 import type {
   LogFormat,

@@ -6,7 +6,7 @@
 import { promisify } from 'node:util';
 import { StoreLocked } from '../../../actors/store/disk.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { throwAsCliError } from '../../cliError.js';
 import { poll } from '../../polling.js';
 import { readFolderContent } from '../config/dataFolder.js';

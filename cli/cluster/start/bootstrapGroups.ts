@@ -6,7 +6,7 @@
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import { groupFolder } from '../../../services/host/nodeDataFolder.js';
 import { groupName } from '../../../services/sharding/admin/groupName.js';
 import { CliError, throwAsCliError } from '../../cliError.js';

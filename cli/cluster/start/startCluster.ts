@@ -17,7 +17,7 @@ import {
   isLoopback,
   parseAddress,
 } from '../../../actors/transport/address.js';
-import type { Configuration, Member } from '../../../machines/configuration.js';
+import type { Configuration, Member } from '../../../machines/state/configuration.js';
 import { dataBytesMax } from '../../../services/host/nodeMemoryLimit.js';
 import type { LogRecord } from '../../../services/operations/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../../cliError.js';

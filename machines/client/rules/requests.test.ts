@@ -8,7 +8,7 @@ import {
   refused,
   threw,
 } from '../../../properties/testSupport/harnesses/clientHarness.js';
-import { overloadRefusal } from '../../outcome.js';
+import { overloadRefusal } from '../../state/outcome.js';
 import { openRequestId } from '../clientRequests.js';
 
 describe('a command', () => {

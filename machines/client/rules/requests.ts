@@ -3,8 +3,8 @@
  * retried with the same session id and sequence number until they have a result (§8, thesis §6.3).
  */
 
-import { minOf } from '../../arrays.js';
-import { isOverloadRefusal, overloadRefusal, rejectionLeadMs } from '../../outcome.js';
+import { minOf } from '../../basics/arrays.js';
+import { isOverloadRefusal, overloadRefusal, rejectionLeadMs } from '../../state/outcome.js';
 import type {
   CallOutcome,
   ClientContext,

@@ -1,6 +1,6 @@
 /** A port of the test harness of the MIT 6.824 labs. Failed assertions throw `ScenarioFailed`. */
 
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import type { Fault } from '../../../sim/faults/fault.js';
 import type { Heal } from '../../../sim/heal.js';
 import type { NetworkFault } from '../../../sim/network/activeFaults.js';

@@ -1,6 +1,6 @@
 /** The cluster configuration of a lab test. */
 import type { Codec, MakeStateMachine } from '../../../actors/applying/stateMachine.js';
-import type { Settings } from '../../../machines/settings.js';
+import type { Settings } from '../../../machines/state/settings.js';
 
 export interface LabSettings {
   /** The id of the test in the table of scenarios, such as `R1`. */

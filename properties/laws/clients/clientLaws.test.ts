@@ -1,7 +1,7 @@
 /** Tests of the client invariants: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import type { Applied } from '../../../actors/serverActor.js';
-import type { Entry } from '../../../machines/entry.js';
+import type { Entry } from '../../../machines/state/entry.js';
 import type { Watch } from '../../../sim/law.js';
 import { play } from '../../search/assertLaws.js';
 import { entry } from '../../testSupport/charts/script.js';

@@ -4,7 +4,7 @@
  * its ids. Only a command reported as `unknown` may or may not have been applied.
  */
 import type { Applied } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const definiteOutcomes: Law = {

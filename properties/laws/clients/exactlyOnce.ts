@@ -4,7 +4,7 @@
  * report. A cached result must come from the one entry that was applied.
  */
 import type { Applied } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const exactlyOnce: Law = {

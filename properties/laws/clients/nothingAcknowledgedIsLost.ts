@@ -4,8 +4,8 @@
  * and relies only on the responses to clients.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
 import { roleOf } from '../../../machines/server.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const nothingAcknowledgedIsLost: Law = {

@@ -1,6 +1,6 @@
 /** Tests of the invariants on request ids: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../machines/entry.js';
+import type { Entry } from '../../../machines/state/entry.js';
 import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 import { entry } from '../../testSupport/charts/script.js';
 import { honestAcknowledgements, oncePerRequest } from './requestLaws.js';

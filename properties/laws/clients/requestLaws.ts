@@ -1,6 +1,6 @@
 /** The invariants on how clients retry and acknowledge their requests. */
 import type { Applied } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 /**

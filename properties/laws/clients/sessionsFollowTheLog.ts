@@ -5,7 +5,7 @@
  * entry. But sessions must expire in LRU order, and must stay expired.
  */
 import type { Applied } from '../../../actors/serverActor.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 /** The size of a session's window of sequence numbers, from the first unacknowledged one. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Leadership } from '../../../machines/leadership.js';
-import type { Progress } from '../../../machines/progress.js';
-import { initialProgress } from '../../../machines/progress.js';
+import type { Leadership } from '../../../machines/state/leadership.js';
+import type { Progress } from '../../../machines/state/progress.js';
+import { initialProgress } from '../../../machines/state/progress.js';
 import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import { accurateProgress } from './accurateProgress.js';
 

@@ -5,10 +5,10 @@
  * on its disk.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
-import type { Leadership } from '../../../machines/leadership.js';
-import type { Progress } from '../../../machines/progress.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Leadership } from '../../../machines/state/leadership.js';
+import type { Progress } from '../../../machines/state/progress.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { DurableDisks } from './diskModel.js';
 

@@ -4,9 +4,9 @@
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
-import { Log, type LogBase, logStart } from '../../../machines/log.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import { Log, type LogBase, logStart } from '../../../machines/state/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { DurableDisk, DurableDisks } from './diskModel.js';
 

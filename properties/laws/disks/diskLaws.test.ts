@@ -1,8 +1,8 @@
 /** Tests of the durability invariants: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import { emptyRecovered } from '../../../actors/store/wal/walFolder.js';
-import type { ServerId } from '../../../machines/entry.js';
-import type { Leadership } from '../../../machines/leadership.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Leadership } from '../../../machines/state/leadership.js';
 import { entriesAfter, logBase } from '../../testSupport/charts/script.js';
 import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import { wholeRecovery } from './crashConsistency.js';

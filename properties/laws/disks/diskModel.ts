@@ -4,9 +4,9 @@
  * invariants use this model instead of trusting the servers' own state.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { Persist } from '../../../machines/effects.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { Persist } from '../../../machines/state/effects.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 const noWrites: readonly Persist[] = [];
 

@@ -4,8 +4,8 @@
  * power failure could lose the entry.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
-import { isQuorum } from '../../../machines/quorum.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import { isQuorum } from '../../../machines/state/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { voterSetsOf } from '../members/voterSets.js';
 import { DurableDisks } from './diskModel.js';

@@ -1,8 +1,8 @@
 /** The invariants of membership changes (§6, thesis §4). */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
+import { type Configuration, decodeConfiguration } from '../../../machines/state/configuration.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { voterSetsOf } from './voterSets.js';
 

@@ -3,8 +3,8 @@
  * and any other configuration has one. The invariants must not trust the voter sets that the
  * servers compute.
  */
-import type { Configuration, Member } from '../../../machines/configuration.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { Configuration, Member } from '../../../machines/state/configuration.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 export function voterSetsOf({
   members,

@@ -4,10 +4,10 @@
  * configuration.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { Persist } from '../../../machines/effects.js';
-import type { ServerId } from '../../../machines/entry.js';
+import { type Configuration, decodeConfiguration } from '../../../machines/state/configuration.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { Persist } from '../../../machines/state/effects.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const configurationFollowsTheLog: Law = {

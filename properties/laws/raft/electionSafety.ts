@@ -1,6 +1,7 @@
 /** Election Safety: at most one leader can be elected in a given term (Figure 3, §5.2). */
-import type { ServerId } from '../../../machines/entry.js';
+
 import { roleOf } from '../../../machines/server.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law } from '../../../sim/law.js';
 
 export const electionSafety: Law = {

@@ -6,8 +6,8 @@
  * is compared when the leader steps down.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { Log } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { Log } from '../../../machines/state/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 

@@ -6,8 +6,8 @@
  * same content and the same preceding term.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { Log } from '../../../machines/log.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { Log } from '../../../machines/state/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 interface SeenEntry {

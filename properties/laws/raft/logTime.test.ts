@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ServerStep } from '../../../actors/serverActor.js';
-import { Log, logStart } from '../../../machines/log.js';
+import { Log, logStart } from '../../../machines/state/log.js';
 import { entry } from '../../testSupport/charts/script.js';
 import { logTime } from './logTime.js';
 

@@ -1,11 +1,11 @@
 /** Tests of the invariants on messages: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
-import type { DiskCondition, ServerContext } from '../../../machines/context.js';
-import type { Effect, SetTimer, StoreChunk } from '../../../machines/effects.js';
-import type { Leadership } from '../../../machines/leadership.js';
-import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
-import { initialProgress } from '../../../machines/progress.js';
-import { afterChunkAccepted } from '../../../machines/snapshotInstallation.js';
+import type { DiskCondition, ServerContext } from '../../../machines/state/context.js';
+import type { Effect, SetTimer, StoreChunk } from '../../../machines/state/effects.js';
+import type { Leadership } from '../../../machines/state/leadership.js';
+import type { AppendEntriesResponse, Message } from '../../../machines/state/messages.js';
+import { initialProgress } from '../../../machines/state/progress.js';
+import { afterChunkAccepted } from '../../../machines/state/snapshotInstallation.js';
 import { entry, logBase } from '../../testSupport/charts/script.js';
 import { ScriptedDiskRun } from '../../testSupport/runs/scriptedDiskRun.js';
 import {

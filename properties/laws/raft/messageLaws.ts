@@ -1,11 +1,11 @@
 /** The invariants on how messages arrive, and how a server reacts to messages and timers. */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerContext, ServerEvent } from '../../../machines/context.js';
-import type { StoreChunk } from '../../../machines/effects.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import type { Message } from '../../../machines/messages.js';
-import { isQuorum } from '../../../machines/quorum.js';
 import { roleOf } from '../../../machines/server.js';
+import type { ServerContext, ServerEvent } from '../../../machines/state/context.js';
+import type { StoreChunk } from '../../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import type { Message } from '../../../machines/state/messages.js';
+import { isQuorum } from '../../../machines/state/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 /**

@@ -3,7 +3,7 @@
  * server begins at a snapshot. That snapshot must be the newest one that the server has stored.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const monotonicIndexes: Law = {

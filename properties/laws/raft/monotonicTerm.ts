@@ -2,7 +2,7 @@
  * A running server's term never decreases (§5.1). A restarted server's term is at least the last
  * term in which it was leader.
  */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law } from '../../../sim/law.js';
 
 export const monotonicTerm: Law = {

@@ -1,7 +1,7 @@
 /** Tests of the Confirmed Reads invariant. */
 import { describe, expect, it } from 'vitest';
-import type { Leadership } from '../../../machines/leadership.js';
-import { defaultSettings } from '../../../machines/settings.js';
+import type { Leadership } from '../../../machines/state/leadership.js';
+import { defaultSettings } from '../../../machines/state/settings.js';
 import {
   appendEntries,
   appended,

@@ -6,9 +6,9 @@
  * the read arrived. The check uses the messages themselves, not the leader's round numbers.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { EventOf, ServerContext, ServerEvent } from '../../../machines/context.js';
-import type { Effect } from '../../../machines/effects.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { EventOf, ServerContext, ServerEvent } from '../../../machines/state/context.js';
+import type { Effect } from '../../../machines/state/effects.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const readsAreConfirmed: Law = {

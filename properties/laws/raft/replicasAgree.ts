@@ -6,7 +6,7 @@
 
 import { DeferredResult } from '../../../actors/applying/slicing.js';
 import type { Applied } from '../../../actors/serverActor.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { valueText } from '../../../sim/clients/formatValue.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { resultKey } from '../../../sim/valueKey.js';

@@ -5,7 +5,7 @@
  * snapshot covers.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 

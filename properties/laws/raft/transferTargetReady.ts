@@ -1,7 +1,7 @@
 /** Checks that TimeoutNow is sent only to a server with the leader's whole log (thesis §3.10). */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import type { ServerContext } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerContext } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const successorIsReady: Law = {

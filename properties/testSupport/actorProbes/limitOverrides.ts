@@ -1,12 +1,13 @@
 /** Replaces the fixed limits of replicated actors for one run, so that a few events reach them. */
-import { workerLimits } from '../../../services/replicated/activities/workerProtocol.js';
+
 import { erasureLimits } from '../../../services/replicated/admin/awaitPurge.js';
-import { systemLimits } from '../../../services/replicated/evaluation/actorSystem.js';
-import { decisionLimits } from '../../../services/replicated/results/decisions.js';
-import { limits } from '../../../services/replicated/sandbox/limits.js';
-import { receiptLimits } from '../../../services/replicated/state/ids/receipts.js';
-import { commandLimits } from '../../../services/replicated/state/instanceCommand.js';
-import { messageLimits } from '../../../services/replicated/state/outbox.js';
+import { decisionLimits } from '../../../services/replicated/log/results/decisions.js';
+import { limits } from '../../../services/replicated/model/limits.js';
+import { receiptLimits } from '../../../services/replicated/model/state/ids/receipts.js';
+import { commandLimits } from '../../../services/replicated/model/state/instanceCommand.js';
+import { messageLimits } from '../../../services/replicated/model/state/outbox.js';
+import { workerLimits } from '../../../services/replicated/model/workerProtocol.js';
+import { systemLimits } from '../../../services/replicated/step/evaluation/actorSystem.js';
 import type { Dice } from '../runs/dice.js';
 
 const tables = [

@@ -5,12 +5,12 @@
  */
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
-import type { ResultsCommand } from '../../../services/replicated/activities/systemCommand.js';
-import { entryKeyOf } from '../../../services/replicated/results/entryKey.js';
-import { callsAt } from '../../../services/replicated/results/seals.js';
-import { attachSearch, type Searchable } from '../../../services/replicated/searchHooks.js';
-import { storedKindOf } from '../../../services/replicated/state/commandCodec.js';
-import type { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
+import { attachSearch, type Searchable } from '../../../services/replicated/leader/searchHooks.js';
+import { entryKeyOf } from '../../../services/replicated/log/results/entryKey.js';
+import { callsAt } from '../../../services/replicated/log/results/seals.js';
+import { storedKindOf } from '../../../services/replicated/model/state/commandCodec.js';
+import type { InstanceStore } from '../../../services/replicated/model/state/instanceStore.js';
+import type { ResultsCommand } from '../../../services/replicated/model/systemCommand.js';
 import { boundMembers } from '../../../services/sharding/shardable/delegateMembers.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { Dice } from '../runs/dice.js';

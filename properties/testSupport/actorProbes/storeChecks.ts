@@ -1,20 +1,16 @@
 /** Compares what a store of instances maintains incrementally with what brute force gives. */
 import { matchesState, type StateValue } from 'xstate';
-import type { InstanceViews } from '../../../services/replicated/instanceViews.js';
-import {
-  type ScanQuery,
-  scanInstances,
-} from '../../../services/replicated/listing/scanInstances.js';
-import { copyJson } from '../../../services/replicated/packing/pack.js';
+import { InstancesSnapshotReader } from '../../../services/replicated/log/instancesSnapshot.js';
+import { SpeculativeStore } from '../../../services/replicated/log/results/speculativeStore.js';
 import {
   dropShards,
   exportShards,
   importShards,
   measureShards,
   prerequisiteOf,
-} from '../../../services/replicated/sharding/shardTransfer.js';
-import { SpeculativeStore } from '../../../services/replicated/speculation/speculativeStore.js';
-import { FieldIndex } from '../../../services/replicated/state/fieldIndex.js';
+} from '../../../services/replicated/log/sharding/shardTransfer.js';
+import { copyJson } from '../../../services/replicated/model/packing/pack.js';
+import { FieldIndex } from '../../../services/replicated/model/state/fieldIndex.js';
 import {
   addDigests,
   conditionOf,
@@ -24,15 +20,22 @@ import {
   type Instance,
   type Message,
   parseAddress,
-} from '../../../services/replicated/state/instance.js';
+} from '../../../services/replicated/model/state/instance.js';
 import {
   bytesOf,
   bytesPerCharacter,
   roughBytesOf,
-} from '../../../services/replicated/state/instanceBytes.js';
-import { InstanceStore } from '../../../services/replicated/state/instanceStore.js';
-import { InstancesSnapshotReader } from '../../../services/replicated/state/instancesSnapshot.js';
-import { shardCount, shardOfAddress } from '../../../services/replicated/state/shardMapping.js';
+} from '../../../services/replicated/model/state/instanceBytes.js';
+import { InstanceStore } from '../../../services/replicated/model/state/instanceStore.js';
+import {
+  shardCount,
+  shardOfAddress,
+} from '../../../services/replicated/model/state/shardMapping.js';
+import type { InstanceViews } from '../../../services/replicated/reads/instanceViews.js';
+import {
+  type ScanQuery,
+  scanInstances,
+} from '../../../services/replicated/reads/listing/scanInstances.js';
 import type { Dice } from '../runs/dice.js';
 import { differenceOf } from '../runs/nodeDifference.js';
 

@@ -2,8 +2,9 @@
  * Abstracts a server's state to the properties that determine its behaviour, so that the state
  * space is small enough to explore exhaustively.
  */
-import { changeState } from '../../../machines/membershipChange.js';
+
 import type { ServerSnapshot } from '../../../machines/server.js';
+import { changeState } from '../../../machines/state/membershipChange.js';
 
 /** Returns the abstraction as text. Log lengths are capped at `lengthMax`. */
 export function abstractServer(snapshot: ServerSnapshot, lengthMax: number): string {

@@ -4,10 +4,10 @@
  * roles.
  */
 import * as fc from 'fast-check';
-import type { DiskCondition, ServerContext, ServerEvent } from '../../../machines/context.js';
-import { proposal, type ServerId } from '../../../machines/entry.js';
-import type { Message } from '../../../machines/messages.js';
 import type { ServerSnapshot } from '../../../machines/server.js';
+import type { DiskCondition, ServerContext, ServerEvent } from '../../../machines/state/context.js';
+import { proposal, type ServerId } from '../../../machines/state/entry.js';
+import type { Message } from '../../../machines/state/messages.js';
 import {
   appendEntries,
   appended,

@@ -1,7 +1,7 @@
 /** Connects server harnesses through a lossless network and instant disks. */
 
-import type { ServerId } from '../../../machines/entry.js';
-import type { Message } from '../../../machines/messages.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Message } from '../../../machines/state/messages.js';
 import type { ServerHarness } from './serverHarness.js';
 
 const messagesMax = 10_000;

@@ -6,9 +6,10 @@
  * knows snapshot messages but not chunks, and never compacts its log. It must share no logic with
  * the implementation that it checks.
  */
-import type { EventOf, ServerEvent } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
+
 import type { Role } from '../../../machines/server.js';
+import type { EventOf, ServerEvent } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 export interface Figure2Options {
   readonly role: Role;

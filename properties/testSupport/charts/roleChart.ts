@@ -6,10 +6,10 @@ import {
   createActor,
   type Snapshot,
 } from 'xstate';
-import type { ServerEvent, ServerInput } from '../../../machines/context.js';
-import type { Effect } from '../../../machines/effects.js';
 import { type Role, roleMachine, type ServerSnapshot } from '../../../machines/server.js';
-import { onTransitionsTaken } from '../../../machines/xstateInternals.js';
+import type { ServerEvent, ServerInput } from '../../../machines/state/context.js';
+import type { Effect } from '../../../machines/state/effects.js';
+import { onTransitionsTaken } from '../../../machines/xstate/xstateInternals.js';
 import { transitionNames } from '../../laws/transitionCounter.js';
 
 /** A snapshot of the chart, with the effects of the step that led to it. */

@@ -3,8 +3,8 @@
  * They are built relative to the server's state, so that a finite abstraction of the state
  * determines their effect.
  */
-import type { ServerContext, ServerEvent } from '../../../machines/context.js';
-import { proposal, type ServerId } from '../../../machines/entry.js';
+import type { ServerContext, ServerEvent } from '../../../machines/state/context.js';
+import { proposal, type ServerId } from '../../../machines/state/entry.js';
 import {
   appendEntries,
   appended,

@@ -6,10 +6,15 @@ import {
   configuration,
   encodeConfiguration,
   type Member,
-} from '../../../machines/configuration.js';
-import type { Snapshot } from '../../../machines/context.js';
-import { type Entry, type EntryKind, proposal, type ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+} from '../../../machines/state/configuration.js';
+import type { Snapshot } from '../../../machines/state/context.js';
+import {
+  type Entry,
+  type EntryKind,
+  proposal,
+  type ServerId,
+} from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import type {
   AppendEntriesRequest,
   AppendEntriesResponse,
@@ -20,7 +25,7 @@ import type {
   RequestVoteRequest,
   RequestVoteResponse,
   TimeoutNowRequest,
-} from '../../../machines/messages.js';
+} from '../../../machines/state/messages.js';
 
 /** An event without its time, which a harness adds. */
 export type Untimed<E> = E extends unknown ? Omit<E, 'atMs'> : never;

@@ -2,13 +2,15 @@
  * A test harness for one server's statechart. The test feeds it events and inspects the effects.
  * There is no clock and no disk: the test decides when time passes and when a write is durable.
  */
+
+import { type Role, roleOf, type ServerSnapshot, server } from '../../../machines/server.js';
 import {
   type DiskCondition,
   noSnapshot,
   type ServerContext,
   type ServerEvent,
   type Snapshot,
-} from '../../../machines/context.js';
+} from '../../../machines/state/context.js';
 import type {
   ClearTimer,
   Effect,
@@ -16,12 +18,11 @@ import type {
   Send,
   SendChunk,
   SetTimer,
-} from '../../../machines/effects.js';
-import { type Entry, proposal, type ServerId } from '../../../machines/entry.js';
-import { type LogBase, logStart } from '../../../machines/log.js';
-import type { Message, MessageType } from '../../../machines/messages.js';
-import { type Role, roleOf, type ServerSnapshot, server } from '../../../machines/server.js';
-import { defaultSettings, type Settings } from '../../../machines/settings.js';
+} from '../../../machines/state/effects.js';
+import { type Entry, proposal, type ServerId } from '../../../machines/state/entry.js';
+import { type LogBase, logStart } from '../../../machines/state/log.js';
+import type { Message, MessageType } from '../../../machines/state/messages.js';
+import { defaultSettings, type Settings } from '../../../machines/state/settings.js';
 import { createStepper, type Stepper } from '../../../machines/stepper.js';
 import {
   appended,

@@ -2,10 +2,10 @@
 import type { SnapshotContent } from '../../../actors/applying/snapshotContent.js';
 import type { clientMachine } from '../../../machines/client/client.js';
 import type { Call } from '../../../machines/client/clientContext.js';
-import { noSnapshot } from '../../../machines/context.js';
-import type { ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
-import type { Settings } from '../../../machines/settings.js';
+import { noSnapshot } from '../../../machines/state/context.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Settings } from '../../../machines/state/settings.js';
 import { configurationEntry, entry, members } from '../charts/script.js';
 import type { ServerSetup } from '../charts/serverHarness.js';
 import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';

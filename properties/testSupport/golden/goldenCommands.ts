@@ -1,5 +1,5 @@
 /** The interpreter of golden scripts. */
-import type { Settings } from '../../../machines/settings.js';
+import type { Settings } from '../../../machines/state/settings.js';
 import { GoldenCluster, type GoldenMachines } from './goldenCluster.js';
 import type { MessageSelection } from './goldenNetwork.js';
 import type { GoldenScript, ScriptResult } from './goldenScript.js';

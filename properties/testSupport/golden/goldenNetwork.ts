@@ -1,5 +1,5 @@
 /** The network of a golden script. It holds each message until the script delivers or drops it. */
-import type { Message } from '../../../machines/messages.js';
+import type { Message } from '../../../machines/state/messages.js';
 import type { ClientPacket } from './goldenClient.js';
 
 /** A message in flight. A client's call has no recipient until the script names one. */

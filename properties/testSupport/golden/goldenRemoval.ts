@@ -9,26 +9,26 @@ import { Applier } from '../../../actors/applying/applier.js';
 import { SessionTable } from '../../../actors/applying/sessions.js';
 import { candidate } from '../../../machines/candidate.js';
 import { clientMachine } from '../../../machines/client/client.js';
-import {
-  type EventOf,
-  initialContext,
-  type RuleResult,
-  type ServerContext,
-  type ServerEvent,
-} from '../../../machines/context.js';
-import type { Effect } from '../../../machines/effects.js';
 import { follower } from '../../../machines/follower.js';
 import { leader } from '../../../machines/leader.js';
-import { Log } from '../../../machines/log.js';
 import { preCandidate } from '../../../machines/preCandidate.js';
 import { raft } from '../../../machines/raft.js';
-import { rule } from '../../../machines/rule.js';
 import * as election from '../../../machines/rules/election.js';
 import * as following from '../../../machines/rules/following.js';
 import * as leading from '../../../machines/rules/leading.js';
 import * as changing from '../../../machines/rules/membership.js';
 import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
+import {
+  type EventOf,
+  initialContext,
+  type RuleResult,
+  type ServerContext,
+  type ServerEvent,
+} from '../../../machines/state/context.js';
+import type { Effect } from '../../../machines/state/effects.js';
+import { Log } from '../../../machines/state/log.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { type StateConfig, withoutOnePart } from '../charts/chartMutants.js';
 import { allMutants as mutants } from '../mutants/allMutants.js';
 import { type GuardArguments, type Mutant, provide } from '../mutants/mutant.js';

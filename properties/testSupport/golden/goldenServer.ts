@@ -5,14 +5,20 @@ import { Applier } from '../../../actors/applying/applier.js';
 import type { SnapshotContent } from '../../../actors/applying/snapshotContent.js';
 import { notDone, type SettleCallback } from '../../../actors/outcome.js';
 import { PendingProposals } from '../../../actors/pending/pendingProposals.js';
-import { serversOf } from '../../../machines/configuration.js';
-import type { ServerEvent, Snapshot } from '../../../machines/context.js';
-import type { Effect, Persist, Send, SendChunk, StoreChunk } from '../../../machines/effects.js';
-import type { Entry, ProposedEntry, ServerId } from '../../../machines/entry.js';
-import { type Log, type LogBase, logStart } from '../../../machines/log.js';
-import type { Message } from '../../../machines/messages.js';
 import { changeRejectionReason } from '../../../machines/rules/membership.js';
 import type { server as serverMachine } from '../../../machines/server.js';
+import { serversOf } from '../../../machines/state/configuration.js';
+import type { ServerEvent, Snapshot } from '../../../machines/state/context.js';
+import type {
+  Effect,
+  Persist,
+  Send,
+  SendChunk,
+  StoreChunk,
+} from '../../../machines/state/effects.js';
+import type { Entry, ProposedEntry, ServerId } from '../../../machines/state/entry.js';
+import { type Log, type LogBase, logStart } from '../../../machines/state/log.js';
+import type { Message } from '../../../machines/state/messages.js';
 import { members, type Untimed } from '../charts/script.js';
 import { ServerHarness, type ServerSetup } from '../charts/serverHarness.js';
 import { ManualClock } from '../manualClock.js';

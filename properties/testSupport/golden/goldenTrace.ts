@@ -2,10 +2,10 @@
  * Formats the trace of a golden script: state changes and messages, in the terms of Figure 2. `3:1`
  * is the entry at index 3 with term 1.
  */
-import type { Configuration } from '../../../machines/configuration.js';
-import type { ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
-import type { Message } from '../../../machines/messages.js';
+import type { Configuration } from '../../../machines/state/configuration.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
+import type { Message } from '../../../machines/state/messages.js';
 import type { ServerHarness } from '../charts/serverHarness.js';
 
 /** The part of a server's state that a trace shows. */

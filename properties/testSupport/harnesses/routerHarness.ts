@@ -14,7 +14,7 @@ import type {
   ForwardStream,
   Transport,
 } from '../../../actors/transport/transport.js';
-import { type Entry, type ProposedEntry, proposal } from '../../../machines/entry.js';
+import { type Entry, type ProposedEntry, proposal } from '../../../machines/state/entry.js';
 import { ManualClock } from '../manualClock.js';
 
 export type RequestKind = Forwarded['kind'];

@@ -6,8 +6,8 @@ import type {
   StoreListener,
   Write,
 } from '../../../actors/store/logStore.js';
-import type { ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { LogBase } from '../../../machines/state/log.js';
 
 /** The calls that a test can make fail. */
 export type FailingCall = 'createSnapshot' | 'write' | 'commit' | 'openSnapshot' | 'read';

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
 import { server } from '../../../machines/server.js';
-import { implementationsOf } from '../../../machines/xstateInternals.js';
+import { implementationsOf } from '../../../machines/xstate/xstateInternals.js';
 import { job } from '../../../services/mapReduce/job/job.js';
 import { mapReduceMutants } from '../../../services/mapReduce/testSupport/mapReduceMutants.fixture.js';
 import { allMutants } from './allMutants.js';

@@ -34,7 +34,7 @@ export const causeMutants: readonly Mutant[] = [
     breaks: ['Repeats Have Causes'],
     searchSpace: 'actors',
     text: replaceIn(
-      'services/replicated/activities/workerLeases.ts',
+      'services/replicated/leader/activities/workerLeases.ts',
       'this.#timeouts.get(id)?.();',
       '',
     ),

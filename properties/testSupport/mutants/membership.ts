@@ -12,7 +12,7 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'A server that was removed is added again under its old id.',
     // The handshake also rejects a known id with a new store, so no run shows this bug alone.
     breaks: [],
-    unitTest: 'machines/membershipChanges.test.ts',
+    unitTest: 'machines/rules/membershipChanges.test.ts',
     text: replaceIn(
       'machines/rules/membership.ts',
       'wanted.find((id) => config.retired.includes(id))',
@@ -46,7 +46,7 @@ export const membershipMutants: readonly Mutant[] = [
     breaks: ['Durable Commits', 'Leader Completeness', 'Election Safety'],
     pinned: mutantSchedules.B43!,
     text: replaceIn(
-      'machines/configuration.ts',
+      'machines/state/configuration.ts',
       'outgoing.length === 0 ? [members] : [members, outgoing]',
       '[members]',
     ),

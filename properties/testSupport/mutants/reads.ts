@@ -1,10 +1,10 @@
 /** Mutants of linearizable reads and leases. Each allows a stale read. */
 
 import { ReadQueue } from '../../../actors/pending/readQueue.js';
-import type { EventOf, RuleResult, ServerContext } from '../../../machines/context.js';
-import { rule } from '../../../machines/rule.js';
 import * as leading from '../../../machines/rules/leading.js';
 import * as reading from '../../../machines/rules/reads.js';
+import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { buggyMachines } from '../../playground/buggyMachines.js';
 import { type GuardArguments, type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
@@ -56,7 +56,7 @@ export const readMutants: readonly Mutant[] = [
       'ownLeaseMs(settings) * (1 - settings.clockDriftPercentMax / 100)',
       'ownLeaseMs(settings)',
     ),
-    unitTest: 'machines/leases.test.ts',
+    unitTest: 'machines/rules/leases.test.ts',
   },
   {
     id: 'B40',
@@ -76,7 +76,7 @@ export const readMutants: readonly Mutant[] = [
     bug: 'A server that restarts with other settings forgets the lease that it has granted.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     text: replaceIn('machines/rules/grace.ts', 'atMs < context.earlierLeaseEndMs', 'false'),
-    unitTest: 'machines/grace.test.ts',
+    unitTest: 'machines/rules/grace.test.ts',
   },
   {
     id: 'read-refusal',
@@ -87,7 +87,7 @@ export const readMutants: readonly Mutant[] = [
       'return handleResponse(context, withoutSendTime(event), progress.round, next);',
       'return handleResponse(context, event, event.round, next);',
     ),
-    unitTest: 'machines/reads.test.ts',
+    unitTest: 'machines/rules/reads.test.ts',
   },
   {
     id: 'read-chunk',
@@ -130,7 +130,7 @@ export const readMutants: readonly Mutant[] = [
       'const timing = withoutSendTime(event);',
       'const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };',
     ),
-    unitTest: 'machines/leases.test.ts',
+    unitTest: 'machines/rules/leases.test.ts',
   },
   {
     id: 'lease-given-up',
@@ -141,7 +141,7 @@ export const readMutants: readonly Mutant[] = [
       ', transfer: undefined } }',
       ', transfer: undefined, hasToldTimeoutNow: false } }',
     ),
-    unitTest: 'machines/leases.test.ts',
+    unitTest: 'machines/rules/leases.test.ts',
   },
   {
     id: 'lease-transferring',
@@ -152,7 +152,7 @@ export const readMutants: readonly Mutant[] = [
       'if (!settings.leaseReads || hasToldTimeoutNow) return false;',
       'if (!settings.leaseReads || context.leadership.transfer?.isTold) return false;',
     ),
-    unitTest: 'machines/leases.test.ts',
+    unitTest: 'machines/rules/leases.test.ts',
   },
   {
     id: 'lease-told-late',

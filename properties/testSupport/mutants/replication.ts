@@ -1,8 +1,8 @@
 /** Mutants of replication and commitment (§5.3, §5.4.2). */
 
-import type { EventOf, RuleResult, ServerContext } from '../../../machines/context.js';
-import { rule } from '../../../machines/rule.js';
 import * as following from '../../../machines/rules/following.js';
+import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { buggyMachines } from '../../playground/buggyMachines.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
@@ -15,7 +15,7 @@ export const replicationMutants: readonly Mutant[] = [
     breaks: ['Durable Commits', 'Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B9b!,
     text: replaceIn(
-      'machines/quorum.ts',
+      'machines/state/quorum.ts',
       'values[Math.floor(voters.length / 2)]',
       'values[Math.floor(voters.length / 2) - 1]',
     ),
@@ -49,9 +49,9 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B21',
     bug: 'matchIndex is taken from the last response to arrive, even a stale one.',
     breaks: ['True Progress'],
-    unitTest: 'machines/progress.test.ts',
+    unitTest: 'machines/state/progress.test.ts',
     text: replaceIn(
-      'machines/progress.ts',
+      'machines/state/progress.ts',
       'const newMatchIndex = Math.max(progress.matchIndex, matchIndex);',
       'const newMatchIndex = matchIndex;',
     ),
@@ -60,11 +60,15 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B22',
     bug: 'A stale rejection moves nextIndex back below matchIndex.',
     breaks: ['True Progress'],
-    unitTest: 'machines/progress.test.ts',
+    unitTest: 'machines/state/progress.test.ts',
     text: [
-      ...replaceIn('machines/progress.ts', ': prevLogIndex > progress.matchIndex;', ': true;'),
       ...replaceIn(
-        'machines/progress.ts',
+        'machines/state/progress.ts',
+        ': prevLogIndex > progress.matchIndex;',
+        ': true;',
+      ),
+      ...replaceIn(
+        'machines/state/progress.ts',
         'nextIndex: Math.max(nextIndex, progress.matchIndex + 1),',
         'nextIndex,',
       ),
@@ -92,7 +96,7 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B26b',
     bug: 'A leader counts a write of an earlier term that a truncation has undone.',
     breaks: [],
-    unitTest: 'machines/commitment.test.ts',
+    unitTest: 'machines/rules/commitment.test.ts',
     text: replaceIn('machines/raft.ts', '.noOpWrite', '.noOpWrite || true'),
   },
   {
@@ -121,7 +125,7 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B29',
     bug: 'Entries that a snapshot covers are treated as a conflict.',
     breaks: ['Committed Entries Match'],
-    unitTest: 'machines/following.test.ts',
+    unitTest: 'machines/rules/following.test.ts',
     text: replaceIn(
       'machines/rules/following.ts',
       `event.prevLogIndex < log.base.index ||
@@ -133,7 +137,7 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B30',
     bug: 'Entries after a compacted prefix are sent as if they started the log.',
     breaks: ['Readable Messages'],
-    unitTest: 'machines/sendingSnapshots.test.ts',
+    unitTest: 'machines/rules/sendingSnapshots.test.ts',
     text: [
       ...replaceIn(
         'machines/rules/sending.ts',
@@ -168,7 +172,7 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B33',
     bug: 'A new leader appends no no-op entry.',
     breaks: ['Progress'],
-    unitTest: 'machines/commitment.test.ts',
+    unitTest: 'machines/rules/commitment.test.ts',
     text: [
       ...replaceIn(
         'machines/rules/leading.ts',

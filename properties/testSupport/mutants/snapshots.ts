@@ -1,8 +1,9 @@
 /** Mutants that inject bugs into taking, sending and restoring snapshots (§7). */
-import type { EventOf, RuleResult, ServerContext } from '../../../machines/context.js';
-import { Log } from '../../../machines/log.js';
-import { rule } from '../../../machines/rule.js';
+
 import * as snapshots from '../../../machines/rules/snapshots.js';
+import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
+import { Log } from '../../../machines/state/log.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -45,7 +46,7 @@ export const snapshotMutants: readonly Mutant[] = [
       'if (before.nextIndex <= log.base.index &&',
       'if (before.nextIndex < log.base.index &&',
     ),
-    unitTest: 'machines/sendingSnapshots.test.ts',
+    unitTest: 'machines/rules/sendingSnapshots.test.ts',
   },
   {
     id: 'B56',
@@ -94,22 +95,22 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: ['Pieces In Order'],
     pinned: mutantSchedules['chunk-order']!,
     text: replaceIn(
-      'machines/snapshotInstallation.ts',
+      'machines/state/snapshotInstallation.ts',
       "return installation.state === 'waiting' && chunk.offset === installation.offset;",
       "return installation.state === 'waiting';",
     ),
-    unitTest: 'machines/snapshotInstallation.test.ts',
+    unitTest: 'machines/state/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-older',
     bug: 'An older snapshot replaces a newer one that is being received.',
     breaks: [],
     text: replaceIn(
-      'machines/snapshotInstallation.ts',
+      'machines/state/snapshotInstallation.ts',
       '(term === installation.term && base.index > installation.base.index)',
       'base.index !== installation.base.index',
     ),
-    unitTest: 'machines/snapshotInstallation.test.ts',
+    unitTest: 'machines/state/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-end',

@@ -4,7 +4,7 @@
  */
 
 export interface TextChange {
-  /** The path of the source file, such as `machines/quorum.ts`. */
+  /** The path of the source file, such as `machines/state/quorum.ts`. */
   readonly file: string;
   /** The text to replace, without type annotations: it must also match the compiled code. */
   readonly find: string;

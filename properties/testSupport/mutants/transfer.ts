@@ -1,7 +1,8 @@
 /** Mutants of leadership transfer (thesis §3.10). */
-import type { RuleResult, ServerContext } from '../../../machines/context.js';
-import { rule } from '../../../machines/rule.js';
+
 import * as transfer from '../../../machines/rules/transfer.js';
+import type { RuleResult, ServerContext } from '../../../machines/state/context.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -36,7 +37,7 @@ export const transferMutants: readonly Mutant[] = [
     bug: 'A server that receives TimeoutNow starts a pre-vote, which fails.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64!,
-    unitTest: 'machines/transferTarget.test.ts',
+    unitTest: 'machines/rules/transferTarget.test.ts',
     text: replaceIn(
       'machines/follower.ts',
       "{ guard: 'mayCampaign', target: 'candidate' }",
@@ -55,7 +56,7 @@ export const transferMutants: readonly Mutant[] = [
     bug: 'A server obeys a TimeoutNow of an older term.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64b!,
-    unitTest: 'machines/transferTarget.test.ts',
+    unitTest: 'machines/rules/transferTarget.test.ts',
     text: replaceIn('machines/follower.ts', "{ guard: 'isStale', actions: 'ignore' },", ''),
   },
   {
@@ -68,7 +69,7 @@ export const transferMutants: readonly Mutant[] = [
       "const cannotLead = context.disk !== 'ok' ||",
       'const cannotLead =',
     ),
-    unitTest: 'machines/diskConditions.test.ts',
+    unitTest: 'machines/rules/diskConditions.test.ts',
   },
 ];
 

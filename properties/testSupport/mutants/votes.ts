@@ -1,8 +1,8 @@
 /** Mutants of elections and votes (§5.2, §5.4.1, thesis §4.2.3 and §9.6). */
 
-import type { EventOf, RuleResult, ServerContext } from '../../../machines/context.js';
-import { rule } from '../../../machines/rule.js';
 import * as election from '../../../machines/rules/election.js';
+import type { EventOf, RuleResult, ServerContext } from '../../../machines/state/context.js';
+import { rule } from '../../../machines/xstate/rule.js';
 import { buggyMachines } from '../../playground/buggyMachines.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
@@ -103,11 +103,11 @@ export const voteMutants: readonly Mutant[] = [
     bug: 'A quorum is one server less than a majority.',
     breaks: ['Election Safety', 'Leader Completeness'],
     text: replaceIn(
-      'machines/quorum.ts',
+      'machines/state/quorum.ts',
       'if (agreeingCount <= voters.length / 2)',
       'if (agreeingCount < Math.floor(voters.length / 2))',
     ),
-    unitTest: 'machines/quorum.test.ts',
+    unitTest: 'machines/state/quorum.test.ts',
   },
   {
     id: 'B10',
@@ -135,7 +135,7 @@ export const voteMutants: readonly Mutant[] = [
     id: 'B12',
     bug: 'A follower that rejects entries does not reset its election timer.',
     breaks: ['Election Timeouts'],
-    unitTest: 'machines/timers.test.ts',
+    unitTest: 'machines/rules/timers.test.ts',
     text: replaceIn(
       'machines/rules/following.ts',
       'effects: [rejectionResponse(context, event), followerTimer(context)],',
@@ -152,7 +152,7 @@ export const voteMutants: readonly Mutant[] = [
       'return event.atMs - context.leaderContactMs < followerTimer(context).minMs;',
       'return false;',
     ),
-    unitTest: 'machines/stickiness.test.ts',
+    unitTest: 'machines/rules/stickiness.test.ts',
   },
   {
     id: 'B14',
@@ -184,7 +184,7 @@ export const voteMutants: readonly Mutant[] = [
     id: 'B15',
     bug: 'Election timeouts are not randomized.',
     breaks: ['Election Timeouts'],
-    unitTest: 'machines/timers.test.ts',
+    unitTest: 'machines/rules/timers.test.ts',
     text: [
       ...replaceIn(
         'machines/rules/timeouts.ts',

@@ -1,7 +1,7 @@
 /** The checks that the asynchronous searches share. */
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import type { RaftError } from '../../../actors/raftError.js';
-import { toStored } from '../../../services/replicated/state/commandCodec.js';
+import { toStored } from '../../../services/replicated/model/state/commandCodec.js';
 import { differenceOf } from './nodeDifference.js';
 
 /** A call with these options outlasts the faults, so it has a known outcome. */

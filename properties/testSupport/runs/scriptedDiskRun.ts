@@ -1,12 +1,16 @@
 /** A scripted run for testing an invariant, with control over writes, events and effects. */
 import type { ServerStep } from '../../../actors/serverActor.js';
-import { configuration } from '../../../machines/configuration.js';
-import { initialContext, type ServerContext, type ServerEvent } from '../../../machines/context.js';
-import type { Effect, Persist } from '../../../machines/effects.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import { Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Role, ServerSnapshot } from '../../../machines/server.js';
-import { defaultSettings } from '../../../machines/settings.js';
+import { configuration } from '../../../machines/state/configuration.js';
+import {
+  initialContext,
+  type ServerContext,
+  type ServerEvent,
+} from '../../../machines/state/context.js';
+import type { Effect, Persist } from '../../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import { Log, type LogBase, logStart } from '../../../machines/state/log.js';
+import { defaultSettings } from '../../../machines/state/settings.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { entriesAfter, entry, members, snapshotAt } from '../charts/script.js';
 

@@ -1,11 +1,11 @@
 /** A scripted run for testing an invariant: the test sets each server's state directly. */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
-import { initialContext, type ServerContext } from '../../../machines/context.js';
-import type { Persist } from '../../../machines/effects.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
-import { Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Role, ServerSnapshot } from '../../../machines/server.js';
-import { defaultSettings } from '../../../machines/settings.js';
+import { initialContext, type ServerContext } from '../../../machines/state/context.js';
+import type { Persist } from '../../../machines/state/effects.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
+import { Log, type LogBase, logStart } from '../../../machines/state/log.js';
+import { defaultSettings } from '../../../machines/state/settings.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { entriesAfter, snapshotAt } from '../charts/script.js';
 

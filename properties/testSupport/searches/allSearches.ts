@@ -1,7 +1,7 @@
 /** The searches that `npm run search` runs. */
 
 import * as fc from 'fast-check';
-import { defaultSettings } from '../../../machines/settings.js';
+import { defaultSettings } from '../../../machines/state/settings.js';
 import {
   checkJob,
   simulateJob,

@@ -1,6 +1,6 @@
 /** Fixtures for snapshot tests: a leader that has a snapshot, and a follower that needs it (§7). */
-import type { ServerId } from '../../../machines/entry.js';
-import type { Progress } from '../../../machines/progress.js';
+import type { ServerId } from '../../../machines/state/entry.js';
+import type { Progress } from '../../../machines/state/progress.js';
 import { conflicted, installSnapshot, threeServers } from '../charts/script.js';
 import type { ServerHarness, ServerSetup, StartServer } from '../charts/serverHarness.js';
 

@@ -3,7 +3,7 @@ import type { SessionSnapshot } from '../../../actors/applying/sessions.js';
 import type { SnapshotContent, SnapshotHead } from '../../../actors/applying/snapshotContent.js';
 import { SnapshotDecoder } from '../../../actors/snapshots/snapshotDecoder.js';
 import { encodeSnapshot } from '../../../actors/snapshots/snapshotFormat.js';
-import { configuration, type Member } from '../../../machines/configuration.js';
+import { configuration, type Member } from '../../../machines/state/configuration.js';
 
 const member = (id: string): Member => ({ id, storeId: '', address: `${id}:1`, role: 'voter' });
 

@@ -7,7 +7,7 @@ import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
 import type { Transport } from '../../../actors/transport/transport.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Dice } from '../runs/dice.js';
 import type { VirtualSockets } from './nodeVirtualSockets.js';
 

@@ -23,9 +23,9 @@ import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs, defaultTimeoutMs, scheduleRetry } from '../../../actors/time/retry.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import { minOf } from '../../../machines/arrays.js';
-import { proposal } from '../../../machines/entry.js';
-import { isOverloadRefusal } from '../../../machines/outcome.js';
+import { minOf } from '../../../machines/basics/arrays.js';
+import { proposal } from '../../../machines/state/entry.js';
+import { isOverloadRefusal } from '../../../machines/state/outcome.js';
 import type { CommandPort, OnOutcome } from '../redis/commandPort.js';
 import { toPortOutcome } from './commandOutcome.js';
 

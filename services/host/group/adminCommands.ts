@@ -3,7 +3,7 @@
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 /** Called once, with an error if the command failed. */
 export type AdminCallback = (error: Error | undefined) => void;

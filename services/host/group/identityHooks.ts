@@ -5,7 +5,7 @@
 
 import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { supports } from '../../../actors/capabilities.js';
-import { type ProposedEntry, proposal } from '../../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
 import {
   PeerMonitor,
   type PeerMonitorOptions,

@@ -20,7 +20,7 @@
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { ProcessMemory } from '../../operations/memory/processMemory.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { CommandReader, commandFromFields, reservedOpcodes } from '../protocol/commandEncoding.js';

@@ -1,6 +1,6 @@
 /** The status report of a key-value server. */
 import type { Status } from '../../../actors/observing/status.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 /** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
 export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {

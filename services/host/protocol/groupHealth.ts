@@ -2,7 +2,7 @@
  * Encodes the health query. A group's leader answers it locally
  * (`../group/healthQuery.ts`).
  */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { DestinationReport } from '../../sharding/shards/moves/destinations.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from './commandEncoding.js';
 import { bulkText, type Reply, replyType } from './reply.js';

@@ -3,7 +3,7 @@
  * queries read the state, and every call completes exactly once. `commandPortContract` tests
  * implementations.
  */
-import type { RequestOutcome } from '../../../machines/outcome.js';
+import type { RequestOutcome } from '../../../machines/state/outcome.js';
 import type { SlotMap } from './slotMap.js';
 import type { SlowLog } from './slowLog.js';
 

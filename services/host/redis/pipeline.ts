@@ -11,7 +11,7 @@
  *   the log offers no backpressure.
  */
 
-import { isOverloadRefusal, overloadRefusal } from '../../../machines/outcome.js';
+import { isOverloadRefusal, overloadRefusal } from '../../../machines/state/outcome.js';
 import { transactionOpcodes } from '../protocol/commandEncoding.js';
 import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';

@@ -5,7 +5,7 @@
 
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
-import type { OutcomeType } from '../../../machines/outcome.js';
+import type { OutcomeType } from '../../../machines/state/outcome.js';
 import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
 import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 

@@ -33,7 +33,7 @@
 import { WaitingCalls } from '../../../actors/overload/waitingCalls.js';
 import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { overloadRefusal } from '../../../machines/outcome.js';
+import { overloadRefusal } from '../../../machines/state/outcome.js';
 import {
   type GroupAccess,
   groupNamesOf,

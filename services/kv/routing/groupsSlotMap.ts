@@ -7,7 +7,7 @@
 
 import { isLoopback } from '../../../actors/transport/address.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { HostedGroup } from '../../host/connections/hostedGroup.js';
 import {
   decodeHealth,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ProposedEntry } from '../../../machines/entry.js';
+import type { ProposedEntry } from '../../../machines/state/entry.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { groupStateMachine } from '../../host/group/groupStateMachine.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';

@@ -11,7 +11,7 @@
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { capabilities } from '../../../actors/capabilities.js';
-import { type ProposedEntry, proposal } from '../../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../../machines/state/entry.js';
 import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { watchOutlook } from '../redis/watchPlacement.js';

@@ -42,7 +42,7 @@
 import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import { capabilities, supports } from '../../../actors/capabilities.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { slotCount } from '../../host/protocol/keySlot.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import type { Shardable } from '../../sharding/shardable/shardable.js';

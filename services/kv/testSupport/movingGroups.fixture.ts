@@ -3,7 +3,7 @@
  * test says so. Requests arrive in order but delayed; responses and status updates are delayed too.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';

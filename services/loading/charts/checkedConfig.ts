@@ -2,7 +2,7 @@
  * Decides what a placeholder means for a machine's configuration. As an action, guard, actor or
  * delay, it is drawn by its name. As a state, event or target, it makes the chart unknown.
  */
-import { isBuiltInAction } from '../../../machines/xstateInternals.js';
+import { isBuiltInAction } from '../../../machines/xstate/xstateInternals.js';
 import { isPlaceholder, markUnknown, unknownIn, withoutMarks } from './placeholder.js';
 
 export type Config = Readonly<Record<string, unknown>>;

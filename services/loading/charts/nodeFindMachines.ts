@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { AnyStateMachine } from 'xstate';
-import { majorVersionOf } from '../../../machines/xstateInternals.js';
+import { majorVersionOf } from '../../../machines/xstate/xstateInternals.js';
 import { isRecord } from './checkedConfig.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
 import { isRestricted } from './nodeRestriction.js';

@@ -13,7 +13,7 @@
 import fs from 'node:fs';
 import Module, { createRequire, isBuiltin, syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
-import { selfTestActorId } from '../../../machines/xstateSelfTest.js';
+import { selfTestActorId } from '../../../machines/xstate/xstateSelfTest.js';
 import { placeholder, withoutMarks } from './placeholder.js';
 
 /** Gets the description of a blocked operation, such as `fs.rmSync(stock.db)`. */

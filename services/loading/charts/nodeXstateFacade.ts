@@ -6,12 +6,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as xstate from 'xstate';
-import { stepsWithoutLoops } from '../../../machines/loopDetector.js';
+import { stepsWithoutLoops } from '../../../machines/xstate/loopDetector.js';
 import {
   implementationsOf,
   majorVersionOf,
   removeInitialState,
-} from '../../../machines/xstateInternals.js';
+} from '../../../machines/xstate/xstateInternals.js';
 import { checkedConfig, versionsText, withNames } from './checkedConfig.js';
 import { unlessRestricted } from './nodeRestriction.js';
 import { isPlaceholder, placeholder, unknownIn, withoutMarks } from './placeholder.js';

@@ -1,6 +1,6 @@
 /** Assigns, completes and times out a job's tasks. `jobFailures.ts` handles failed attempts. */
 
-import { minOf } from '../../../machines/arrays.js';
+import { minOf } from '../../../machines/basics/arrays.js';
 import { now } from '../../replicated/sandbox/stepContext.js';
 import type { Attempt, JobContext, JobStage } from './jobContext.js';
 import { type ByteRange, type JobPlan, mapTaskCount, validateJobPlan } from './jobPlan.js';

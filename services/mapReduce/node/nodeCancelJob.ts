@@ -1,5 +1,5 @@
 /** Cancels a job on a cluster. */
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';

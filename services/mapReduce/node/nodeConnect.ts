@@ -3,7 +3,7 @@ import { createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
 import { type TlsOptions, tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import { JobRefused } from '../job/jobRefused.js';
 
 /** Connection options: a cluster's addresses and the client's credentials. */

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Assignment } from '../job/assignment.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { JobEndWatcher } from '../jobEndWatcher.js';

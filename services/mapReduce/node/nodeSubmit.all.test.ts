@@ -5,7 +5,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { JobSnapshot } from '../job/job.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { isSupportedEncoding } from '../../../actors/textEncoding.js';
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Parameters } from '../job/app.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';
 import { type JobPlan, planDefaults, validateJobPlan } from '../job/jobPlan.js';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
 import type { Board } from '../job/jobQueue.js';

@@ -7,7 +7,7 @@
  * bytes. A chain is identified by its last record, which points to the first. A value that does not
  * fit into its chunk continues in another record.
  */
-import { pushAll } from '../../../machines/arrays.js';
+import { pushAll } from '../../../machines/basics/arrays.js';
 
 /** The chunk size in 32-bit words: 256 KiB. */
 const chunkWords = 2 ** 16;

@@ -10,7 +10,7 @@ import { frameCrc, snapshotFormat } from '../../../actors/snapshots/snapshotForm
 import { ByteReader, ByteWriter, loadU32 } from '../../../actors/wire/bytes.js';
 import { crc32 } from '../../../actors/wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../../../actors/wire/incrementalParser.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 
 // The magic bytes spell "RBAK" in ASCII.
 export const backupFormat = { magic: [0x52, 0x42, 0x41, 0x4b], version: 1 } as const;

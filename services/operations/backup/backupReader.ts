@@ -39,7 +39,7 @@ import { FrameWriter } from '../../../actors/snapshots/snapshotFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import {
   BackupError,
   type BackupHeader,

@@ -1,6 +1,6 @@
 /** Captures a consistent cut: a frozen view of each group's state, all as of the same instant. */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { LogBase } from '../../../machines/log.js';
+import type { LogBase } from '../../../machines/state/log.js';
 import { BackupError } from './backupFormat.js';
 import { type GroupLink, gather, type StepResult } from './groupLink.js';
 

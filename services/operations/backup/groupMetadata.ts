@@ -1,6 +1,6 @@
 /** Parses the shard metadata at the start of each group's state, and checks it across groups. */
 
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import { type Shards, subtractRange } from '../../sharding/shardable/shardRanges.js';
 import type { PackedGroupShards } from '../../sharding/shards/groupShardMetadata.js';
 import { isRecovering, memberNames } from '../../sharding/shards/identity/groupIdentity.js';

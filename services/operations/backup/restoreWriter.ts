@@ -15,8 +15,8 @@ import {
 import type { LogStore, Recovered, SnapshotWriter } from '../../../actors/store/logStore.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import { crc32 } from '../../../actors/wire/crc32.js';
-import { decodeConfiguration } from '../../../machines/configuration.js';
-import type { ServerId } from '../../../machines/entry.js';
+import { decodeConfiguration } from '../../../machines/state/configuration.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { withMetadata } from '../../sharding/shards/shardedSnapshot.js';
 import { BackupDecoder, BackupError, type BackupHeader } from './backupFormat.js';
 import { MetadataParser } from './groupMetadata.js';

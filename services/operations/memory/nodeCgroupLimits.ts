@@ -1,7 +1,7 @@
 /** Reads the resource limits that Linux control groups (cgroups) impose on this process. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { minOf } from '../../../machines/arrays.js';
+import { minOf } from '../../../machines/basics/arrays.js';
 
 /** Reads a file of one cgroup by name. Returns an empty string if it does not exist. */
 export type CgroupFileReader = (name: string) => string;

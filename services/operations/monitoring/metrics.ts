@@ -2,7 +2,7 @@
  * The table of metrics. `docs/3-reference/api/metrics.md` is generated from it, so a description
  * also names the labels that its metric adds.
  */
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import type { HistogramData } from './histogram.js';
 import type { InstanceStatistics } from './machineOverview.js';

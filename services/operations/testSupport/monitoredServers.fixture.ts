@@ -4,7 +4,7 @@ import { bootstrapServer, createServer } from '../../../actors/server.js';
 import type { StoreListener } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
-import type { Settings } from '../../../machines/settings.js';
+import type { Settings } from '../../../machines/state/settings.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Monitor } from '../monitoring/monitor.js';
 

@@ -9,9 +9,9 @@ import {
   type InstanceName,
   instanceConditions,
 } from '../../operations/admin/actorAdmin.js';
-import { validateFilter } from '../listing/scanInstances.js';
-import { commandLimits, resolveAddress, unpackEvent } from '../state/instanceCommand.js';
-import type { InspectReplies } from './inspectQueries.js';
+import type { InspectReplies } from '../leader/inspection/inspectQueries.js';
+import { commandLimits, resolveAddress, unpackEvent } from '../model/state/instanceCommand.js';
+import { validateFilter } from '../reads/listing/scanInstances.js';
 
 export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition', 'context'];
 export const pageFields = ['limit', 'cursor'];

@@ -3,11 +3,11 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import { asError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
-import { maxOf } from '../../../machines/arrays.js';
-import type { ActorConnection } from '../changes/followChanges.js';
-import { sendRequest } from '../sendRequest.js';
-import { toStored } from '../state/commandCodec.js';
-import type { DeployReport } from './deployReport.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
+import type { ActorConnection } from '../client/followChanges.js';
+import { sendRequest } from '../client/sendRequest.js';
+import type { DeployReport } from '../leader/inspection/deployReport.js';
+import { toStored } from '../model/state/commandCodec.js';
 
 export const erasureLimits = {
   /** How long a client has to fetch a result again before it is erased, in ms. */

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { activity } from '../activities/activity.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
+import { activity } from '../step/activity.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
 import { findUnfitInstances } from './findUnfitInstances.js';

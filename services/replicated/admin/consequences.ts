@@ -7,17 +7,17 @@
  * option `input`, or else a stand-in. If it throws on both, no missing field is named.
  */
 import type { AnyStateMachine } from 'xstate';
-import { isInline, parseBuiltInEvent } from '../../../machines/xstateInternals.js';
-import { withActivityActors } from '../evaluation/actorSystem.js';
-import { childLogic, type HostedLogic } from '../evaluation/hostedLogic.js';
-import { type MachineRelease, publicAddressOf } from '../machineVersions.js';
-import { isMessageEvent } from '../messages/encodeMessage.js';
-import { fieldsOf } from '../packing/pack.js';
-import { type PackedActor, type PackedState, parseState } from '../packing/packedState.js';
+import { isInline, parseBuiltInEvent } from '../../../machines/xstate/xstateInternals.js';
+import { fieldsOf } from '../model/packing/pack.js';
+import { type PackedActor, type PackedState, parseState } from '../model/packing/packedState.js';
+import { parseAddress } from '../model/state/instance.js';
+import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
-import { withinTimeLimit } from '../sandbox/timeLimit.js';
-import { parseAddress } from '../state/instance.js';
-import type { ComputedDraft, DraftBase } from '../stepResult.js';
+import { withActivityActors } from '../step/evaluation/actorSystem.js';
+import { childLogic, type HostedLogic } from '../step/evaluation/hostedLogic.js';
+import { type MachineRelease, publicAddressOf } from '../step/machineVersions.js';
+import { isMessageEvent } from '../step/messages/encodeMessage.js';
+import { withinTimeLimit } from '../step/timeLimit.js';
 
 const kinds = ['move', 'start', 'cancel', 'fire', 'reschedule', 'send', 'lack'] as const;
 

@@ -22,11 +22,11 @@ import {
   type RepairResult,
   repairOperations,
 } from '../../operations/admin/actorAdmin.js';
+import { type HistoryOptions } from '../log/applying/historyRecorder.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { tallyChart } from '../testSupport/tallyMachine.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
-import { type HistoryOptions } from './historyRecorder.js';
 
 interface Row {
   readonly key: string;

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
-import { clipEvent } from '../listing/instanceSummary.js';
+import { clipEvent } from '../reads/listing/instanceSummary.js';
 import { TroubledOrders } from '../testSupport/troubledOrders.fixture.js';
 import { actorAdmin } from './createActorAdmin.js';
 

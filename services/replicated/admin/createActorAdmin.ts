@@ -6,7 +6,7 @@
  * each instance, which carries the filter, so the decision is made on the state that it changes.
  *
  * Parts:
- * - `inspectQueries.ts`, `../applying/repairs.ts`: the server's side of reads and repairs.
+ * - `inspectQueries.ts`, `applying/repairs.ts`: the server's side of reads and repairs.
  * - `deployReport.ts`, `readDeployProgress.ts`: the progress of a deploy.
  * - `eraseInstances.ts`, `awaitPurge.ts`: the erasure of forgotten instances from all files.
  * - `historyRecorder.ts`: the recent steps of each instance.
@@ -33,22 +33,23 @@ import {
   type RepairResult,
   type WorkerSummary,
 } from '../../operations/admin/actorAdmin.js';
-import type { RepairCommand } from '../activities/systemCommand.js';
-import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
+import { type ActorConnection, groupsOf } from '../client/followChanges.js';
+import { countStates, listInstances, withClearerMessage } from '../client/listInstances.js';
+import { isUnsupported, sendRequest } from '../client/sendRequest.js';
+import type { InspectQuery, InspectReplies } from '../leader/inspection/inspectQueries.js';
+import { copyJson, type Packed } from '../model/packing/pack.js';
+import { toStored } from '../model/state/commandCodec.js';
+import { addressOf } from '../model/state/instance.js';
+import { earlierReleaseReason, type SendResult } from '../model/state/instanceCommand.js';
+import type { RepairCommand } from '../model/systemCommand.js';
 import {
   failedAgainReason,
   missingReason,
   obstacleOf,
   type RepairReply,
-} from '../listing/instanceSummary.js';
-import { countStates, listInstances, withClearerMessage } from '../listing/listInstances.js';
-import { type InstanceFilter, listLimitMax, summarize } from '../listing/scanInstances.js';
-import { copyJson, type Packed } from '../packing/pack.js';
-import { isUnsupported, sendRequest } from '../sendRequest.js';
-import { toStored } from '../state/commandCodec.js';
-import { addressOf } from '../state/instance.js';
-import { earlierReleaseReason, type SendResult } from '../state/instanceCommand.js';
+} from '../reads/listing/instanceSummary.js';
+import { type InstanceFilter, listLimitMax, summarize } from '../reads/listing/scanInstances.js';
 import {
   assertEvent,
   assertFields,
@@ -59,7 +60,6 @@ import {
   pageFields,
 } from './adminRequests.js';
 import { eraseInstances } from './eraseInstances.js';
-import type { InspectQuery, InspectReplies } from './inspectQueries.js';
 import { readDeployProgress } from './readDeployProgress.js';
 
 /**

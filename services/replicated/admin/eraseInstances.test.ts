@@ -12,7 +12,7 @@ import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import type { EraseRequest } from '../../operations/admin/actorAdmin.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import { replicate } from '../replicate.js';
 import { actorAdmin } from './createActorAdmin.js';
 import { eraseInstances } from './eraseInstances.js';

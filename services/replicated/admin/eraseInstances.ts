@@ -16,11 +16,11 @@ import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import type { EraseRequest, EraseResult, InstanceName } from '../../operations/admin/actorAdmin.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
-import { isUnsupported, rejectionTextOf, sendRequest } from '../sendRequest.js';
-import { toStored } from '../state/commandCodec.js';
-import { addressOf } from '../state/instance.js';
-import { shardCount } from '../state/shardMapping.js';
+import { type ActorConnection, groupsOf } from '../client/followChanges.js';
+import { isUnsupported, rejectionTextOf, sendRequest } from '../client/sendRequest.js';
+import { toStored } from '../model/state/commandCodec.js';
+import { addressOf } from '../model/state/instance.js';
+import { shardCount } from '../model/state/shardMapping.js';
 import { assertFields, type Catalog, invalidCursor } from './adminRequests.js';
 import {
   appendPurge,

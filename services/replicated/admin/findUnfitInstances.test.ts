@@ -3,12 +3,12 @@ import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { backup } from '../../operations/backup/backup.js';
-import type { Migrate } from '../machineVersions.js';
+import { StoredCharts } from '../model/state/storedCharts.js';
 import { definitionOf, replicate } from '../replicate.js';
-import { MigrationTimeout } from '../sandbox/timeLimit.js';
-import { StoredCharts } from '../state/storedCharts.js';
+import { chartSetOf } from '../step/adapting/skeleton.js';
+import type { Migrate } from '../step/machineVersions.js';
+import { MigrationTimeout } from '../step/timeLimit.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
-import { chartSetOf } from '../upgrades/skeleton.js';
 import { actorAdmin } from './createActorAdmin.js';
 import { findUnfitInstances } from './findUnfitInstances.js';
 

@@ -3,26 +3,35 @@
 import type { StateValue } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { isInline } from '../../../machines/xstateInternals.js';
+import { isInline } from '../../../machines/xstate/xstateInternals.js';
 import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
 import { BackupDecoder } from '../../operations/backup/backupFormat.js';
 import { ShardedRestore } from '../../sharding/shards/shardedSnapshot.js';
-import { logicNameOf } from '../activities/activity.js';
-import { type MachineRelease, publicAddressOf, type Releases } from '../machineVersions.js';
-import { parseState } from '../packing/packedState.js';
+import { adaptCopy } from '../log/applying/upgrader.js';
+import { InstancesSnapshotReader, parseInstanceLine } from '../log/instancesSnapshot.js';
+import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
+import { parseState } from '../model/packing/packedState.js';
+import { activityKeysOf } from '../model/state/codeIdentity.js';
+import type { InstanceStore, StoreCounters } from '../model/state/instanceStore.js';
+import { type PackedCharts, recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
-import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
-import { activityKeysOf } from '../state/codeIdentity.js';
-import type { InstanceStore, StoreCounters } from '../state/instanceStore.js';
-import { InstancesSnapshotReader, parseInstanceLine } from '../state/instancesSnapshot.js';
-import { type PackedCharts, recordedAt, StoredCharts } from '../state/storedCharts.js';
-import { stepSemanticsOf } from '../stepSemanticsOf.js';
-import { conversionsOf, type ParkedEvent, parkedEventsOf } from '../upgrades/droppedConversions.js';
-import { FitCheck, type Obstacle, reasonOf, type StoredInstance } from '../upgrades/fitCheck.js';
-import { growthOf } from '../upgrades/migrationGrowth.js';
-import { chartSetOf } from '../upgrades/skeleton.js';
-import { adaptCopy } from '../upgrades/upgrader.js';
+import { logicNameOf } from '../step/activity.js';
+import {
+  conversionsOf,
+  type ParkedEvent,
+  parkedEventsOf,
+} from '../step/adapting/droppedConversions.js';
+import {
+  FitCheck,
+  type Obstacle,
+  reasonOf,
+  type StoredInstance,
+} from '../step/adapting/fitCheck.js';
+import { growthOf } from '../step/adapting/migrationGrowth.js';
+import { chartSetOf } from '../step/adapting/skeleton.js';
+import { type MachineRelease, publicAddressOf, type Releases } from '../step/machineVersions.js';
+import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { Consequences, type DeployConsequence } from './consequences.js';
 
 /** An instance that new machines could not take over. */

@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { reportDeploy } from './deployReport.js';
+import { reportDeploy } from '../leader/inspection/deployReport.js';
 import { readDeployProgress } from './readDeployProgress.js';
 
 const code = (deployed: number, ...chartSets: string[]) => ({ deployed, chartSets });

@@ -19,11 +19,11 @@ import {
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { ShardStatus } from '../../sharding/shards/shardStatus.js';
-import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
-import { allShards } from '../listing/scanInstances.js';
-import { describeMismatch } from '../sharding/chartsInUse.js';
-import { earlierReleaseReason } from '../state/instanceCommand.js';
-import type { DeployReport } from './deployReport.js';
+import { type ActorConnection, groupsOf } from '../client/followChanges.js';
+import type { DeployReport } from '../leader/inspection/deployReport.js';
+import { describeMismatch } from '../log/sharding/chartsInUse.js';
+import { earlierReleaseReason } from '../model/state/instanceCommand.js';
+import { allShards } from '../reads/listing/scanInstances.js';
 
 /** It exceeds the second for which a server waits for a silent member. */
 const timeoutMs = 2_500;
@@ -182,7 +182,9 @@ function serverWait(
     : remedy;
 }
 
-/** Says for each inactive code on the servers what it waits for; see `upgrades/deployment.ts`. */
+/**
+ * Says for each inactive code on the servers what it waits for; see `leader/deploys/deployment.ts`.
+ */
 function switchWaits(group: Group): string[] {
   const { members } = group;
   const waits = new Map<string, string>();

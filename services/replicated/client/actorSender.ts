@@ -1,12 +1,16 @@
 /** Sends the events of one native actor through a `SendQueue`, and reports their rejections. */
 import type { EventObject } from 'xstate';
-import { type Packed, pack } from '../packing/pack.js';
-import { decodeRejection } from '../rejectionCodec.js';
-import { endedError, isUnsupported } from '../sendRequest.js';
-import { commandLimits, type SendCommand, type SendResult } from '../state/instanceCommand.js';
-import { activeTrace } from '../tracing.js';
+import { type Packed, pack } from '../model/packing/pack.js';
+import { decodeRejection } from '../model/rejectionCodec.js';
+import {
+  commandLimits,
+  type SendCommand,
+  type SendResult,
+} from '../model/state/instanceCommand.js';
+import { activeTrace } from '../model/tracing.js';
 import { eventAsSent } from './proxyLogic.js';
 import { type Queued, SendQueue } from './sendQueue.js';
+import { endedError, isUnsupported } from './sendRequest.js';
 
 export type EventBatch = Pick<
   SendCommand,

@@ -1,5 +1,5 @@
-/** Lets a repair wait until its instance has handled its inbox; see `../applying/inbox.ts`. */
-import type { Backlog, InstanceResult } from '../state/instanceCommand.js';
+/** Lets a repair wait until its instance has handled its inbox; see `applying/inbox.ts`. */
+import type { Backlog, InstanceResult } from '../model/state/instanceCommand.js';
 
 /**
  * Calls `catchUp` while the backlog shrinks, and returns its last result. A failed call ends the

@@ -1,6 +1,6 @@
 /** Snapshots for a client that lacks the chart of a state, or has only the types of a machine. */
 import { type AnyMachineSnapshot, type AnyStateMachine, createMachine } from 'xstate';
-import { type PackedState, resolveSnapshot } from '../packing/packedState.js';
+import { type PackedState, resolveSnapshot } from '../model/packing/packedState.js';
 
 let placeholder: AnyStateMachine | undefined;
 const noValue = {};

@@ -2,8 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
-import type { ActorConnection } from '../changes/followChanges.js';
 import { replicate } from '../replicate.js';
+import type { ActorConnection } from './followChanges.js';
 
 const bare = (fields: object): object => Object.assign(Object.create(null), fields);
 const refuse = (): never => {

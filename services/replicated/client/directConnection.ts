@@ -11,19 +11,19 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
-import { rejectionLeadMs } from '../../../machines/outcome.js';
+import { rejectionLeadMs } from '../../../machines/state/outcome.js';
 import { overloadError } from '../../sharding/shards/routing/groupQueue.js';
 import { promiseOf, type Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
-import type { ActorConnection } from '../changes/followChanges.js';
-import type { Path } from '../packing/bufferPaths.js';
-import { type Stored, storedKindOf, toStored } from '../state/commandCodec.js';
+import type { Path } from '../model/packing/bufferPaths.js';
+import { type Stored, storedKindOf, toStored } from '../model/state/commandCodec.js';
 import type {
   BatchResult,
   InstanceCommand,
   SendCommand,
   SendResult,
-} from '../state/instanceCommand.js';
+} from '../model/state/instanceCommand.js';
+import type { ActorConnection } from './followChanges.js';
 
 type Command = (InstanceCommand | Stored<SendCommand>) & {
   readonly buffers?: readonly Path[];

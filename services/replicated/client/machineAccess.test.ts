@@ -3,10 +3,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
+import { earlierReleaseReason } from '../model/state/instanceCommand.js';
+import { shardCount } from '../model/state/shardMapping.js';
 import { replicate } from '../replicate.js';
 import { now } from '../sandbox/stepContext.js';
-import { earlierReleaseReason } from '../state/instanceCommand.js';
-import { shardCount } from '../state/shardMapping.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import { MachineAccess } from './machineAccess.js';
 

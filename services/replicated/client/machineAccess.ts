@@ -6,30 +6,30 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
-import type { ActorConnection } from '../changes/followChanges.js';
-import { countInstances, type ListedState, listInstances } from '../listing/listInstances.js';
-import { checkListOptions } from '../listing/listWarnings.js';
+import { parseAddress } from '../model/state/instance.js';
+import { type InstanceView, resolveAddress } from '../model/state/instanceCommand.js';
 import {
   type InstanceCounts,
   type InstanceFilter,
   listLimitMax,
   validateFilter,
-} from '../listing/scanInstances.js';
+} from '../reads/listing/scanInstances.js';
 import {
   type Migrations,
   publicAddressOf,
   publicNameOf,
   storedNameOf,
-} from '../machineVersions.js';
-import { sendRequest } from '../sendRequest.js';
-import { parseAddress } from '../state/instance.js';
-import { type InstanceView, resolveAddress } from '../state/instanceCommand.js';
+} from '../step/machineVersions.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
+import type { ActorConnection } from './followChanges.js';
+import { countInstances, type ListedState, listInstances } from './listInstances.js';
+import { checkListOptions } from './listWarnings.js';
 import {
   type ReplicatedLogic,
   type ReplicatedLogicOptions,
   replicatedLogic,
 } from './replicatedLogic.js';
+import { sendRequest } from './sendRequest.js';
 import { storeMigration } from './storeMigration.js';
 
 /** The machines by their names in the code. */

@@ -8,7 +8,7 @@
 
 import { type AnyActor, type AnyStateMachine, createActor } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
-import { filledArray } from '../../../machines/arrays.js';
+import { filledArray } from '../../../machines/basics/arrays.js';
 import {
   drawBudgets,
   overrideLimits,
@@ -19,10 +19,9 @@ import {
   checkEqual,
   outcomeOf,
 } from '../../../properties/testSupport/runs/programChecks.js';
-import { type ActorConnection } from '../changes/followChanges.js';
-import { decodeRejection } from '../rejectionCodec.js';
+import { decodeRejection } from '../model/rejectionCodec.js';
+import { storedKindOf } from '../model/state/commandCodec.js';
 import { replicate } from '../replicate.js';
-import { storedKindOf } from '../state/commandCodec.js';
 import { InstantGroup, viaJson } from '../testSupport/instantGroup.fixture.js';
 import { tallyChart } from '../testSupport/tallyMachine.fixture.js';
 import { type Fetch } from '../web/platform.js';
@@ -30,6 +29,7 @@ import { HttpEndpoint } from '../web/server/httpEndpoint.js';
 import { createWebClient, type WebClient } from '../web/webClient.js';
 import { MemoryExchange } from '../web/webHandler.fuzz.js';
 import { createEndpoint } from '../web/webHandler.js';
+import { type ActorConnection } from './followChanges.js';
 import { type ReplicatedLogic } from './replicatedLogic.js';
 
 /** What happens to one attempt of a web client. A number is the status of a proxy. */

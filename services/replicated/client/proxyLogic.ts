@@ -5,9 +5,9 @@
  */
 import type { AnyActor, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 import { copyValue } from '../../../actors/client/copyValue.js';
-import { observersOf } from '../../../machines/xstateInternals.js';
-import type { Unsubscribe } from '../changes/watchable.js';
-import { pack, unpack } from '../packing/pack.js';
+import { observersOf } from '../../../machines/xstate/xstateInternals.js';
+import { pack, unpack } from '../model/packing/pack.js';
+import type { Unsubscribe } from '../reads/changes/watchable.js';
 
 export type ActorSelf = AnyActorScope['self'];
 

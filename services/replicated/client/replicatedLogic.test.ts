@@ -12,8 +12,8 @@ import {
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
-import type { ActorConnection } from '../changes/followChanges.js';
 import { replicate } from '../replicate.js';
+import type { ActorConnection } from './followChanges.js';
 
 const order = setup({
   types: {

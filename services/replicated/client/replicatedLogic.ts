@@ -35,21 +35,10 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
-import { historyStateIds } from '../../../machines/xstateInternals.js';
-import type { OperatorCommand } from '../activities/systemCommand.js';
-import {
-  type ActorConnection,
-  localStateOf,
-  type Subscriber,
-  subscribeToInstance,
-} from '../changes/followChanges.js';
-import type { InstanceUpdate, Unsubscribe } from '../changes/watchable.js';
-import type { HostedMachine } from '../evaluation/hostedMachine.js';
-import { type Migrations, migrateState, migrationsFrom } from '../machineVersions.js';
-import type { OfType, ReplyTo } from '../messages/reply.js';
-import { withBarePaths } from '../packing/barePaths.js';
-import { withBufferPaths } from '../packing/bufferPaths.js';
-import { copyPacked, type Packed, pack, unpack } from '../packing/pack.js';
+import { historyStateIds } from '../../../machines/xstate/xstateInternals.js';
+import { withBarePaths } from '../model/packing/barePaths.js';
+import { withBufferPaths } from '../model/packing/bufferPaths.js';
+import { copyPacked, type Packed, pack, unpack } from '../model/packing/pack.js';
 import {
   type PackedState,
   packError,
@@ -57,30 +46,28 @@ import {
   resolveSnapshot,
   unpackError,
   withChildViews,
-} from '../packing/packedState.js';
-import { decodeRejection } from '../rejectionCodec.js';
-import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
-import { MigrationTimeout, withinTimeLimit } from '../sandbox/timeLimit.js';
-import {
-  endedError,
-  isUnsupported,
-  level7ProblemOf,
-  rejectionTextOf,
-  sendRequest,
-} from '../sendRequest.js';
-import { toStored } from '../state/commandCodec.js';
-import { addressOf } from '../state/instance.js';
-import type { InstanceView } from '../state/instanceCommand.js';
+} from '../model/packing/packedState.js';
+import { decodeRejection } from '../model/rejectionCodec.js';
+import { toStored } from '../model/state/commandCodec.js';
+import { addressOf } from '../model/state/instance.js';
+import type { InstanceView } from '../model/state/instanceCommand.js';
 import {
   type InstanceResult,
   level4MissingReason,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
-} from '../state/instanceCommand.js';
-import { activeTrace } from '../tracing.js';
-import { senderVersionOf } from '../upgrades/payloadVersions.js';
-import { previewMigration } from '../upgrades/previewMigration.js';
+} from '../model/state/instanceCommand.js';
+import type { OperatorCommand } from '../model/systemCommand.js';
+import { activeTrace } from '../model/tracing.js';
+import type { InstanceUpdate, Unsubscribe } from '../reads/changes/watchable.js';
+import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
+import { senderVersionOf } from '../step/adapting/payloadVersions.js';
+import { previewMigration } from '../step/adapting/previewMigration.js';
+import type { HostedMachine } from '../step/evaluation/hostedMachine.js';
+import { type Migrations, migrateState, migrationsFrom } from '../step/machineVersions.js';
+import type { OfType, ReplyTo } from '../step/messages/reply.js';
+import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { awaitCatchUp } from './awaitCatchUp.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
@@ -93,6 +80,12 @@ import {
   type NoSnapshot,
 } from './eventOptions.js';
 import {
+  type ActorConnection,
+  localStateOf,
+  type Subscriber,
+  subscribeToInstance,
+} from './followChanges.js';
+import {
   type ActorSelf,
   failureUpdate,
   ProxyActors,
@@ -100,6 +93,13 @@ import {
   reportRejection,
   withoutError,
 } from './proxyLogic.js';
+import {
+  endedError,
+  isUnsupported,
+  level7ProblemOf,
+  rejectionTextOf,
+  sendRequest,
+} from './sendRequest.js';
 import { storeMigration } from './storeMigration.js';
 
 export interface ExecuteOptions extends CallOptions {

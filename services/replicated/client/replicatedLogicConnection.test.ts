@@ -4,10 +4,10 @@ import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'x
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
-import type { ActorConnection } from '../changes/followChanges.js';
 import { replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import { observe } from '../testSupport/virtualWeb.fixture.js';
+import type { ActorConnection } from './followChanges.js';
 
 const order = setup({
   types: {

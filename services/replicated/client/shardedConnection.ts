@@ -3,8 +3,8 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { type Groups, RoutedConnection } from '../../sharding/shards/routing/routedConnection.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
-import { shardsOfRequest } from '../sharding/shardsOfRequest.js';
-import { isClientCall } from '../state/commandCodec.js';
+import { shardsOfRequest } from '../log/sharding/shardsOfRequest.js';
+import { isClientCall } from '../model/state/commandCodec.js';
 
 export type ShardedConnection = RoutedConnection<any, any, any, any>;
 

@@ -6,11 +6,11 @@ import { fromFirstVersion } from '../../../properties/testSupport/runs/programCh
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
+import { Upgrader } from '../log/applying/upgrader.js';
 import { replicate } from '../replicate.js';
 import { patient } from '../server/testSupport/localServer.fixture.js';
 import { Deployment } from '../testSupport/deployment.fixture.js';
 import { RollingCluster, serverIds } from '../testSupport/rollingCluster.fixture.js';
-import { Upgrader } from '../upgrades/upgrader.js';
 
 /** Returns a cluster that has switched to version 2, and whose sweep has reached no instance. */
 async function migratingCluster() {

@@ -3,10 +3,10 @@
  * migrated at once, through the log, and so sees exactly what is stored.
  */
 import type { ReadOptions } from '../../../actors/server.js';
-import { sendRequest } from '../sendRequest.js';
-import { toStored } from '../state/commandCodec.js';
-import type { InstanceQuery, InstanceView, SendResult } from '../state/instanceCommand.js';
+import { toStored } from '../model/state/commandCodec.js';
+import type { InstanceQuery, InstanceView, SendResult } from '../model/state/instanceCommand.js';
 import type { BatchingConnection } from './directConnection.js';
+import { sendRequest } from './sendRequest.js';
 
 /**
  * Resolves with the migrated instance. Resolves with undefined if the read is local or the command

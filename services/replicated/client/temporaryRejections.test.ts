@@ -2,11 +2,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
+import { encodeRelease } from '../model/semanticsVersions.js';
+import type { SendResult } from '../model/state/instanceCommand.js';
+import { messageLimits } from '../model/state/outbox.js';
 import { replicate } from '../replicate.js';
-import { encodeRelease } from '../semanticsVersions.js';
-import type { SendResult } from '../state/instanceCommand.js';
-import { messageLimits } from '../state/outbox.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 
 let isBroken = false;

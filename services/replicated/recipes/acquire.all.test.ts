@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../../sim/faults/fault.js';
 import { replicatedLogic } from '../client/replicatedLogic.js';
-import { HostedMachine } from '../evaluation/hostedMachine.js';
+import { HostedMachine } from '../step/evaluation/hostedMachine.js';
 import { ScriptedClock } from '../testSupport/scriptedClock.fixture.js';
 import { type Program, SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { type AcquireOptions, acquire, type Grant, tryAcquire } from './acquire.js';

@@ -6,7 +6,7 @@
  * command, so it has a lower bound for the expiry.
  */
 
-import { minOf } from '../../../machines/arrays.js';
+import { minOf } from '../../../machines/basics/arrays.js';
 import { now } from '../sandbox/stepContext.js';
 
 /** A client's lease on a resource, such as a lock. It expires unless the client renews it. */

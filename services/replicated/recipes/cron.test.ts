@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unpack } from '../packing/pack.js';
+import { unpack } from '../model/packing/pack.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { type CronContext, cron } from './cron.js';
 

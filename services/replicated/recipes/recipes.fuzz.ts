@@ -14,7 +14,7 @@ import {
   checkEqual,
   isRejected,
 } from '../../../properties/testSupport/runs/programChecks.js';
-import { type ActorConnection } from '../changes/followChanges.js';
+import { type ActorConnection } from '../client/followChanges.js';
 import { type ReplicatedLogic } from '../client/replicatedLogic.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';

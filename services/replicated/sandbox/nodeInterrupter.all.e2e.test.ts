@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { systemInterrupter } from './nodeInterrupter.js';
-import { MigrationTimeout, withinTimeLimit } from './timeLimit.js';
 
 const within = <T>(limitMs: number, step: () => T) =>
   withinTimeLimit(systemInterrupter(), limitMs, step);

@@ -8,8 +8,8 @@ import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
 import { times } from '../../../properties/testSupport/searches/components/draws.js';
-import { enterLocalTime, enterTraps, enterUtc } from '../legacy/nondeterminismGuards.js';
-import { unpack } from '../packing/pack.js';
+import { enterLocalTime, enterTraps, enterUtc } from '../log/legacy/nondeterminismGuards.js';
+import { unpack } from '../model/packing/pack.js';
 import { enterSandbox, inSandbox } from './sandbox.js';
 import { now, random, running } from './stepContext.js';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withVirtualGlobals } from '../../../properties/protocols/virtualGlobals.js';
+import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { patchesFor } from './patches.js';
 import { enterSandbox, inSandbox, patchSandbox, saveSandbox } from './sandbox.js';
 import { now } from './stepContext.js';
-import { MigrationTimeout, withinTimeLimit } from './timeLimit.js';
 
 function methodsOf(holder: object): unknown[] {
   return ['now', 'getRandomValues', 'randomUUID'].map((name) => Reflect.get(holder, name));

@@ -8,7 +8,7 @@
  *
  * The sandbox is no security boundary. The time limit is in `nodeInterrupter.ts`.
  */
-import { nameLoop } from '../../../machines/loopDetector.js';
+import { nameLoop } from '../../../machines/xstate/loopDetector.js';
 import { watchPromises } from './nodeStepPromises.js';
 import { type Patch, patchesFor, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';

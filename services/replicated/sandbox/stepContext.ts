@@ -3,7 +3,7 @@
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
-import type { Microsteps } from '../../../machines/loopDetector.js';
+import type { Microsteps } from '../../../machines/xstate/loopDetector.js';
 import { type Patch, UndoLog } from './patches.js';
 import type { SeededBits } from './seededBits.js';
 

@@ -4,12 +4,12 @@ import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
-import { activity } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
+import { shardOfAddress } from '../model/state/shardMapping.js';
 import { type Replicated, replicate } from '../replicate.js';
-import { shardOfAddress } from '../state/shardMapping.js';
+import { activity } from '../step/activity.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 import type { MachineServer } from './machineServer.js';
 import { serveMachines } from './nodeServeMachines.js';
 import {

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import { replicate } from '../replicate.js';
 import { MachineProcess } from './machineProcess.js';
 import { machinePlatform } from './nodeMachinePlatform.js';

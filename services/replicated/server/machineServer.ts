@@ -1,9 +1,9 @@
 /** The options and the result of `serveMachines`. */
 import type { Status } from '../../../actors/observing/status.js';
 import type { ListenerTlsOptions } from '../../../actors/transport/tcp/nodeTlsFiles.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { HostOptions } from '../../host/serverOptions.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 
 /** The options of {@link serveMachines}. */
 export interface ServeMachinesOptions extends HostOptions {

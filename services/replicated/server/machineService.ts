@@ -8,7 +8,7 @@ import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.
 import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { capabilities, ownFeatureLevel } from '../../../actors/capabilities.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
 import type { GroupHooks } from '../../host/group/groupStateMachine.js';
@@ -25,8 +25,8 @@ import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { jsonTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
 import type { Instances } from '../instances.js';
-import { type ChartsInUse, describeMismatch } from '../sharding/chartsInUse.js';
-import { shardCount } from '../state/shardMapping.js';
+import { type ChartsInUse, describeMismatch } from '../log/sharding/chartsInUse.js';
+import { shardCount } from '../model/state/shardMapping.js';
 
 const opcodes = { stamp: 1, count: 3, sizes: 4 } as const;
 

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { nodePlatform } from '../../host/nodePlatform.js';
 import type { HostPlatform } from '../../host/platform.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
-import { reserveFraction } from '../state/memoryBudget.js';
+import { reserveFraction } from '../model/state/memoryBudget.js';
 
 /** The part of the heap's limit that the young generation, the code and requests take. */
 const heapOverheadBytes = 128 * 1024 * 1024;

@@ -7,7 +7,7 @@ import { bootstrapServer } from '../../../actors/bootstrap.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { probePort } from '../../../cli/freePorts.js';
-import { proposal } from '../../../machines/entry.js';
+import { proposal } from '../../../machines/state/entry.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { HostProcess } from '../../host/hostProcess.js';
@@ -17,8 +17,8 @@ import {
   markGroupRemoved,
   removedGroupText,
 } from '../../host/nodeRemovedGroups.js';
-import { activity } from '../activities/activity.js';
 import { replicate } from '../replicate.js';
+import { activity } from '../step/activity.js';
 import { claimFolder, writeMachinesMarker } from './nodeMachinesFolder.js';
 import { serveMachines } from './nodeServeMachines.js';
 import {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
-import { type Entry, isCommandKind } from '../../../machines/entry.js';
+import { type Entry, isCommandKind } from '../../../machines/state/entry.js';
 import { hasMachinesMarker, machinesMarkerOf } from '../../host/nodeDataFolder.js';
 import { writeAtomically } from '../../operations/backup/nodeBackupFile.js';
 

@@ -4,8 +4,8 @@ import { createMachine } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
 import { replicate } from '../replicate.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { serveMachines } from './nodeServeMachines.js';
 import { localServer, patient, stoppedLater } from './testSupport/localServer.fixture.js';
 

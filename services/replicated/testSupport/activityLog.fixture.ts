@@ -1,7 +1,7 @@
 /** Test fixture: a machine with activities, and a log whose activities the test completes. */
 import { assign, emit, setup } from 'xstate';
-import { type ActivityCall, activity } from '../activities/activity.js';
-import type { ActivityOutcome } from '../activities/activityRunner.js';
+import type { ActivityOutcome } from '../leader/activities/activityRunner.js';
+import { type ActivityCall, activity } from '../step/activity.js';
 import { InstancesLog as Log } from './instancesLog.fixture.js';
 
 export const charge = activity<string, { amount: number }>(() => Promise.resolve('never asked'));

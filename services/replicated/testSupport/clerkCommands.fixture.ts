@@ -1,7 +1,7 @@
 /** Applies logged commands to a `ClerkModel`, and predicts their results. */
 
-import { limits } from '../sandbox/limits.js';
-import { messageLimits } from '../state/outbox.js';
+import { limits } from '../model/limits.js';
+import { messageLimits } from '../model/state/outbox.js';
 import {
   badKey,
   type Clerk,

@@ -4,14 +4,14 @@
  */
 import { type AnyStateMachine, assign, cancel, createMachine, raise } from 'xstate';
 import { burn } from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { activity } from '../activities/activity.js';
-import { instance } from '../messages/instanceLogic.js';
-import { reply } from '../messages/reply.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
-import { copyJson } from '../packing/pack.js';
-import { limits } from '../sandbox/limits.js';
+import { limits } from '../model/limits.js';
+import { copyJson } from '../model/packing/pack.js';
+import { messageLimits } from '../model/state/outbox.js';
 import { now } from '../sandbox/stepContext.js';
-import { messageLimits } from '../state/outbox.js';
+import { activity } from '../step/activity.js';
+import { instance } from '../step/messages/instanceLogic.js';
+import { reply } from '../step/messages/reply.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 
 export interface Order {
   readonly type: string;

@@ -6,7 +6,7 @@ import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { eventually } from '../../../properties/testSupport/eventually.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
-import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
+import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import type { Replicated } from '../replicate.js';
 import { connect } from '../server/client/nodeConnect.js';
 import { devServer } from '../server/dev/nodeDevServer.js';

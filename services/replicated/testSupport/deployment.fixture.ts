@@ -2,9 +2,9 @@
 import type { Status } from '../../../actors/observing/status.js';
 import { equalState } from '../../../properties/laws/raft/replicasAgree.js';
 import type { Fault } from '../../../sim/faults/fault.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
+import { attachSearch, type Searchable, type SearchHooks } from '../leader/searchHooks.js';
 import type { Replicated } from '../replicate.js';
-import { attachSearch, type Searchable, type SearchHooks } from '../searchHooks.js';
 import { SimulatedClients } from './simulatedClients.fixture.js';
 
 export class Deployment {

@@ -1,21 +1,21 @@
 /** Runs one instance through its drafts, without a cluster. Only JSON is kept between steps. */
 import type { AnyStateMachine, EventObject } from 'xstate';
-import { HostedMachine } from '../evaluation/hostedMachine.js';
+import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
+import { pack } from '../model/packing/pack.js';
+import { withErrors } from '../model/packing/packExtensions.js';
+import { parseState, resolveSnapshot } from '../model/packing/packedState.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import type { Activity, Timer } from '../model/state/instance.js';
+import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
+import { activityDelivery, type Delivery } from '../model/stepResult.js';
+import { HostedMachine } from '../step/evaluation/hostedMachine.js';
 import {
   beginDraft,
   type DraftOptions,
   removeTimer,
   stepDraft,
-} from '../evaluation/instanceDraft.js';
-import type { MachineRelease, Migrate } from '../machineVersions.js';
-import { pack } from '../packing/pack.js';
-import { withErrors } from '../packing/packExtensions.js';
-import { parseState, resolveSnapshot } from '../packing/packedState.js';
-import { newestRules } from '../semanticsVersions.js';
-import type { Activity, Timer } from '../state/instance.js';
-import type { ComputedDraft, DraftBase } from '../stepResult.js';
-import { activityDelivery, type Delivery } from '../stepResult.js';
-import { stepSemanticsOf } from '../stepSemanticsOf.js';
+} from '../step/evaluation/instanceDraft.js';
+import type { MachineRelease, Migrate } from '../step/machineVersions.js';
 
 export function releaseOf(
   machine: AnyStateMachine,

@@ -12,8 +12,8 @@ import {
   spawnChild,
 } from 'xstate';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { activity } from '../activities/activity.js';
 import { now } from '../sandbox/stepContext.js';
+import { activity } from '../step/activity.js';
 
 export interface AfterPlan {
   readonly tag: string;

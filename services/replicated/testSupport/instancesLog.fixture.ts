@@ -2,16 +2,16 @@
 
 import type { LeaderCleanup } from '../../../actors/applying/leaderContext.js';
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { activityDefinitionOf } from '../activities/activity.js';
-import type { OfferedAttempt } from '../activities/activityRun.js';
-import type { SystemCommand } from '../activities/systemCommand.js';
-import type { InstanceUpdate } from '../changes/watchable.js';
 import { Instances } from '../instances.js';
+import type { OfferedAttempt } from '../leader/activities/activityRun.js';
+import { attachSearch } from '../leader/searchHooks.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import { type Stored } from '../model/state/commandCodec.js';
+import type { InstanceResult } from '../model/state/instanceCommand.js';
+import type { SystemCommand } from '../model/systemCommand.js';
+import type { InstanceUpdate } from '../reads/changes/watchable.js';
 import { replicate } from '../replicate.js';
-import { attachSearch } from '../searchHooks.js';
-import { newestRules } from '../semanticsVersions.js';
-import { type Stored } from '../state/commandCodec.js';
-import type { InstanceResult } from '../state/instanceCommand.js';
+import { activityDefinitionOf } from '../step/activity.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {

@@ -11,18 +11,18 @@ import { type Cancel } from '../../../actors/time/clock.js';
 import { type VersionsByServer } from '../../../actors/versionStatus.js';
 import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
+import { type ActorConnection } from '../client/followChanges.js';
+import { Instances } from '../instances.js';
 import {
   GroupWorker,
   type GroupWorkerOptions,
   type WorkerPort,
-} from '../activities/groupWorker.js';
-import { type ActorConnection } from '../changes/followChanges.js';
-import { Instances } from '../instances.js';
+} from '../leader/activities/groupWorker.js';
+import { attachSearch } from '../leader/searchHooks.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import { storedKindOf } from '../model/state/commandCodec.js';
+import { InstanceStore } from '../model/state/instanceStore.js';
 import { definitionOf, interrupterOption, type Replicated } from '../replicate.js';
-import { attachSearch } from '../searchHooks.js';
-import { newestRules } from '../semanticsVersions.js';
-import { storedKindOf } from '../state/commandCodec.js';
-import { InstanceStore } from '../state/instanceStore.js';
 
 interface SharedEntry extends UpcomingEntry {
   readonly command: unknown;

@@ -1,11 +1,11 @@
 /** Test fixture: a simulated server whose instances each run one activity, which the test ends. */
 import { assign, createMachine } from 'xstate';
 import { exactClock } from '../../../sim/time/exactClock.js';
-import { type ActivityOptions, activity, type ProgressCall } from '../activities/activity.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import type { Instances } from '../instances.js';
 import { type Replicated, replicate } from '../replicate.js';
 import { startWorker } from '../server/client/nodeWorker.js';
+import { type ActivityOptions, activity, type ProgressCall } from '../step/activity.js';
 import { Deployment } from './deployment.fixture.js';
 
 export interface JobCall extends ProgressCall<any> {

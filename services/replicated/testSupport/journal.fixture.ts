@@ -1,7 +1,7 @@
 /** A machine for the tests of the handler. Every value that contains "secret" is confidential. */
 import { assign, createMachine, emit, setup } from 'xstate';
-import { activity } from '../activities/activity.js';
 import { replicate } from '../replicate.js';
+import { activity } from '../step/activity.js';
 import type { WebHandlerOptions } from '../web/webHandler.js';
 
 export const journal = setup({

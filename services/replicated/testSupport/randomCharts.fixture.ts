@@ -23,7 +23,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { activity } from '../activities/activity.js';
+import { activity } from '../step/activity.js';
 
 export const eventTypes = ['a', 'b', 'c'] as const;
 const type = fc.constantFrom(...eventTypes);

@@ -2,11 +2,11 @@
 import type { AnyStateMachine } from 'xstate';
 import type { AppliedEntry, StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { Applied } from '../../../actors/serverActor.js';
-import type { Entry, ServerId } from '../../../machines/entry.js';
+import type { Entry, ServerId } from '../../../machines/state/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { unpack } from '../packing/pack.js';
+import { unpack } from '../model/packing/pack.js';
+import type { InstanceCommand, InstanceResult } from '../model/state/instanceCommand.js';
 import { replicate } from '../replicate.js';
-import type { InstanceCommand, InstanceResult } from '../state/instanceCommand.js';
 import { beginningMs } from './events.fixture.js';
 
 /** An applied event. Each is reported once, in log order. */

@@ -4,7 +4,7 @@ import { bootstrapServer, createServer, type Server } from '../../../actors/serv
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import type { Replicated } from '../replicate.js';
 
 const realClock = systemClock();

@@ -9,9 +9,9 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Dice } from '../../../properties/testSupport/runs/dice.js';
 import { check } from '../../../properties/testSupport/runs/programChecks.js';
 import { Instances } from '../instances.js';
-import { copyJson } from '../packing/pack.js';
-import { attachSearch } from '../searchHooks.js';
-import { InstanceStore } from '../state/instanceStore.js';
+import { attachSearch } from '../leader/searchHooks.js';
+import { copyJson } from '../model/packing/pack.js';
+import { InstanceStore } from '../model/state/instanceStore.js';
 
 export interface SharedEntry extends UpcomingEntry {
   /** Undefined for a tick. */

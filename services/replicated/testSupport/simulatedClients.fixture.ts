@@ -15,8 +15,8 @@ import { benign } from '../../../sim/schedule.js';
 import { Simulation } from '../../../sim/simulation.js';
 import { LocalTime } from '../../../sim/time/localTime.js';
 import { type ReplicatedLogic, replicatedLogic } from '../client/replicatedLogic.js';
-import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { replicate } from '../replicate.js';
+import { HostedMachine } from '../step/evaluation/hostedMachine.js';
 
 interface ClusterOptions {
   readonly seed?: number;

@@ -1,14 +1,14 @@
 /** Test fixture: instances and charts that are written by hand, without any machine. */
 
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import type { PendingActivity } from '../activities/activityClaims.js';
-import type { Heartbeat } from '../activities/workerProtocol.js';
-import { newestRules } from '../semanticsVersions.js';
-import type { Instance } from '../state/instance.js';
-import { InstanceStore } from '../state/instanceStore.js';
-import { shardOfAddress } from '../state/shardMapping.js';
-import type { StoredChart } from '../state/storedCharts.js';
-import { StoredCharts } from '../state/storedCharts.js';
+import type { PendingActivity } from '../log/applying/activityClaims.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import type { Instance } from '../model/state/instance.js';
+import { InstanceStore } from '../model/state/instanceStore.js';
+import { shardOfAddress } from '../model/state/shardMapping.js';
+import type { StoredChart } from '../model/state/storedCharts.js';
+import { StoredCharts } from '../model/state/storedCharts.js';
+import type { Heartbeat } from '../model/workerProtocol.js';
 
 export function stateJson(context: unknown = {}, value: unknown = 'a'): string {
   return JSON.stringify({ status: 'active', value, context });

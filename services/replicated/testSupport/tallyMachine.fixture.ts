@@ -1,7 +1,7 @@
 /** The machine for clients and operators: a list of numbers that can end or fail. */
 import { type AnyStateMachine, assign, createMachine, emit, raise } from 'xstate';
-import { reply } from '../messages/reply.js';
 import { now } from '../sandbox/stepContext.js';
+import { reply } from '../step/messages/reply.js';
 
 function refuse(): never {
   throw new Error('secret');

@@ -2,14 +2,14 @@
 import { assign, createMachine } from 'xstate';
 import type { InstanceWarning } from '../../../actors/failedActors.js';
 import { asError, RaftError } from '../../../actors/raftError.js';
-import { type ActivityCall, activity } from '../activities/activity.js';
-import type { ActivityOutcome } from '../activities/activityRunner.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import type { Instances } from '../instances.js';
-import { sendToInstance } from '../messages/sendToInstance.js';
-import { copyJson } from '../packing/pack.js';
+import type { ActivityOutcome } from '../leader/activities/activityRunner.js';
+import { copyJson } from '../model/packing/pack.js';
 import { replicate } from '../replicate.js';
+import { type ActivityCall, activity } from '../step/activity.js';
+import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 
 function computeLateFee(): never {

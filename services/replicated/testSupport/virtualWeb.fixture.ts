@@ -2,7 +2,7 @@
 import { type AnyActorLogic, createActor, type EventObject } from 'xstate';
 import type { Random } from '../../../actors/random.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import type { Fetch } from '../web/platform.js';
 import type { HttpEndpoint } from '../web/server/httpEndpoint.js';
 import { createWebClient, type WebClientOptions } from '../web/webClient.js';

@@ -1,8 +1,8 @@
 /** Validates the body of a request. Only the fields that are copied here reach the cluster. */
 import type { EventObject } from 'xstate';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
-import { pack, unpack } from '../packing/pack.js';
-import { limits } from '../sandbox/limits.js';
+import { limits } from '../model/limits.js';
+import { pack, unpack } from '../model/packing/pack.js';
 import { badRequest } from './clientError.js';
 import {
   type Address,

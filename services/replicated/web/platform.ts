@@ -1,5 +1,5 @@
 /** Wraps the platform APIs that the web client and the handler use, such as `fetch`. */
-import { callListener } from '../callListener.js';
+import { callListener } from '../model/callListener.js';
 
 /** The part of `fetch` that the client uses. */
 export type Fetch = (

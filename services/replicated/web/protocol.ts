@@ -4,7 +4,7 @@
  */
 import type { StateValue } from 'xstate';
 import { RaftError, type RaftErrorCode } from '../../../actors/raftError.js';
-import type { Packed } from '../packing/pack.js';
+import type { Packed } from '../model/packing/pack.js';
 
 /** The header that carries the host name the client used, because proxies rewrite `Host`. */
 export const hostHeader = 'raftchart-host';

@@ -4,7 +4,7 @@ import { createActor, createMachine, toPromise } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import {
   type JournalOptions,
   journal,

@@ -4,7 +4,7 @@ import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { encodeBase64 } from '../../../actors/wire/base64.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
-import { assertClientVersion } from '../upgrades/payloadVersions.js';
+import { assertClientVersion } from '../step/adapting/payloadVersions.js';
 import { HttpChannel } from './client/httpChannel.js';
 import { Subscriptions, type WebClientStatus } from './client/subscriptions.js';
 import { type WebLogic, WebProxy } from './client/webLogic.js';

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { boundMembers } from '../../sharding/shardable/delegateMembers.js';
-import { earlierReleaseReason } from '../state/instanceCommand.js';
+import { earlierReleaseReason } from '../model/state/instanceCommand.js';
 import { type JournalOptions, machines, openRules, write } from '../testSupport/journal.fixture.js';
 import { observe, VirtualWeb } from '../testSupport/virtualWeb.fixture.js';
 import { parseRequest } from './parseRequest.js';

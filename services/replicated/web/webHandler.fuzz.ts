@@ -8,7 +8,7 @@
 
 import { RaftError } from '../../../actors/raftError.js';
 import { type ReadOptions } from '../../../actors/server.js';
-import { filledArray } from '../../../machines/arrays.js';
+import { filledArray } from '../../../machines/basics/arrays.js';
 import { type Dice } from '../../../properties/testSupport/runs/dice.js';
 import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
 import {
@@ -16,7 +16,7 @@ import {
   type ResponseHeaders,
   type WebRequest,
 } from '../../operations/http/httpExchange.js';
-import { decodeRejection } from '../rejectionCodec.js';
+import { decodeRejection } from '../model/rejectionCodec.js';
 import { replicate } from '../replicate.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { tallyChart } from '../testSupport/tallyMachine.fixture.js';

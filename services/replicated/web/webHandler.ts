@@ -29,7 +29,7 @@ import {
   nodeExchange,
   registerWithFastify,
 } from '../../operations/http/nodeExchange.js';
-import type { ActorConnection } from '../changes/followChanges.js';
+import type { ActorConnection } from '../client/followChanges.js';
 import type { MachinesByName, Replicated } from '../replicate.js';
 import { logError, notify } from './platform.js';
 import type { AccessRules } from './server/access.js';

@@ -4,7 +4,7 @@
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { addressesOf, incarnationsOf, isMember } from '../shards/shardConfiguration.js';
 import {
   type ClusterAccess,

@@ -6,7 +6,7 @@
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { ShardOrder } from '../shards/controlCommands.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../shards/shardConfiguration.js';

@@ -7,7 +7,7 @@
 
 import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel } from '../../../actors/time/clock.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import {
   isGroupDrained,
   isGroupLost,

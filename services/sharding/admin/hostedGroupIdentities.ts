@@ -8,7 +8,7 @@ import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import { formatAddress } from '../../../actors/transport/serverAddresses.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import {
   isDisplaced,
   memberNames,

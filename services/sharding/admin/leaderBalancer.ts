@@ -10,7 +10,7 @@ import type { Observable } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { VersionsByServer } from '../../../actors/versionStatus.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 
 /** What the balancer needs from a hosted group. */
 export interface BalancedGroup {

@@ -1,7 +1,7 @@
 /** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
 
 import { isSameAddress } from '../../../actors/transport/address.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { clipRanges, isWithin, type Shards, subtractRange } from '../shardable/shardRanges.js';
 import {
   addressesOf,

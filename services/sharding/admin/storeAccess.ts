@@ -4,7 +4,7 @@
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
-import type { RequestOutcome } from '../../../machines/outcome.js';
+import type { RequestOutcome } from '../../../machines/state/outcome.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardVerdict } from '../shards/controlCommands.js';
 import type { GroupPeers } from '../shards/identity/groupPeers.js';

@@ -2,7 +2,7 @@
  * Sharding's control commands and their results; `sharded.ts` describes the protocol. Commands are
  * stored in the groups' logs, so field names and values are part of the stored format.
  */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { SiteReport } from './identity/groupIdentity.js';
 import type { PlanAmendment } from './planning/amendPlan.js';

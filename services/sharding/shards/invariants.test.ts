@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { latestViolation } from '../../../machines/invariant.js';
+import { latestViolation } from '../../../machines/basics/invariant.js';
 import { shardedCounters } from '../testSupport/shardedCounters.fixture.js';
 import { jsonTransactionCodec } from '../transactions/transactionCodec.js';
 import { jsonShardCodec } from './shardCodec.js';

@@ -1,5 +1,5 @@
 /** The status that a group reports about its shards. */
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { GroupIdentity, GroupRecovery } from './identity/identityRecords.js';

@@ -7,7 +7,7 @@
  * destination that has been declared permanently lost, or that has lost entries of its log.
  */
 
-import { invariant } from '../../../machines/invariant.js';
+import { invariant } from '../../../machines/basics/invariant.js';
 import type { ShardHolder } from '../shardable/shardable.js';
 import {
   clipRanges,

@@ -50,7 +50,7 @@ import type {
 } from '../../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import type { ServerId } from '../../../machines/entry.js';
+import type { ServerId } from '../../../machines/state/entry.js';
 import { boundMembers } from '../shardable/delegateMembers.js';
 import {
   escapeRedirect,

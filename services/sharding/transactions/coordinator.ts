@@ -7,7 +7,7 @@
 import { type Actor, createActor, type SnapshotFrom } from 'xstate';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
-import { invariant } from '../../../machines/invariant.js';
+import { invariant } from '../../../machines/basics/invariant.js';
 import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
 import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
 import type {

@@ -2,7 +2,7 @@
 
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { ShortLivedMap } from '../../../actors/shortLivedMap.js';
-import { invariant } from '../../../machines/invariant.js';
+import { invariant } from '../../../machines/basics/invariant.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 

@@ -9,7 +9,7 @@
 
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
-import { invariant } from '../../../machines/invariant.js';
+import { invariant } from '../../../machines/basics/invariant.js';
 import { LockTable, type ParticipantHost, type ShardLock } from './lockTable.js';
 import type {
   AbortReason,

@@ -39,7 +39,7 @@
 
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
-import type { RequestOutcome } from '../../../machines/outcome.js';
+import type { RequestOutcome } from '../../../machines/state/outcome.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import { Coordinator, type CoordinatorResult } from './coordinator.js';
 import type { LivenessProbe } from './livenessProbe.js';

@@ -7,7 +7,7 @@
  * its transactions is retried individually.
  */
 import type { Cancel } from '../../../actors/time/clock.js';
-import { pushAll } from '../../../machines/arrays.js';
+import { pushAll } from '../../../machines/basics/arrays.js';
 import { type TransactionOutcome, type TransactOptions, transact } from './transact.js';
 import type { CommandResult, TransactionPart } from './transactionCommand.js';
 

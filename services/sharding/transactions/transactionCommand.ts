@@ -3,7 +3,7 @@
  * participants store commands in their logs and transaction records in their snapshots, so field
  * names and values are part of the stored format.
  */
-import type { FailureType } from '../../../machines/outcome.js';
+import type { FailureType } from '../../../machines/state/outcome.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 
 export interface TransactionPart<C> {

@@ -2,9 +2,9 @@
 import { expect, onTestFinished } from 'vitest';
 import { createActor, toPromise } from 'xstate';
 import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { shardOf } from '../../../services/replicated/log/sharding/shardsOfRequest.js';
+import { shardCount } from '../../../services/replicated/model/state/shardMapping.js';
 import type { MachinesClient } from '../../../services/replicated/server/client/machinesClient.js';
-import { shardOf } from '../../../services/replicated/sharding/shardsOfRequest.js';
-import { shardCount } from '../../../services/replicated/state/shardMapping.js';
 import { type Account, type Ledger, streamLength } from './ledger.fixture.js';
 
 export interface World {

@@ -1,5 +1,5 @@
 /** Turns a run into the lanes, arrows and bars of the timeline. */
-import { maxOf } from '../../../machines/arrays.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import type { Arrow, Lane, Span, TimelineModel } from '../../components/timelineTypes.js';
 import type { OperationBar, PageRun, Arrow as RunArrow } from '../runViewModel.js';
 import type { RunModel } from './runModel.js';

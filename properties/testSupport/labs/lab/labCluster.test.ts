@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jsonCodec } from '../../../../actors/applying/stateMachine.js';
 import type { Applied } from '../../../../actors/serverActor.js';
-import { type EntryKind, proposal } from '../../../../machines/entry.js';
+import { type EntryKind, proposal } from '../../../../machines/state/entry.js';
 import type { NetworkFault, OutgoingMessage } from '../../../../sim/network/activeFaults.js';
 import { reorderingNetwork, unreliableNetwork } from '../../../labScenarios/lab/labNetwork.js';
 import { AppliedCommands } from './labCluster.js';

@@ -11,8 +11,8 @@ import type { Applied, ServerActor, ServerStep } from '../../../../actors/server
 import { entryRecordBytes, writeVoteRecord } from '../../../../actors/store/wal/walRecords.js';
 import { parseSnapshotFileName } from '../../../../actors/store/wal/walSnapshotName.js';
 import { ByteWriter } from '../../../../actors/wire/bytes.js';
-import { type Entry, proposal, type ServerId } from '../../../../machines/entry.js';
 import type { server as serverMachine } from '../../../../machines/server.js';
+import { type Entry, proposal, type ServerId } from '../../../../machines/state/entry.js';
 import type { Fault } from '../../../../sim/faults/fault.js';
 import type { Heal } from '../../../../sim/heal.js';
 import type { Law, Watch } from '../../../../sim/law.js';

@@ -1,6 +1,6 @@
 /** Scenarios C1 to C10, which test the shard controller alone. */
 
-import { maxOf, minOf } from '../../../../machines/arrays.js';
+import { maxOf, minOf } from '../../../../machines/basics/arrays.js';
 import {
   countShardsByGroup,
   ownerOf,

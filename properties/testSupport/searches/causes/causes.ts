@@ -4,8 +4,8 @@
  * - An impairment is a period in which a fault hinders a server or a link.
  * - An outage is a period in which a group has no leader with an unimpaired quorum.
  */
-import { isQuorum } from '../../../../machines/quorum.js';
-import { defaultSettings, type Settings } from '../../../../machines/settings.js';
+import { isQuorum } from '../../../../machines/state/quorum.js';
+import { defaultSettings, type Settings } from '../../../../machines/state/settings.js';
 import type { Fault, FaultKind } from '../../../../sim/faults/fault.js';
 import type { GroupsSchedule } from '../../../../sim/groups/groupsSchedule.js';
 import { requestTimeoutMs } from '../../../../sim/processOptions.js';

@@ -1,5 +1,5 @@
 /** Finds leaders that lost their office without a cause. */
-import { minOf } from '../../../../machines/arrays.js';
+import { minOf } from '../../../../machines/basics/arrays.js';
 import type { Incident } from '../../../../sim/timeline.js';
 import { type Causes, hasQuorum } from './causes.js';
 import { coveredMs, prolonged, within } from './periods.js';

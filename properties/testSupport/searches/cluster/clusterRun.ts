@@ -1,5 +1,5 @@
 /** One run of the search `cluster`: it starts the workloads and faults of a schedule. */
-import type { ActorConnection } from '../../../../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import { interrupterOption, type Replicated } from '../../../../services/replicated/replicate.js';
 import type { MachinesClient } from '../../../../services/replicated/server/client/machinesClient.js';
 import { sitesOf } from '../../../../sim/groups/groupPlacement.js';

@@ -6,21 +6,24 @@ import type { Clock } from '../../../../actors/time/clock.js';
 import { sleep } from '../../../../actors/time/retry.js';
 import type { GroupConnection } from '../../../../services/host/connections/remoteGroup.js';
 import { slotCount } from '../../../../services/host/protocol/keySlot.js';
-import type { ActorConnection } from '../../../../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import { shardedConnection } from '../../../../services/replicated/client/shardedConnection.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
+import { attachSearch } from '../../../../services/replicated/leader/searchHooks.js';
+import type { Instance } from '../../../../services/replicated/model/state/instance.js';
+import type { InstanceStore } from '../../../../services/replicated/model/state/instanceStore.js';
+import type { GroupMemory } from '../../../../services/replicated/model/state/memoryBudget.js';
+import {
+  shardCount,
+  shardOfAddress,
+} from '../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../services/replicated/replicate.js';
-import { attachSearch } from '../../../../services/replicated/searchHooks.js';
 import {
   type MachinesClient,
   machinesClient,
 } from '../../../../services/replicated/server/client/machinesClient.js';
 import { RemoteGroups } from '../../../../services/replicated/server/client/remoteGroups.js';
 import { MachineProcess } from '../../../../services/replicated/server/machineProcess.js';
-import type { Instance } from '../../../../services/replicated/state/instance.js';
-import type { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
-import type { GroupMemory } from '../../../../services/replicated/state/memoryBudget.js';
-import { shardCount, shardOfAddress } from '../../../../services/replicated/state/shardMapping.js';
 import { flushPromises } from '../../../../services/replicated/testSupport/simulatedClients.fixture.js';
 import { ClientPort } from '../../../../sim/clients/clientPort.js';
 import { type SiteProcess, sitesOf } from '../../../../sim/groups/groupPlacement.js';

@@ -2,7 +2,7 @@
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
-import { shardCount } from '../../../../services/replicated/state/shardMapping.js';
+import { shardCount } from '../../../../services/replicated/model/state/shardMapping.js';
 import { boundMembers } from '../../../../services/sharding/shardable/delegateMembers.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { Law } from '../../../../sim/law.js';

@@ -1,8 +1,7 @@
 /** What the workloads and faults of the search `cluster` share. See `clusterSearch.ts`. */
 
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
-import type { ActorConnection } from '../../../../services/replicated/changes/followChanges.js';
-import type { OldInstance } from '../../../../services/replicated/machineVersions.js';
+import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import {
   type Definition,
   definitionOf,
@@ -14,6 +13,7 @@ import {
   type ActivityWorkerOptions,
   startWorker,
 } from '../../../../services/replicated/server/client/nodeWorker.js';
+import type { OldInstance } from '../../../../services/replicated/step/machineVersions.js';
 import type { LimitOverrides } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
 import { check, type FaultTimes, type Violated } from '../../runs/programChecks.js';

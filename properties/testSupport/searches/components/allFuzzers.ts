@@ -30,27 +30,30 @@ import {
   playStreams,
 } from '../../../../actors/transport/requestStreams.fuzz.js';
 import { playDecoders } from '../../../../actors/wire/wire.fuzz.js';
-import { playScheduledAttempts } from '../../../../services/replicated/activities/activityRunner.fuzz.js';
 import { playBulkRepairs } from '../../../../services/replicated/admin/createActorAdmin.fuzz.js';
 import { playErasureRounds } from '../../../../services/replicated/admin/eraseInstances.fuzz.js';
 import { playProxyClients } from '../../../../services/replicated/client/proxyLogic.fuzz.js';
-import { playCharts } from '../../../../services/replicated/evaluation/actorSystem.fuzz.js';
-import { playLargeStates } from '../../../../services/replicated/evaluation/largeStates.fuzz.js';
 import { playEntries } from '../../../../services/replicated/instances.fuzz.js';
-import { playOutboxes } from '../../../../services/replicated/messages/outboxSender.fuzz.js';
-import { playValues } from '../../../../services/replicated/packing/pack.fuzz.js';
+import { playScheduledAttempts } from '../../../../services/replicated/leader/activities/activityRunner.fuzz.js';
+import { playRollingDeploys } from '../../../../services/replicated/leader/deploys/deployment.fuzz.js';
+import { playOutboxes } from '../../../../services/replicated/leader/outboxSender.fuzz.js';
+import { playMemory } from '../../../../services/replicated/leader/speculation/memoryGuard.fuzz.js';
+import { playValues } from '../../../../services/replicated/model/packing/pack.fuzz.js';
+import { playContainers } from '../../../../services/replicated/model/state/containers.fuzz.js';
+import { playIds } from '../../../../services/replicated/model/state/ids/receipts.fuzz.js';
+import {
+  playLists,
+  playTables,
+} from '../../../../services/replicated/model/state/instanceStore.fuzz.js';
 import { playRecipeOwners } from '../../../../services/replicated/recipes/recipes.fuzz.js';
 import { playInvalidInput } from '../../../../services/replicated/replicate.fuzz.js';
 import { playSandbox } from '../../../../services/replicated/sandbox/sandbox.fuzz.js';
-import { playMemory } from '../../../../services/replicated/speculation/memoryGuard.fuzz.js';
-import { playContainers } from '../../../../services/replicated/state/containers.fuzz.js';
-import { playIds } from '../../../../services/replicated/state/ids/receipts.fuzz.js';
-import { playLists, playTables } from '../../../../services/replicated/state/instanceStore.fuzz.js';
-import { playSingleEdits } from '../../../../services/replicated/upgrades/adaptInstance.fuzz.js';
-import { playPayloadChains } from '../../../../services/replicated/upgrades/convertPayloads.fuzz.js';
-import { playRollingDeploys } from '../../../../services/replicated/upgrades/deployment.fuzz.js';
-import { playEditChains } from '../../../../services/replicated/upgrades/editChains.fuzz.js';
-import { playUnsafeCharts } from '../../../../services/replicated/validation/validateMachine.fuzz.js';
+import { playSingleEdits } from '../../../../services/replicated/step/adapting/adaptInstance.fuzz.js';
+import { playPayloadChains } from '../../../../services/replicated/step/adapting/convertPayloads.fuzz.js';
+import { playEditChains } from '../../../../services/replicated/step/adapting/editChains.fuzz.js';
+import { playCharts } from '../../../../services/replicated/step/evaluation/actorSystem.fuzz.js';
+import { playLargeStates } from '../../../../services/replicated/step/evaluation/largeStates.fuzz.js';
+import { playUnsafeCharts } from '../../../../services/replicated/step/validation/validateMachine.fuzz.js';
 import { playWebRequests } from '../../../../services/replicated/web/webHandler.fuzz.js';
 import { playRepairCommands } from '../../../../services/sharding/admin/repairRequests.fuzz.js';
 import { playPlanCommands } from '../../../../services/sharding/admin/shardsAdmin.fuzz.js';

@@ -2,7 +2,7 @@
 
 import { nonZeroBytes } from '../../../../actors/testSupport/walHistory.fixture.js';
 import type { ForwardRequest } from '../../../../actors/transport/transport.js';
-import { proposal } from '../../../../machines/entry.js';
+import { proposal } from '../../../../machines/state/entry.js';
 import { type LimitOverrides, overrideLimits } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
 

@@ -12,7 +12,7 @@ import {
 import { memoryStore } from '../../../../actors/store/memoryStore.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../../actors/transport/transport.js';
-import { proposal } from '../../../../machines/entry.js';
+import { proposal } from '../../../../machines/state/entry.js';
 import { serverRandom } from '../../../../sim/random.js';
 import { nextEventLoopTick } from '../../../../testing/nodeTick.js';
 import { ManualClock } from '../../manualClock.js';

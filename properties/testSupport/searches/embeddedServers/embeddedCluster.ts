@@ -15,7 +15,7 @@ import {
 } from '../../../../actors/server.js';
 import type { LogStore } from '../../../../actors/store/logStore.js';
 import { memoryStore } from '../../../../actors/store/memoryStore.js';
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import { serverRandom } from '../../../../sim/random.js';
 import { Dice } from '../../runs/dice.js';
 import {

@@ -2,7 +2,7 @@
 
 import type { MembersChange } from '../../../../actors/membersFormat.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import { Dice } from '../../runs/dice.js';
 import { addressOf } from '../../virtualNode/networks.js';
 import type { EmbeddedCluster, LedgerServer } from './embeddedCluster.js';

@@ -23,15 +23,15 @@ import { memoryStore } from '../../../../actors/store/memoryStore.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { sleep } from '../../../../actors/time/retry.js';
 import type { ForwardRequest } from '../../../../actors/transport/transport.js';
-import { proposal } from '../../../../machines/entry.js';
-import type { SystemCommand } from '../../../../services/replicated/activities/systemCommand.js';
+import { proposal } from '../../../../machines/state/entry.js';
 import { shardedConnection } from '../../../../services/replicated/client/shardedConnection.js';
+import { toStored } from '../../../../services/replicated/model/state/commandCodec.js';
+import type { SystemCommand } from '../../../../services/replicated/model/systemCommand.js';
 import {
   interrupterOption,
   type Replicated,
   replicate,
 } from '../../../../services/replicated/replicate.js';
-import { toStored } from '../../../../services/replicated/state/commandCodec.js';
 import { sharded } from '../../../../services/sharding/shards/sharded.js';
 import { serverRandom } from '../../../../sim/random.js';
 import { nextEventLoopTick } from '../../../../testing/nodeTick.js';

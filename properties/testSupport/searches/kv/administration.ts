@@ -1,5 +1,5 @@
 /** Follows the members and leaders of a run, and checks the operator's commands. */
-import { votersOf } from '../../../../machines/membershipChange.js';
+import { votersOf } from '../../../../machines/state/membershipChange.js';
 import { sitesOf } from '../../../../sim/groups/groupPlacement.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../../../sim/groups/workload.js';

@@ -4,7 +4,7 @@
  */
 
 import * as fc from 'fast-check';
-import { filledArray } from '../../../../machines/arrays.js';
+import { filledArray } from '../../../../machines/basics/arrays.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../sim/run.js';

@@ -1,15 +1,15 @@
 /** The invariants of replicated actors, for the machines of `messagingMachines.ts`. */
-import { maxOf } from '../../../../machines/arrays.js';
+import { maxOf } from '../../../../machines/basics/arrays.js';
 import type { Instances } from '../../../../services/replicated/instances.js';
 import {
   firesAtMs,
   type Instance,
   liveTimersOf,
-} from '../../../../services/replicated/state/instance.js';
+} from '../../../../services/replicated/model/state/instance.js';
 import type {
   SendCommand,
   SendResult,
-} from '../../../../services/replicated/state/instanceCommand.js';
+} from '../../../../services/replicated/model/state/instanceCommand.js';
 import type { AppliedInGroup, GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../../sim/run.js';
 import type { ActivityAttempt } from '../../../actors/activitySimulator.js';

@@ -25,10 +25,13 @@
  */
 
 import * as fc from 'fast-check';
-import { shardOf } from '../../../../services/replicated/sharding/shardsOfRequest.js';
-import { storedKindOf, toStored } from '../../../../services/replicated/state/commandCodec.js';
-import type { SendCommand } from '../../../../services/replicated/state/instanceCommand.js';
-import { shardCount } from '../../../../services/replicated/state/shardMapping.js';
+import { shardOf } from '../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import {
+  storedKindOf,
+  toStored,
+} from '../../../../services/replicated/model/state/commandCodec.js';
+import type { SendCommand } from '../../../../services/replicated/model/state/instanceCommand.js';
+import { shardCount } from '../../../../services/replicated/model/state/shardMapping.js';
 import { boundMembers } from '../../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../../services/sharding/shardable/shardable.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../../../sim/groups/groupsSchedule.js';

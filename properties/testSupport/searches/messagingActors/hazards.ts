@@ -3,12 +3,12 @@
  * or whose activity never ends, and small limits that make the peers run into backpressure.
  */
 import { assign, createMachine } from 'xstate';
-import { activity } from '../../../../services/replicated/activities/activity.js';
-import { shardOf } from '../../../../services/replicated/sharding/shardsOfRequest.js';
+import { shardOf } from '../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import type {
   SendCommand,
   SendResult,
-} from '../../../../services/replicated/state/instanceCommand.js';
+} from '../../../../services/replicated/model/state/instanceCommand.js';
+import { activity } from '../../../../services/replicated/step/activity.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../../sim/run.js';
 import type { MachineRequest } from '../../../shards/machineModel.js';

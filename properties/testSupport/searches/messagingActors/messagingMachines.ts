@@ -7,15 +7,15 @@
  */
 import * as fc from 'fast-check';
 import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
-import { activity } from '../../../../services/replicated/activities/activity.js';
-import type { Migrate } from '../../../../services/replicated/machineVersions.js';
-import { sendToInstance } from '../../../../services/replicated/messages/sendToInstance.js';
 import {
   interrupterOption,
   type Replicated,
   replicate,
 } from '../../../../services/replicated/replicate.js';
 import type { Interrupter } from '../../../../services/replicated/sandbox/interrupter.js';
+import { activity } from '../../../../services/replicated/step/activity.js';
+import type { Migrate } from '../../../../services/replicated/step/machineVersions.js';
+import { sendToInstance } from '../../../../services/replicated/step/messages/sendToInstance.js';
 import type { ActivityModel } from '../../../actors/activitySimulator.js';
 import { burn } from '../../actorProbes/simulatedInterrupter.js';
 import { hazardMachine as hazard } from './hazards.js';

@@ -1,19 +1,22 @@
 /** Records the instances that the invariants of replicated actors check. */
 import type { HistoryEntry } from '../../../../services/operations/admin/actorAdmin.js';
 import {
+  attachSearch,
+  type Searchable,
+} from '../../../../services/replicated/leader/searchHooks.js';
+import { instanceLine } from '../../../../services/replicated/log/instancesSnapshot.js';
+import { shardOf } from '../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import {
   type PackedState,
   parseState,
-} from '../../../../services/replicated/packing/packedState.js';
-import { attachSearch, type Searchable } from '../../../../services/replicated/searchHooks.js';
-import { shardOf } from '../../../../services/replicated/sharding/shardsOfRequest.js';
-import type { Instance, Message } from '../../../../services/replicated/state/instance.js';
-import type { InstanceChanges } from '../../../../services/replicated/state/instanceCommand.js';
-import type { InstanceStore } from '../../../../services/replicated/state/instanceStore.js';
-import { instanceLine } from '../../../../services/replicated/state/instancesSnapshot.js';
+} from '../../../../services/replicated/model/packing/packedState.js';
+import type { Instance, Message } from '../../../../services/replicated/model/state/instance.js';
+import type { InstanceChanges } from '../../../../services/replicated/model/state/instanceCommand.js';
+import type { InstanceStore } from '../../../../services/replicated/model/state/instanceStore.js';
 import type {
   StoredChart,
   StoredCharts,
-} from '../../../../services/replicated/state/storedCharts.js';
+} from '../../../../services/replicated/model/state/storedCharts.js';
 import { boundMembers } from '../../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../../services/sharding/shardable/shardable.js';
 import { rangeContaining } from '../../../../services/sharding/shardable/shardRanges.js';

@@ -1,8 +1,8 @@
 /** The operator's part of the search of replicated actors: repairs, and the histories of peers. */
 import * as fc from 'fast-check';
-import type { RepairCommand } from '../../../../services/replicated/activities/systemCommand.js';
-import { shardOf } from '../../../../services/replicated/sharding/shardsOfRequest.js';
-import { toStored } from '../../../../services/replicated/state/commandCodec.js';
+import { shardOf } from '../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import { toStored } from '../../../../services/replicated/model/state/commandCodec.js';
+import type { RepairCommand } from '../../../../services/replicated/model/systemCommand.js';
 import { boundMembers } from '../../../../services/sharding/shardable/delegateMembers.js';
 import type { Shardable } from '../../../../services/sharding/shardable/shardable.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';

@@ -1,5 +1,5 @@
 /** Remote watchers that poll the peers' changes rarely, and so resume after moves and restarts. */
-import { PatchReader } from '../../../../services/replicated/changes/statePatches.js';
+import { PatchReader } from '../../../../services/replicated/reads/changes/statePatches.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { PeerObserver } from './peerObserver.js';
 

@@ -1,8 +1,8 @@
 /** The machines and the load of the workloads that run whole hosts. */
 import { assign, createMachine } from 'xstate';
-import { activity } from '../../../../services/replicated/activities/activity.js';
-import type { ActorConnection } from '../../../../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import { type Replicated, replicate } from '../../../../services/replicated/replicate.js';
+import { activity } from '../../../../services/replicated/step/activity.js';
 import { patient } from '../../runs/programChecks.js';
 import type { VirtualNode } from '../../virtualNode/nodeVirtualNode.js';
 

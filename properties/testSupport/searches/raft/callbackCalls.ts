@@ -1,6 +1,6 @@
 /** Makes the calls of `callbackSchedules.ts`, and checks what the server promises to its caller. */
 import type { ServerActor } from '../../../../actors/serverActor.js';
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import type { Law } from '../../../../sim/law.js';
 import type { Run } from '../../../../sim/run.js';
 import { leaderOf, type SimulatedServer } from '../../../../sim/simulatedServer.js';

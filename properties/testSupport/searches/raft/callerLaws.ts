@@ -1,5 +1,5 @@
 /** The invariants on what a server returns to the program that embeds it. They wrap its methods. */
-import type { ProposedEntry } from '../../../../machines/entry.js';
+import type { ProposedEntry } from '../../../../machines/state/entry.js';
 import type { Observe, RuntimeLaw } from './runtimeLaw.js';
 
 const observeProposals: Observe = (actor, report) => {

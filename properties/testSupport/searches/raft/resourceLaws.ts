@@ -1,5 +1,5 @@
 /** The invariants on a server's limits and upkeep, whose violation does harm only much later. */
-import type { Message } from '../../../../machines/messages.js';
+import type { Message } from '../../../../machines/state/messages.js';
 import type { Observe, RuntimeLaw } from './runtimeLaw.js';
 
 const observeSends: Observe = (actor, report) => {

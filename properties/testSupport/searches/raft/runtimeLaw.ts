@@ -1,6 +1,6 @@
 /** Builds invariants that observe each process of a server through its actor. */
 import type { ServerActor, ServerStep } from '../../../../actors/serverActor.js';
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import type { Law } from '../../../../sim/law.js';
 import type { Schedule } from '../../../../sim/schedule.js';
 

@@ -5,10 +5,10 @@ import { copyValue } from '../../../../actors/client/copyValue.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import { MachineAccess } from '../../client/machineAccess.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import type { InstanceCounts } from '../../listing/scanInstances.js';
+import type { InstanceCounts } from '../../reads/listing/scanInstances.js';
 import type { ListOptions, MachinesByName } from '../../replicate.js';
 import type { RemoteGroups } from './remoteGroups.js';
 

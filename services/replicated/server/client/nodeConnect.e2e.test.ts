@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
-import { activity } from '../../activities/activity.js';
 import { replicate } from '../../replicate.js';
+import { activity } from '../../step/activity.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';
 import { connect } from './nodeConnect.js';
 import { startWorker } from './nodeWorker.js';

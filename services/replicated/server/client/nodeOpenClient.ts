@@ -7,7 +7,7 @@ import {
 } from '../../../../actors/transport/tcp/nodeTcpClient.js';
 import { watchesMaxDefault } from '../../../../actors/transport/tcp/nodeTcpOptions.js';
 import type { GroupConnection } from '../../../host/connections/remoteGroup.js';
-import { assertClientVersion } from '../../upgrades/payloadVersions.js';
+import { assertClientVersion } from '../../step/adapting/payloadVersions.js';
 import { type MachinesClient, machinesClient } from './machinesClient.js';
 import { RemoteGroups } from './remoteGroups.js';
 

@@ -6,10 +6,10 @@ import { createMachine } from 'xstate';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
-import { type ActivityCall, type ActivityOptions, activity } from '../../activities/activity.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import { type Replicated, replicate } from '../../replicate.js';
+import { type ActivityCall, type ActivityOptions, activity } from '../../step/activity.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';
 import { type ActivityWorkerOptions, startWorker } from './nodeWorker.js';
 

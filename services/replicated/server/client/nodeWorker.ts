@@ -12,11 +12,11 @@ import {
   type MonitoringHandler,
   workerMonitoring,
 } from '../../../operations/monitoring/nodeMonitoringHandler.js';
-import type { GroupWorker, WorkerPort } from '../../activities/groupWorker.js';
-import { type ClaimChanges, workerLimits } from '../../activities/workerProtocol.js';
-import { Diagnostics } from '../../admin/diagnostics.js';
-import { callListener } from '../../callListener.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
+import type { GroupWorker, WorkerPort } from '../../leader/activities/groupWorker.js';
+import { Diagnostics } from '../../leader/diagnostics.js';
+import { callListener } from '../../model/callListener.js';
+import { type ClaimChanges, workerLimits } from '../../model/workerProtocol.js';
 import type { Replicated } from '../../replicate.js';
 
 /** The options of {@link startWorker}. */

@@ -22,7 +22,7 @@ import {
   unplanned,
 } from '../../../sharding/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../sharding/shards/shardStatus.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import { shardedConnection } from '../../client/shardedConnection.js';
 
 export interface RemoteGroupsOptions {

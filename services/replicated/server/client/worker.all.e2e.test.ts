@@ -17,11 +17,11 @@ import {
 } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
 import { eventually } from '../../../../properties/testSupport/eventually.js';
-import { type ActivityCall, type ActivityOptions, activity } from '../../activities/activity.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
-import { sendToInstance } from '../../messages/sendToInstance.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import { replicate } from '../../replicate.js';
+import { type ActivityCall, type ActivityOptions, activity } from '../../step/activity.js';
+import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { serveMachines } from '../nodeServeMachines.js';
 import { localServer, patient, stoppedLater } from '../testSupport/localServer.fixture.js';
 import { startWorker } from './nodeWorker.js';

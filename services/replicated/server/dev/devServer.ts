@@ -1,5 +1,5 @@
 /** The options and the result of `devServer`. */
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import type { MachinesByName } from '../../replicate.js';
 import type { WebHandlerOptions } from '../../web/webHandler.js';
 

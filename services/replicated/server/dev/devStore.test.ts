@@ -3,8 +3,8 @@ import { createMachine } from 'xstate';
 import { createServer } from '../../../../actors/server.js';
 import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
 import { replicate } from '../../replicate.js';
+import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
-import { chartSetOf } from '../../upgrades/skeleton.js';
 import { memoryDevStores } from '../testSupport/memoryDevStore.fixture.js';
 import { devIdentity, unfitText } from './devStore.js';
 

@@ -10,13 +10,13 @@ import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { memoryNetwork } from '../../../../actors/transport/memoryTransport.js';
 import { describeUnfit, type UnfitInstance } from '../../admin/findUnfitInstances.js';
 import type { Instances } from '../../instances.js';
-import type { Releases } from '../../machineVersions.js';
+import { toStored } from '../../model/state/commandCodec.js';
+import { parseAddress } from '../../model/state/instance.js';
+import type { ChartSet } from '../../model/state/storedCharts.js';
 import { definitionOf, type Replicated } from '../../replicate.js';
-import { MigrationTimeout } from '../../sandbox/timeLimit.js';
-import { toStored } from '../../state/commandCodec.js';
-import { parseAddress } from '../../state/instance.js';
-import type { ChartSet } from '../../state/storedCharts.js';
-import type { Obstacle } from '../../upgrades/fitCheck.js';
+import type { Obstacle } from '../../step/adapting/fitCheck.js';
+import type { Releases } from '../../step/machineVersions.js';
+import { MigrationTimeout } from '../../step/timeLimit.js';
 
 export const devIdentity = { id: 'dev', cluster: 'dev', servers: { dev: 'dev' } } as const;
 

@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { recordedAt } from '../../state/storedCharts.js';
+import { recordedAt } from '../../model/state/storedCharts.js';
+import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
-import { chartSetOf } from '../../upgrades/skeleton.js';
 import { temporaryFolder } from '../testSupport/localServer.fixture.js';
 import { platformOf, prepareFolder, resetFolder } from './nodeDevFolder.js';
 

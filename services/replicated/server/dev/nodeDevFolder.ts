@@ -7,8 +7,8 @@ import { StoreLocked } from '../../../../actors/store/disk.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
 import { systemClock } from '../../../../actors/time/clock.js';
 import { writeAtomically } from '../../../operations/backup/nodeBackupFile.js';
-import type { ChartSet, ChartSkeleton } from '../../state/storedCharts.js';
-import { storedChartOf } from '../../upgrades/skeleton.js';
+import type { ChartSet, ChartSkeleton } from '../../model/state/storedCharts.js';
+import { storedChartOf } from '../../step/adapting/skeleton.js';
 import { type DevPlatform, devIdentity } from './devStore.js';
 
 /** The marker's content. Below feature level 6 it holds the charts, which the log then lacks. */

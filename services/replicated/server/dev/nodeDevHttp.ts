@@ -6,7 +6,7 @@ import { HttpListener } from '../../../operations/http/nodeHttpListener.js';
 import { hostOfOrigin, isLocalHost } from '../../../operations/http/requestOrigin.js';
 import { createMonitoringHandler } from '../../../operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import type { Replicated } from '../../replicate.js';
 import { createWebHandler, type WebHandlerOptions } from '../../web/webHandler.js';
 import { acceptNativeClients } from './nodeDevClients.js';

@@ -4,8 +4,8 @@ import { onTestFinished } from 'vitest';
 import { bootstrapServer } from '../../../../actors/bootstrap.js';
 import { memoryStore } from '../../../../actors/store/memoryStore.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import type { ChartSet } from '../../model/state/storedCharts.js';
 import type { Replicated } from '../../replicate.js';
-import type { ChartSet } from '../../state/storedCharts.js';
 import { DevStore, devIdentity } from '../dev/devStore.js';
 
 export async function memoryDevStores(syncMs = 0) {

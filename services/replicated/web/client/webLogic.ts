@@ -29,8 +29,8 @@ import {
   withoutError,
 } from '../../client/proxyLogic.js';
 import type { CompactedEvent, RejectedEvent } from '../../client/replicatedLogic.js';
-import type { OfType, ReplyTo } from '../../messages/reply.js';
-import { copyPacked, type Packed, pack, unpack } from '../../packing/pack.js';
+import { copyPacked, type Packed, pack, unpack } from '../../model/packing/pack.js';
+import type { OfType, ReplyTo } from '../../step/messages/reply.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
 import type { Subscriptions } from './subscriptions.js';

@@ -5,7 +5,7 @@
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import { type Queued, SendQueue } from '../../client/sendQueue.js';
-import type { Packed } from '../../packing/pack.js';
+import type { Packed } from '../../model/packing/pack.js';
 import {
   type Address,
   type AppliedEvent,

@@ -11,7 +11,7 @@ import {
 } from 'xstate';
 import { copyValue } from '../../../../actors/client/copyValue.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import { pack, unpack } from '../../packing/pack.js';
+import { pack, unpack } from '../../model/packing/pack.js';
 import type { VisibleState } from '../protocol.js';
 
 /** A machine's context as a client sees it. The server's `view` function may omit any field. */

@@ -6,17 +6,16 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
+import type { ActorConnection } from '../../client/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import { withBarePaths } from '../../packing/barePaths.js';
-import { withBufferPaths, withoutBuffers } from '../../packing/bufferPaths.js';
-import { type Packed, pack } from '../../packing/pack.js';
-import type { PackedState } from '../../packing/packedState.js';
-import { decodeRejection } from '../../rejectionCodec.js';
-import type { Replicated } from '../../replicate.js';
-import { isUnsupported, level7ProblemOf, sendRequest } from '../../sendRequest.js';
-import { toStored } from '../../state/commandCodec.js';
-import type { SenderVersion } from '../../state/instanceCommand.js';
+import { isUnsupported, level7ProblemOf, sendRequest } from '../../client/sendRequest.js';
+import { withBarePaths } from '../../model/packing/barePaths.js';
+import { withBufferPaths, withoutBuffers } from '../../model/packing/bufferPaths.js';
+import { type Packed, pack } from '../../model/packing/pack.js';
+import type { PackedState } from '../../model/packing/packedState.js';
+import { decodeRejection } from '../../model/rejectionCodec.js';
+import { toStored } from '../../model/state/commandCodec.js';
+import type { SenderVersion } from '../../model/state/instanceCommand.js';
 import {
   type EventOutcome,
   level4MissingReason,
@@ -24,9 +23,10 @@ import {
   type ReleaseTag,
   type SendCommand,
   type SendResult,
-} from '../../state/instanceCommand.js';
-import { activeTrace } from '../../tracing.js';
-import { senderVersionOf } from '../../upgrades/payloadVersions.js';
+} from '../../model/state/instanceCommand.js';
+import { activeTrace } from '../../model/tracing.js';
+import type { Replicated } from '../../replicate.js';
+import { senderVersionOf } from '../../step/adapting/payloadVersions.js';
 import { RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {

@@ -7,8 +7,8 @@ import type { EventObject } from 'xstate';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import { storeMigration } from '../../client/storeMigration.js';
-import { unpack } from '../../packing/pack.js';
-import type { InstanceChange, InstanceChanges } from '../../state/instanceCommand.js';
+import { unpack } from '../../model/packing/pack.js';
+import type { InstanceChange, InstanceChanges } from '../../model/state/instanceCommand.js';
 import { RejectedRequest, toWireError } from '../clientError.js';
 import type { Cursor, CursorResult, PollRequest, VisibleChange } from '../protocol.js';
 import {

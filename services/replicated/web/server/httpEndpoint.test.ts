@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import type { HttpExchange } from '../../../operations/http/httpExchange.js';
-import { level7MissingMessage } from '../../state/instanceCommand.js';
+import { level7MissingMessage } from '../../model/state/instanceCommand.js';
 import { decodeEvent } from '../parseRequest.js';
 import { createEndpoint } from '../webHandler.js';
 import { InstanceAccess } from './access.js';

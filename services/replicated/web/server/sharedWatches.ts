@@ -4,8 +4,8 @@
  */
 import { finalVersion, VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
-import type { ActorConnection } from '../../changes/followChanges.js';
-import type { InstanceChanges } from '../../state/instanceCommand.js';
+import type { ActorConnection } from '../../client/followChanges.js';
+import type { InstanceChanges } from '../../model/state/instanceCommand.js';
 import { type Address, idOf } from '../protocol.js';
 
 type Position = Address & { readonly after: number };

@@ -1,7 +1,7 @@
 /** Derives the id that separates a user's idempotency keys and limits from those of others. */
 import { encodeBase64 } from '../../../../actors/wire/base64.js';
-import { pack } from '../../packing/pack.js';
-import { digestOf, formatDigest } from '../../state/instance.js';
+import { pack } from '../../model/packing/pack.js';
+import { digestOf, formatDigest } from '../../model/state/instance.js';
 import { idLengthMax } from '../protocol.js';
 
 /** Returns undefined for a user without an id. Throws if the id cannot be told from others. */

@@ -21,7 +21,7 @@
  * All of this needs feature level 4. A group has an identity record only after an entry that lower
  * levels cannot read, so the record also proves that all its servers apply the rules of level 4.
  */
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import { type ShardConfiguration, supersedes } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import type { GroupIdentity, GroupRecovery } from './identityRecords.js';

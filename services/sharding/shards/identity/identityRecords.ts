@@ -1,5 +1,5 @@
 /** A group's replicated records of its identity and its recovery; see `groupIdentity.ts`. */
-import type { ServerId } from '../../../../machines/entry.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 
 export interface GroupIdentity {
   /** The group's random, permanent id. Absent if a recovery lost the entry that assigned it. */

@@ -2,7 +2,7 @@
  * Assigns every shard to one group after some groups have lost committed entries. Pure, so every
  * server of the planner computes the same result. `groupIdentity.ts` describes the protocol.
  */
-import { pushAll } from '../../../../machines/arrays.js';
+import { pushAll } from '../../../../machines/basics/arrays.js';
 import {
   clipRanges,
   coalesceRanges,

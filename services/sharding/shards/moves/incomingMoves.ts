@@ -3,7 +3,7 @@
  * decision to accept or reject each move. A decision is kept until the source reports that the move
  * has ended. Late and duplicate commands are therefore harmless.
  */
-import { invariant } from '../../../../machines/invariant.js';
+import { invariant } from '../../../../machines/basics/invariant.js';
 import type { IncrementalTake, ShardHolder } from '../../shardable/shardable.js';
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 

@@ -8,7 +8,7 @@ import { type Actor, createActor } from 'xstate';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
-import { invariant } from '../../../../machines/invariant.js';
+import { invariant } from '../../../../machines/basics/invariant.js';
 import { getActorOwner, setActorOwner } from '../../shardable/actorOwner.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';

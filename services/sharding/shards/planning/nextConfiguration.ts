@@ -1,6 +1,6 @@
 /** Computes the next configuration from an event. Pure, so every server computes the same plan. */
 
-import { pushAll } from '../../../../machines/arrays.js';
+import { pushAll } from '../../../../machines/basics/arrays.js';
 import {
   balanceShards,
   clipRanges,

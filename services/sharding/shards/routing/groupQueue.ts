@@ -7,7 +7,7 @@
 import { sendMarginMs } from '../../../../actors/overload/sendMargin.js';
 import { WaitingCalls } from '../../../../actors/overload/waitingCalls.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import { overloadRefusal } from '../../../../machines/outcome.js';
+import { overloadRefusal } from '../../../../machines/state/outcome.js';
 import type { RoutedCall, Settled } from './routedCall.js';
 
 const tooOld = 'earlier calls of this client have waited for 10 s; send fewer, or set timeoutMs';

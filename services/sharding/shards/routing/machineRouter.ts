@@ -12,7 +12,7 @@ import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs, scheduleRetry } from '../../../../actors/time/retry.js';
-import { maxOf, minOf } from '../../../../machines/arrays.js';
+import { maxOf, minOf } from '../../../../machines/basics/arrays.js';
 import {
   parseRedirect,
   type Shardable,

@@ -4,8 +4,8 @@
  * request then reaches the wrong group, and that group redirects the request.
  */
 
-import { filledArray } from '../../../../machines/arrays.js';
-import type { ServerId } from '../../../../machines/entry.js';
+import { filledArray } from '../../../../machines/basics/arrays.js';
+import type { ServerId } from '../../../../machines/state/entry.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import {
   ownerOf,

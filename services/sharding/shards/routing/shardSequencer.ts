@@ -13,7 +13,7 @@
  * This is the one batcher of all clients. Each supplies the format of its batches (`Batching`).
  */
 import type { Clock } from '../../../../actors/time/clock.js';
-import { filledArray, pushAll } from '../../../../machines/arrays.js';
+import { filledArray, pushAll } from '../../../../machines/basics/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
 /** The maximum size of a batch, in bytes. A server applies a whole batch without yielding. */

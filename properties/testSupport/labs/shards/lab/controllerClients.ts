@@ -2,7 +2,7 @@
 import { type Codec, jsonCodec } from '../../../../../actors/applying/stateMachine.js';
 import { slotCodec } from '../../../../../services/host/protocol/slotCodec.js';
 import { bytesCodec } from '../../../../../services/kv/store/kvStore.js';
-import type { InstanceView } from '../../../../../services/replicated/state/instanceCommand.js';
+import type { InstanceView } from '../../../../../services/replicated/model/state/instanceCommand.js';
 import { ownerOf } from '../../../../../services/sharding/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../../../../services/sharding/shards/planning/nextConfiguration.js';
 import type { ShardsContext } from '../../../../../services/sharding/shards/planning/shardController.js';

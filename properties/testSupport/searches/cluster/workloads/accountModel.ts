@@ -12,7 +12,7 @@ import type {
   AdminFilter,
   RepairOperation,
 } from '../../../../../services/operations/admin/actorAdmin.js';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 
 export interface AccountEvent {
   readonly type: string;

@@ -4,12 +4,9 @@
  */
 
 import { assign, createMachine } from 'xstate';
-import {
-  type ActivityCall,
-  activity,
-} from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
+import { type ActivityCall, activity } from '../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { spawnWorker, until, type Workload, type World } from '../world.js';

@@ -4,9 +4,9 @@
  */
 
 import { assign, createMachine, enqueueActions } from 'xstate';
-import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
+import { instance } from '../../../../../services/replicated/step/messages/instanceLogic.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 import { burn } from '../../../actorProbes/simulatedInterrupter.js';
 import type { Dice } from '../../../runs/dice.js';
 import { patient } from '../../../runs/programChecks.js';

@@ -6,10 +6,10 @@
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
 import type { ActorAdmin } from '../../../../../services/operations/admin/actorAdmin.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
+import { parseAddress } from '../../../../../services/replicated/model/state/instance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { parseAddress } from '../../../../../services/replicated/state/instance.js';
+import { instance } from '../../../../../services/replicated/step/messages/instanceLogic.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 import type { Dice } from '../../../runs/dice.js';
 import { Violated } from '../../../runs/programChecks.js';
 import type { HostCluster } from '../hostCluster.js';

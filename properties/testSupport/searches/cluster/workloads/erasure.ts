@@ -3,9 +3,9 @@
 import { assign, createMachine } from 'xstate';
 import type { RaftError } from '../../../../../actors/raftError.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { reply } from '../../../../../services/replicated/messages/reply.js';
+import { shardOf } from '../../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
-import { shardOf } from '../../../../../services/replicated/sharding/shardsOfRequest.js';
+import { reply } from '../../../../../services/replicated/step/messages/reply.js';
 import type { DiskImage } from '../../../../../sim/disks/diskPolicies.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, isRejected } from '../../../runs/programChecks.js';

@@ -1,9 +1,9 @@
 /** Repeats ids at random ages, on servers that differ in their retention and memory. */
 
 import { assign, createMachine } from 'xstate';
+import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
+import type { SendResult } from '../../../../../services/replicated/model/state/instanceCommand.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
-import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
-import type { SendResult } from '../../../../../services/replicated/state/instanceCommand.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';

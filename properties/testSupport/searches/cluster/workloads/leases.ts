@@ -1,5 +1,5 @@
 /** The clients of recipes on a healthy cluster, where the times of their leases are predictable. */
-import type { ActorConnection } from '../../../../../services/replicated/changes/followChanges.js';
+import type { ActorConnection } from '../../../../../services/replicated/client/followChanges.js';
 import { acquire, tryAcquire } from '../../../../../services/replicated/recipes/acquire.js';
 import { lead, leaderOf } from '../../../../../services/replicated/recipes/leaderElection.js';
 import { mapOf } from '../../../../../services/replicated/recipes/map.js';

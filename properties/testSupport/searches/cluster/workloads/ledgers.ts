@@ -15,8 +15,8 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import type { ActorConnection } from '../../../../../services/replicated/changes/followChanges.js';
-import { copyJson } from '../../../../../services/replicated/packing/pack.js';
+import type { ActorConnection } from '../../../../../services/replicated/client/followChanges.js';
+import { copyJson } from '../../../../../services/replicated/model/packing/pack.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';

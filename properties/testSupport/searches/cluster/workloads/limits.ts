@@ -1,14 +1,14 @@
 /** Programs that go exactly to a tiny limit, and one beyond it. A refused step has no effect. */
 
 import { assign, createMachine, enqueueActions, fromPromise } from 'xstate';
-import { activity } from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
+import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
+import type { SendResult } from '../../../../../services/replicated/model/state/instanceCommand.js';
+import { createMessage } from '../../../../../services/replicated/model/state/outbox.js';
+import { shardOfAddress } from '../../../../../services/replicated/model/state/shardMapping.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
-import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
-import type { SendResult } from '../../../../../services/replicated/state/instanceCommand.js';
-import { createMessage } from '../../../../../services/replicated/state/outbox.js';
-import { shardOfAddress } from '../../../../../services/replicated/state/shardMapping.js';
+import { activity } from '../../../../../services/replicated/step/activity.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 import type { LimitOverrides } from '../../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, outcomeOf } from '../../../runs/programChecks.js';

@@ -13,11 +13,11 @@ import {
   sendParent,
   sendTo,
 } from 'xstate';
-import { activity } from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
 import { now, random } from '../../../../../services/replicated/sandbox/stepContext.js';
+import { activity } from '../../../../../services/replicated/step/activity.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 import { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { refused, until, type Workload, type World } from '../world.js';

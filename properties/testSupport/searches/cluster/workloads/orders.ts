@@ -1,10 +1,10 @@
 /** Workflows that fill a small memory, and need several times as much before they can end. */
 
 import { assign, createMachine } from 'xstate';
-import { activity } from '../../../../../services/replicated/activities/activity.js';
-import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
-import { reply } from '../../../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
+import { activity } from '../../../../../services/replicated/step/activity.js';
+import { instance } from '../../../../../services/replicated/step/messages/instanceLogic.js';
+import { reply } from '../../../../../services/replicated/step/messages/reply.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, outcomeOf, Violated } from '../../../runs/programChecks.js';
 import { postponed, until, type Workload, type World } from '../world.js';

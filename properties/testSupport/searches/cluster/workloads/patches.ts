@@ -2,9 +2,9 @@
 
 import { assign, createMachine } from 'xstate';
 import { sendInEnvelope, withoutEnvelope } from '../../../../../actors/client/envelope.js';
-import { subscribeToInstance } from '../../../../../services/replicated/changes/followChanges.js';
+import { subscribeToInstance } from '../../../../../services/replicated/client/followChanges.js';
+import type { InstanceChanges } from '../../../../../services/replicated/model/state/instanceCommand.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
-import type { InstanceChanges } from '../../../../../services/replicated/state/instanceCommand.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, Violated } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';

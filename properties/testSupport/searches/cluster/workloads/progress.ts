@@ -6,13 +6,10 @@
 
 import { assign, createMachine } from 'xstate';
 import type { LeaderContext } from '../../../../../actors/applying/leaderContext.js';
-import {
-  activity,
-  type ProgressCall,
-} from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
+import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
-import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
+import { activity, type ProgressCall } from '../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { faultPhaseMs, spawnWorker, until, type Workload, type World } from '../world.js';

@@ -2,8 +2,8 @@
 
 import { assign, createMachine, forwardTo } from 'xstate';
 import type { RaftError } from '../../../../../actors/raftError.js';
-import { reply } from '../../../../../services/replicated/messages/reply.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
+import { reply } from '../../../../../services/replicated/step/messages/reply.js';
 import { observe } from '../../../../../services/replicated/testSupport/virtualWeb.fixture.js';
 import type { Dice } from '../../../runs/dice.js';
 import { checkEqual } from '../../../runs/programChecks.js';

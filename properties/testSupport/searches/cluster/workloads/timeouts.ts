@@ -1,8 +1,8 @@
 /** Steps that time out, and operators who retry their instances. */
 
 import { assign, createMachine, raise } from 'xstate';
-import { sendToInstance } from '../../../../../services/replicated/messages/sendToInstance.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
+import { sendToInstance } from '../../../../../services/replicated/step/messages/sendToInstance.js';
 import { burn } from '../../../actorProbes/simulatedInterrupter.js';
 import { checkEqual, outcomeOf } from '../../../runs/programChecks.js';
 import { refused, until, type Workload, type World } from '../world.js';

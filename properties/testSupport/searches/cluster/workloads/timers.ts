@@ -7,12 +7,9 @@ import {
   createMachine,
   enqueueActions,
 } from 'xstate';
-import {
-  type ActivityCall,
-  activity,
-} from '../../../../../services/replicated/activities/activity.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
 import { now } from '../../../../../services/replicated/sandbox/stepContext.js';
+import { type ActivityCall, activity } from '../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, isRejected, patient } from '../../../runs/programChecks.js';
 import { faultPhaseMs, succeedAfterFaults, until, type Workload, type World } from '../world.js';

@@ -4,10 +4,10 @@
  */
 
 import { assign, createMachine, enqueueActions } from 'xstate';
-import { activity } from '../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { instance } from '../../../../../services/replicated/messages/instanceLogic.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
+import { activity } from '../../../../../services/replicated/step/activity.js';
+import { instance } from '../../../../../services/replicated/step/messages/instanceLogic.js';
 import type { Dice } from '../../../runs/dice.js';
 import { Violated } from '../../../runs/programChecks.js';
 import { groupNames, type HostCluster } from '../hostCluster.js';

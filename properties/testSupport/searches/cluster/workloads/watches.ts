@@ -1,9 +1,9 @@
 /** Compares the responses to a remote watch with the changes that the servers have applied. */
 
 import { assign, createMachine, emit } from 'xstate';
-import type { InstanceUpdate } from '../../../../../services/replicated/changes/watchable.js';
+import type { InstanceChanges } from '../../../../../services/replicated/model/state/instanceCommand.js';
+import type { InstanceUpdate } from '../../../../../services/replicated/reads/changes/watchable.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
-import type { InstanceChanges } from '../../../../../services/replicated/state/instanceCommand.js';
 import { check, checkEqual, Violated } from '../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../world.js';
 

@@ -2,7 +2,7 @@
 
 import { createActor } from 'xstate';
 import { actorAdmin } from '../../../../../services/replicated/admin/createActorAdmin.js';
-import { copyJson } from '../../../../../services/replicated/packing/pack.js';
+import { copyJson } from '../../../../../services/replicated/model/packing/pack.js';
 import {
   type JournalOptions,
   journal,

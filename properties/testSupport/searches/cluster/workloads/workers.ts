@@ -1,14 +1,11 @@
 /** Programs whose workers are dead, killed, poisoned, full or edited. Each has its own machine. */
 import { createMachine } from 'xstate';
-import {
-  type ActivityCall,
-  activity,
-} from '../../../../../services/replicated/activities/activity.js';
 import { type MachinesByName, replicate } from '../../../../../services/replicated/replicate.js';
 import {
   type ActivityWorkerOptions,
   startWorker,
 } from '../../../../../services/replicated/server/client/nodeWorker.js';
+import { type ActivityCall, activity } from '../../../../../services/replicated/step/activity.js';
 import { check, checkEqual } from '../../../runs/programChecks.js';
 import { spawnWorker, until, type Workload, type World } from '../world.js';
 

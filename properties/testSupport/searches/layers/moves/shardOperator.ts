@@ -3,7 +3,7 @@
  * Redis clients work, and compares each outcome and report with the true state of the groups.
  */
 import { backoffMs } from '../../../../../actors/time/retry.js';
-import { filledArray } from '../../../../../machines/arrays.js';
+import { filledArray } from '../../../../../machines/basics/arrays.js';
 import { slotCount } from '../../../../../services/host/protocol/keySlot.js';
 import {
   AdminClient,

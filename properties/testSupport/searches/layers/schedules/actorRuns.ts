@@ -1,7 +1,7 @@
 /** Short runs of replicated actors: two or three peers work while their shards move. */
-import { shardOf } from '../../../../../services/replicated/sharding/shardsOfRequest.js';
-import { toStored } from '../../../../../services/replicated/state/commandCodec.js';
-import { shardCount } from '../../../../../services/replicated/state/shardMapping.js';
+import { shardOf } from '../../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
+import { shardCount } from '../../../../../services/replicated/model/state/shardMapping.js';
 import type { GroupLoadItem } from '../../../../../sim/groups/groupsSchedule.js';
 import type { Dice } from '../../../runs/dice.js';
 import {

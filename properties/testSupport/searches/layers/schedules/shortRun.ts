@@ -5,7 +5,7 @@
  * within a short time, and one or two kinds of fault (swarm testing). Each fault begins just after
  * a request, or at the next commit of a command.
  */
-import { filledArray } from '../../../../../machines/arrays.js';
+import { filledArray } from '../../../../../machines/basics/arrays.js';
 import type { ShardsEvent } from '../../../../../services/sharding/shards/planning/nextConfiguration.js';
 import type {
   GroupLoadItem,

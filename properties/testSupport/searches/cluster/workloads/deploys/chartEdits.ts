@@ -5,7 +5,6 @@
 
 import { assign, createMachine, raise, spawnChild } from 'xstate';
 import type { InstanceDescription } from '../../../../../../services/operations/admin/actorAdmin.js';
-import { activity } from '../../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../../services/replicated/admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../../../../../services/replicated/admin/findUnfitInstances.js';
 import {
@@ -13,6 +12,7 @@ import {
   type Replicated,
   replicate,
 } from '../../../../../../services/replicated/replicate.js';
+import { activity } from '../../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../../runs/dice.js';
 import { check, checkEqual, outcomeOf, patient } from '../../../../runs/programChecks.js';
 import { groupNames } from '../../hostCluster.js';

@@ -1,11 +1,11 @@
 /** The clients of the desks, with their own record of what they have sent. */
-import type { ActorConnection } from '../../../../../../services/replicated/changes/followChanges.js';
-import { parseState } from '../../../../../../services/replicated/packing/packedState.js';
+import type { ActorConnection } from '../../../../../../services/replicated/client/followChanges.js';
+import { shardOf } from '../../../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import { parseState } from '../../../../../../services/replicated/model/packing/packedState.js';
+import type { Instance } from '../../../../../../services/replicated/model/state/instance.js';
+import { shardCount } from '../../../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../../../services/replicated/replicate.js';
 import type { MachinesClient } from '../../../../../../services/replicated/server/client/machinesClient.js';
-import { shardOf } from '../../../../../../services/replicated/sharding/shardsOfRequest.js';
-import type { Instance } from '../../../../../../services/replicated/state/instance.js';
-import { shardCount } from '../../../../../../services/replicated/state/shardMapping.js';
 import type { Dice } from '../../../../runs/dice.js';
 import { patient, Violated } from '../../../../runs/programChecks.js';
 import { groupNames, type HostCluster } from '../../hostCluster.js';

@@ -14,13 +14,13 @@ import {
   spawnChild,
 } from 'xstate';
 import type { Clock } from '../../../../../../actors/time/clock.js';
-import { activity } from '../../../../../../services/replicated/activities/activity.js';
+import { type Replicated, replicate } from '../../../../../../services/replicated/replicate.js';
+import { activity } from '../../../../../../services/replicated/step/activity.js';
 import type {
   OldChild,
   OldInstance,
-} from '../../../../../../services/replicated/machineVersions.js';
-import { sendToInstance } from '../../../../../../services/replicated/messages/sendToInstance.js';
-import { type Replicated, replicate } from '../../../../../../services/replicated/replicate.js';
+} from '../../../../../../services/replicated/step/machineVersions.js';
+import { sendToInstance } from '../../../../../../services/replicated/step/messages/sendToInstance.js';
 import { type Edition, type Logic, logicsOf, nameOfLabel, type Place } from './editions.js';
 
 export interface Payload {

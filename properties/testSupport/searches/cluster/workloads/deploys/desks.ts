@@ -16,7 +16,7 @@ import { actorAdmin } from '../../../../../../services/replicated/admin/createAc
 import { findUnfitInstances } from '../../../../../../services/replicated/admin/findUnfitInstances.js';
 import { definitionOf, type Replicated } from '../../../../../../services/replicated/replicate.js';
 import { startWorker } from '../../../../../../services/replicated/server/client/nodeWorker.js';
-import { chartSetOf } from '../../../../../../services/replicated/upgrades/skeleton.js';
+import { chartSetOf } from '../../../../../../services/replicated/step/adapting/skeleton.js';
 import type { Dice } from '../../../../runs/dice.js';
 import { Violated } from '../../../../runs/programChecks.js';
 import { groupNames, type HostCluster } from '../../hostCluster.js';

@@ -7,10 +7,10 @@
  */
 
 import { assign, createMachine, spawnChild } from 'xstate';
-import { activity } from '../../../../../../services/replicated/activities/activity.js';
 import { actorAdmin } from '../../../../../../services/replicated/admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../../../../../services/replicated/admin/findUnfitInstances.js';
 import { type Replicated, replicate } from '../../../../../../services/replicated/replicate.js';
+import { activity } from '../../../../../../services/replicated/step/activity.js';
 import type { Dice } from '../../../../runs/dice.js';
 import { checkEqual } from '../../../../runs/programChecks.js';
 import { until, type Workload, type World } from '../../world.js';

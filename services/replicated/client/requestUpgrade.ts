@@ -1,0 +1,50 @@
+/**
+ * The client side of an upgrade. It switches the log to a new version of the machines, provided
+ * that every instance is compatible with that version. `upgrader.ts` is the server side.
+ */
+
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import { decodeRejection } from '../model/rejectionCodec.js';
+import { toStored } from '../model/state/commandCodec.js';
+import { FitCheck, type UpgradeCheckResult, type UpgradeQuery } from '../step/adapting/fitCheck.js';
+import { type ActorConnection, groupsOf } from './followChanges.js';
+import { rejectionTextOf, sendRequest } from './sendRequest.js';
+
+/**
+ * Upgrades all groups to a new machine version. First checks their instances in small batches, so
+ * that no server blocks, and then proposes the upgrade in one group after another. Instances that
+ * change meanwhile are checked again when it is applied. Resolves once all instances are adapted.
+ */
+export async function upgrade(
+  connection: ActorConnection,
+  release: number,
+  options?: CallOptions,
+): Promise<void> {
+  const callOptions = { ...options };
+  const query = (group: ActorConnection, page: number): Promise<UpgradeCheckResult> =>
+    sendRequest(group, 'query', { upgrade: release, page } satisfies UpgradeQuery, callOptions);
+  const check = new FitCheck();
+  const checkedVersions = new Map<ActorConnection, number>();
+  for (const group of await groupsOf(connection)) {
+    let slice = await query(group, 0);
+    checkedVersions.set(group, slice.version);
+    check.addFindings(slice);
+    while (slice.next !== undefined) check.addFindings((slice = await query(group, slice.next)));
+    check.endGroup(slice.room);
+  }
+  const refusal = check.refusalOf(release);
+  if (refusal !== undefined) throw decodeRejection({ error: refusal, reason: 'unfit' });
+  for (const [group, since] of checkedVersions) {
+    // Each repetition of the command adapts another batch of instances.
+    const command = toStored({ kind: 'upgrade', release, since });
+    do await sendRequest(group, 'execute', command, callOptions).catch(rethrowUpgradeError);
+    while ((await query(group, 0)).isAdapting === true);
+  }
+}
+
+/** Rethrows an error from a log below feature level 7, as RAFT_VERSION if instances do not fit. */
+function rethrowUpgradeError(cause: unknown): never {
+  const refusal = rejectionTextOf(cause, 'incompatibleInstances');
+  if (refusal === undefined) throw cause;
+  throw decodeRejection({ error: refusal, reason: 'unfit' });
+}

@@ -1,0 +1,64 @@
+/** Sends requests so that every rejection reaches the caller with its origin and reason. */
+import { type Envelope, withEnvelope } from '../../../actors/client/envelope.js';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ReadOptions } from '../../../actors/server.js';
+import { decodeRejection, isRejected } from '../model/rejectionCodec.js';
+import { reasonOfText, rejectionTextOf } from '../model/rejectionTexts.js';
+import { instanceEndedMessage, level7MissingMessage } from '../model/state/instanceCommand.js';
+import type { ActorConnection } from './followChanges.js';
+
+export { rejectionTextOf } from '../model/rejectionTexts.js';
+
+/** A custom connection sees a rejection as an error, although it travels as a result. */
+const rejections: Envelope = {
+  wrap: (request) => Object.assign({}, request, { why: true }),
+  unwrap(response) {
+    if (isRejected(response)) throw decodeRejection(response);
+    return response;
+  },
+};
+
+/** Sends a command or a read, and resolves with its result unless that is a rejection. */
+export async function sendRequest<R>(
+  connection: Pick<ActorConnection, 'execute' | 'query'>,
+  method: 'execute' | 'query',
+  request: object,
+  options?: ReadOptions,
+): Promise<R> {
+  let response: unknown;
+  try {
+    response = await connection[method](request as never, withEnvelope(options, rejections));
+  } catch (error) {
+    throw withReason(error);
+  }
+  // The response may be a part of a batch's result.
+  return rejections.unwrap(response) as R;
+}
+
+function withReason(error: unknown): unknown {
+  if (!(error instanceof RaftError) || error.reason !== undefined) return error;
+  // Below feature level 7 or without the envelope, a rejection arrives as text.
+  if (error.code === 'RAFT_APPLY_THREW') return decodeRejection({ error: error.message });
+  if (error.code !== 'RAFT_TOO_LARGE') return error;
+  return Object.assign(error, { origin: 'library', reason: 'tooLarge' });
+}
+
+/** Whether a request failed, without effect, because the cluster's feature level is too low. */
+export function isUnsupported(error: unknown): boolean {
+  // A custom connection may pass on only the message of an error.
+  const { message, reason = reasonOfText(String(message)) } = Object(error) as Partial<RaftError>;
+  return reason === 'unsupported';
+}
+
+/** If a command has failed, without effect, for lack of feature level 7, returns why. */
+export function level7ProblemOf(error: unknown, command: object): string | undefined {
+  const forbidsCreation = 'start' in command && command.start === false;
+  return forbidsCreation && rejectionTextOf(error, 'noCreateOption') !== undefined
+    ? level7MissingMessage('create: false')
+    : rejectionTextOf(error, 'noLevel7');
+}
+
+/** Returns the error for an event that is not sent, because its instance has ended. */
+export function endedError(address: string): RaftError {
+  return decodeRejection({ error: instanceEndedMessage(address), reason: 'ended' });
+}

@@ -1,0 +1,491 @@
+/**
+ * Runs one claimed activity, on the leader or a worker. The events that it sends (its reports)
+ * are proposed to the log in order, followed by its outcome. Each proposal is retried until it has
+ * taken effect.
+ */
+
+import type { AnyActorLogic, EventObject } from 'xstate';
+import { supports } from '../../../../actors/capabilities.js';
+import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../../actors/time/retry.js';
+import { withLazyFields } from '../../../../actors/wire/lazyFields.js';
+import { encoder } from '../../../../actors/wire/utf8.js';
+import type { ErrorDescription } from '../../../operations/admin/actorAdmin.js';
+import { type InvokedActivity, idempotencyKeyOf } from '../../log/applying/activityClaims.js';
+import { type AbortCode, abortMessages } from '../../model/abortReason.js';
+import { limits } from '../../model/limits.js';
+import { copyJson, type Extension, type Packed, pack, unpack } from '../../model/packing/pack.js';
+import { plainDataExtension, withErrors } from '../../model/packing/packExtensions.js';
+import { packError } from '../../model/packing/packedState.js';
+import { type Activity, parseAddress } from '../../model/state/instance.js';
+import { type Delivery, unpackActivityInput } from '../../model/stepResult.js';
+import type {
+  ActivityReport,
+  LogicReport,
+  ProgressReport,
+  SettleCommand,
+  SystemCommand,
+} from '../../model/systemCommand.js';
+import { isTracing, type OpenSpan, startSpan } from '../../model/tracing.js';
+import { errorLengthMax } from '../../reads/listing/instanceSummary.js';
+import { runDetached } from '../../sandbox/nodeActivityScope.js';
+import {
+  type ActivityCall,
+  type ActivityDefinition,
+  activityDefinitionOf,
+  logicNameOf,
+  type ProgressCall,
+  retryDelayMs,
+} from '../../step/activity.js';
+import { endedError, type Progress, progressFunctions, withProgress } from '../../step/progress.js';
+import { runLogic } from './runLogic.js';
+import { storablePartsOf } from './storableParts.js';
+
+export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
+
+export interface EndedAttempt {
+  readonly address: string;
+  /** The name of the activity's logic. */
+  readonly activity: string;
+  readonly attempt: number;
+  readonly durationMs: number;
+  readonly failure:
+    | { readonly thrown: unknown; readonly message: string; readonly retryInMs: number | undefined }
+    | undefined;
+}
+
+export interface RunOptions {
+  readonly onAttemptEnded: (attempt: EndedAttempt) => void;
+  readonly clock: Clock;
+  /** Returns the log's version of the step semantics. */
+  readonly getRules: () => number;
+  /** Returns the latest known record of an activity, unless it has ended. */
+  readonly findActivity: (number: number) => Activity | undefined;
+  /** Proposes an outcome or a report, and calls `onSettled` once it is applied or lost. */
+  readonly propose: (command: SystemCommand, onSettled: () => void) => void;
+  /** Set by a search. Returns whether it takes over the attempt, which otherwise runs as usual. */
+  readonly intercept?: ((attempt: OfferedAttempt) => boolean) | undefined;
+}
+
+export interface OfferedAttempt {
+  readonly pending: InvokedActivity;
+  readonly logic: AnyActorLogic;
+  readonly call: ProgressCall;
+  readonly done: (outcome: ActivityOutcome) => void;
+  /** The clock of the server or the worker. */
+  readonly clock: Clock;
+}
+
+interface QueuedReport {
+  report: ActivityReport;
+  /** Set for progress: the caller's promise, and the functions that settle it. */
+  stored?: Promise<void>;
+  resolve?: () => void;
+  reject?: (reason: unknown) => void;
+}
+
+/** An activity fails once this many of the events that it has sent are waiting to enter the log. */
+const waitingReportsMax = 10_000;
+const reportsPerCommandMax = 64;
+const reportsLengthMax = 1024 * 1024;
+
+export class ActivityRun {
+  readonly token: number;
+  readonly #options: RunOptions;
+  readonly #pending: InvokedActivity;
+  readonly #logic: AnyActorLogic | undefined;
+  readonly #definition: ActivityDefinition | undefined;
+  /** Aborts the current attempt. Undefined while no attempt is running. */
+  #abortController: AbortController | undefined;
+  #cancelTimer: Cancel | undefined;
+  /**
+   * The number of failed attempts, counted here if the log is too old (below feature level 4) to
+   * record them.
+   */
+  #localFailureCount = 0;
+  #attemptStartMs = 0;
+  #span: OpenSpan | undefined;
+  #sendToLogic: ((event: EventObject) => void) | undefined;
+  readonly #reports: QueuedReport[] = [];
+  #appliedReportCount = 0;
+  #outcome: SettleCommand | undefined;
+  #isProposing = false;
+  #isStopped = false;
+  #stopReason: Error | undefined;
+
+  /**
+   * `logic` is undefined if this version of the machine lacks the activity. With a `refusal`, the
+   * activity fails for good, and its function is not called.
+   */
+  constructor(
+    options: RunOptions,
+    pending: InvokedActivity,
+    logic: AnyActorLogic | undefined,
+    refusal?: Error,
+  ) {
+    this.#options = options;
+    // The whole instance would keep its state on the heap for as long as the activity runs.
+    this.#pending = { ...pending, instance: { address: pending.instance.address } };
+    this.#logic = logic;
+    this.#definition = activityDefinitionOf(logic);
+    this.token = pending.activity.claim!.token;
+    options.clock.defer(() => this.#runAttempt(refusal));
+  }
+
+  /** Passes an event to the `receive` listener of a `fromCallback` actor. */
+  send(event: EventObject): void {
+    this.#options.clock.defer(
+      () => this.#abortController && this.#runUserCode(() => this.#sendToLogic?.(event)),
+    );
+  }
+
+  /** The activity as it was when the run began. */
+  get invoked(): InvokedActivity {
+    return this.#pending;
+  }
+
+  stop(code: AbortCode, message: string = abortMessages[code]): void {
+    const controller = this.#abortController;
+    this.#isStopped = true;
+    this.#abortController = undefined;
+    this.#cancelTimer?.();
+    this.#endSpan(message);
+    if (controller === undefined && this.#reports.length === 0) return;
+    const reason = Object.assign(new Error(message), { code });
+    this.#stopReason = reason;
+    this.#options.clock.defer(() => {
+      this.#runUserCode(() => controller?.abort(reason));
+      for (const { reject } of this.#reports.splice(0)) reject?.(reason);
+    });
+  }
+
+  /** Notes that the log has applied this many of the run's reports. */
+  confirm(reportCount: number): void {
+    const count = Math.max(0, reportCount - this.#appliedReportCount);
+    this.#appliedReportCount += count;
+    for (const { resolve } of this.#reports.splice(0, count)) resolve?.();
+  }
+
+  /**
+   * Whether this is XState's own logic, such as `fromPromise`, rather than an `activity()`. Version
+   * 0.2.0 of this package rejects machines that use such logic.
+   */
+  get #isPlainLogic(): boolean {
+    return this.#logic !== undefined && this.#definition === undefined;
+  }
+
+  get #displayName(): string {
+    return `activity ${this.#pending.activity.id} of ${this.#pending.instance.address}`;
+  }
+
+  #runUserCode<T>(run: () => T): T {
+    const span = this.#span;
+    return runDetached(span === undefined ? run : () => span.activate(run), this.#displayName);
+  }
+
+  #startSpan({ id, attempt }: ActivityCall): void {
+    const { activity, instance } = this.#pending;
+    const name = `activity ${logicNameOf(activity.source)}`;
+    const attributes = { ...parseAddress(instance.address), id, attempt };
+    this.#span = runDetached(() => startSpan(name, activity.trace, attributes));
+  }
+
+  #endSpan(error: string | undefined): void {
+    this.#span?.end(error);
+    this.#span = undefined;
+  }
+
+  #runAttempt(refusal?: Error): void {
+    if (this.#isStopped) return;
+    const { clock, propose } = this.#options;
+    const { activity, instance } = this.#pending;
+    const controller = new AbortController();
+    this.#abortController = controller;
+    this.#attemptStartMs = clock.monotonicMs();
+    const done = (outcome: ActivityOutcome) =>
+      this.#abortController === controller && this.#finish(outcome);
+    if (this.#logic === undefined) {
+      return void done({ error: new Error(`${this.#displayName} is not defined in this version`) });
+    }
+    if (refusal !== undefined) return this.#finish({ error: refusal }, true);
+    const { interruptions = 0, number, checkpoint } = activity;
+    if (interruptions >= (this.#definition?.interruptionsMax ?? limits.interruptionsMax)) {
+      const [lost, crashed] = activity.claim!.worker ? ['process', 'worker'] : ['leader', 'server'];
+      const reason = `was interrupted ${interruptions} times by the loss of its ${lost}`;
+      const error = new Error(`${this.#displayName} ${reason}; it may be crashing the ${crashed}`);
+      const fields = { name: 'InterruptedError', code: 'ACTIVITY_INTERRUPTED' };
+      return this.#finish({ error: Object.assign(error, fields) }, true);
+    }
+    // The user's code calls this, and the server must not go on in that code's async context.
+    const report = (kind: LogicReport['kind'], value: unknown) =>
+      this.#abortController === controller &&
+      runDetached(() => this.#report(() => this.#packReport(kind, value)));
+    const relay = (delivery: Delivery) => report('delivery', delivery);
+    const progress = progressFunctions((read) => {
+      const queued =
+        this.#abortController === controller &&
+        runDetached(() => this.#report(() => this.#packProgress(read())));
+      return queued
+        ? queued.stored!
+        : Promise.reject(this.#stopReason ?? endedError(controller.signal));
+    });
+    const callFields: Omit<ActivityCall, 'signal'> = {
+      // Pass a copy, so that the activity cannot mutate the input in the replicated state.
+      input:
+        activity.input === undefined
+          ? undefined
+          : unpackActivityInput(copyJson(activity.input), relay),
+      token: this.token,
+      id: idempotencyKeyOf(activity, instance),
+      attempt: (activity.attempt ?? 1) + this.#localFailureCount,
+    };
+    const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors);
+    withProgress(callFields, progress, saved);
+    // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
+    const call = withLazyFields<ProgressCall>(callFields, ['signal'], () => controller.signal);
+    const [pending, logic] = [this.#pending, this.#logic];
+    if (isTracing()) this.#startSpan(call);
+    const isTakenOver = () =>
+      this.#options.intercept?.({ pending, logic, call, done, clock }) === true;
+    if (this.#definition === undefined) {
+      // A callback or an observable may outlive many leaders without harming any.
+      if (interruptions > 0) {
+        this.#cancelTimer = clock.schedule(limits.stableAttemptMs, () =>
+          propose({ kind: 'stable', number, token: this.token }, () => {}),
+        );
+      }
+      if (isTakenOver()) return;
+      this.#sendToLogic = this.#runUserCode(() =>
+        runLogic(logic, call, {
+          onReport: report,
+          onDone: (output) => runDetached(() => done({ output })),
+          onError: (error) => runDetached(() => done({ error })),
+        }),
+      );
+      return;
+    }
+    const { work, timeoutMs } = this.#definition;
+    if (timeoutMs !== undefined) {
+      this.#cancelTimer = clock.schedule(timeoutMs, () => {
+        const error = new Error(`${this.#displayName} timed out after ${timeoutMs} ms`);
+        this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
+      });
+    }
+    if (isTakenOver()) return;
+    // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
+    this.#runUserCode(() => new Promise((resolve) => resolve(work(call)))).then(
+      (output) => done({ output }),
+      (error: unknown) => done({ error }),
+    );
+  }
+
+  /** Fails the current attempt, although the activity's function is still running. */
+  #failAttempt(error: unknown, reason: unknown = error): void {
+    const controller = this.#abortController;
+    this.#finish({ error });
+    this.#runUserCode(() => controller?.abort(reason));
+  }
+
+  /** Queues a report, or fails the attempt. */
+  #report(create: () => ActivityReport): QueuedReport | undefined {
+    let report: ActivityReport;
+    try {
+      if (this.#reports.length >= waitingReportsMax) {
+        throw new Error(
+          `${this.#displayName} has sent ${waitingReportsMax} events that wait for the log`,
+        );
+      }
+      report = create();
+    } catch (error) {
+      const reason = new Error(describeThrown(error).message, { cause: error });
+      this.#failAttempt(error, Object.assign(reason, { code: 'ACTIVITY_OUTPUT' }));
+      return undefined;
+    }
+    // A checkpoint replaces the one before it, if no command can have carried that yet.
+    const last = this.#reports.length > reportsPerCommandMax ? this.#reports.at(-1) : undefined;
+    if (last && isOnlyCheckpoint(last.report) && isOnlyCheckpoint(report))
+      return Object.assign(last, { report });
+    const queued: QueuedReport = { report };
+    if (report.kind === 'progress')
+      queued.stored = new Promise(
+        (resolve, reject) => void Object.assign(queued, { resolve, reject }),
+      );
+    this.#reports.push(queued);
+    this.#proposeNext();
+    return queued;
+  }
+
+  #packReport(kind: LogicReport['kind'], value: unknown): LogicReport {
+    // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
+    if (kind === 'delivery') return { kind, value: copyJson(value as Packed) };
+    const path = `an event from ${this.#displayName}`;
+    return { kind, value: packWithSizeLimit(value, path, withErrors) };
+  }
+
+  #packProgress(progress: Progress): ProgressReport {
+    if (!supports(this.#options.getRules(), 'activityProgress')) {
+      const remedy = 'first upgrade raftchart on every server';
+      throw new Error(`sendBack and saveCheckpoint need feature level 7: ${remedy}`);
+    }
+    const event = progress.event && { event: this.#packReport('event', progress.event).value };
+    if (!('checkpoint' in progress)) return { kind: 'progress', ...event };
+    const path = `the checkpoint of ${this.#displayName}`;
+    const json = JSON.stringify(pack(progress.checkpoint, path, withErrors));
+    const bytes = encoder.encode(json).length;
+    if (bytes > limits.checkpointBytesMax)
+      throw new Error(`${path} has ${bytes} bytes; the limit is ${limits.checkpointBytesMax}`);
+    return { kind: 'progress', ...event, checkpoint: JSON.parse(json) as Packed };
+  }
+
+  #finish(outcome: ActivityOutcome, isFinal = false): void {
+    this.#abortController = undefined;
+    this.#cancelTimer?.();
+    const { number, source, attempt = 1, failures = 0 } = this.#pending.activity;
+    const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
+    const delayMs =
+      'error' in outcome && !isFinal
+        ? retryDelayMs(
+            this.#definition?.retry,
+            failures + this.#localFailureCount + 1,
+            outcome.error,
+          )
+        : undefined;
+    const thrown = 'error' in outcome ? outcome.error : undefined;
+    const lastError = 'error' in outcome ? describeThrown(thrown) : undefined;
+    this.#endSpan(lastError?.message);
+    this.#options.onAttemptEnded({
+      address: this.#pending.instance.address,
+      activity: source,
+      attempt: attempt + this.#localFailureCount,
+      durationMs: this.#options.clock.monotonicMs() - this.#attemptStartMs,
+      failure: lastError && { thrown, message: lastError.message, retryInMs: delayMs },
+    });
+    if (delayMs !== undefined && !hasActorSystems) {
+      this.#localFailureCount++;
+      this.#cancelTimer = this.#options.clock.schedule(delayMs, () => this.#runAttempt());
+      return;
+    }
+    const fields =
+      delayMs === undefined
+        ? this.#packOutcome(outcome)
+        : { retryInMs: delayMs, lastError: lastError! };
+    this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
+    this.#proposeNext();
+  }
+
+  #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
+    if ('error' in outcome) {
+      const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
+      return {
+        error:
+          hasActorSystems || this.#isPlainLogic
+            ? packThrown(outcome.error, this.#isPlainLogic)
+            : packError(outcome.error),
+      };
+    }
+    if (outcome.output === undefined) return {};
+    try {
+      return {
+        output: packWithSizeLimit(
+          outcome.output,
+          `the output of ${this.#displayName}`,
+          this.#isPlainLogic ? withErrors : undefined,
+        ),
+      };
+    } catch (error) {
+      // The work has succeeded, so the machine must not see an error. A log below feature level 6
+      // cannot fail the instance, and delivers the storable parts at once.
+      const output = storablePartsOf(outcome.output);
+      return { ...(output !== undefined && { output }), unstorable: describeThrown(error).message };
+    }
+  }
+
+  #proposeNext(): void {
+    const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
+    if (command === undefined) return;
+    const { clock, findActivity, propose } = this.#options;
+    const countBefore = this.#appliedReportCount;
+    this.#isProposing = true;
+    propose(command, () => {
+      if (this.#isStopped) return;
+      // Read the store to see whether the command took effect. The activity is not found there
+      // while its shard is migrating.
+      const claim = findActivity(this.#pending.activity.number)?.claim;
+      if (claim?.token === this.token) this.confirm(claim.reports ?? 0);
+      const resume = () => {
+        this.#isProposing = false;
+        this.#proposeNext();
+      };
+      if (this.#appliedReportCount > countBefore) clock.defer(resume);
+      else scheduleRetry(clock, 'proposal', resume);
+    });
+  }
+
+  #nextCommand(): SystemCommand | undefined {
+    if (this.#reports.length === 0) return this.#outcome;
+    const reports: ActivityReport[] = [];
+    let length = 0;
+    for (const { report } of this.#reports.slice(0, reportsPerCommandMax)) {
+      reports.push(report);
+      length += JSON.stringify(report).length;
+      if (length >= reportsLengthMax) break;
+    }
+    const { number } = this.#pending.activity;
+    return { kind: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
+  }
+}
+
+function isOnlyCheckpoint(report: ActivityReport): boolean {
+  return report.kind === 'progress' && report.event === undefined;
+}
+
+/** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
+function packWithSizeLimit(value: unknown, path: string, extension?: Extension): Packed {
+  const json = JSON.stringify(pack(value, path, extension));
+  const { stateLengthMax } = limits;
+  // Return a copy, because the activity may mutate the value before the command is encoded.
+  if (json.length <= stateLengthMax) return JSON.parse(json) as Packed;
+  throw new Error(`${path} has ${json.length} characters: stateLengthMax is ${stateLengthMax}`);
+}
+
+/**
+ * Encodes the serializable parts of a thrown value. An `Error` keeps its name, message, cause and
+ * own fields. It becomes a plain object unless `keepsErrors` is set. Fields that cannot be
+ * serialized, such as sockets, are left out.
+ */
+function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
+  const packValue = (value: unknown) =>
+    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : plainDataExtension);
+  const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
+  const packedError = tryPack(() => packValue(thrown));
+  if (packedError !== undefined) return packedError;
+  if (typeof thrown !== 'object' || thrown === null || thrown instanceof Error) {
+    return packError(thrown);
+  }
+  const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
+  return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
+}
+
+/** Describes any thrown value in a few short texts. */
+export function describeThrown(thrown: unknown): ErrorDescription {
+  const textOf = (value: unknown) =>
+    typeof value === 'string' ? value.slice(0, errorLengthMax) : undefined;
+  try {
+    const { name, message, code } = Object(thrown) as Partial<ErrorDescription>;
+    return {
+      name: textOf(name) ?? 'Error',
+      message: textOf(message) ?? textOf(thrown) ?? textOf(JSON.stringify(thrown)) ?? 'unknown',
+      ...(typeof code === 'string' && { code: textOf(code)! }),
+    };
+  } catch {
+    return { name: 'Error', message: 'unknown' };
+  }
+}
+
+function tryPack(run: () => Packed): Packed | undefined {
+  try {
+    return run();
+  } catch {
+    return undefined;
+  }
+}

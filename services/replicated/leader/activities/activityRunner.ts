@@ -1,0 +1,488 @@
+/**
+ * Schedules activities on the leader. The runner starts a run (`activityRun.ts`) once its claim on
+ * an activity is applied. If a slot is free, the step that invokes the activity includes the claim
+ * (`reserve`). Otherwise the runner proposes a claim when the activity's turn has come.
+ *
+ * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
+ * hang therefore delay only their own lane. An activity that a worker should run takes a slot of
+ * its lane too, and then goes to `workerDispatcher.ts`.
+ *
+ * A task is the current attempt of an activity. `attemptStates.ts` has its states.
+ */
+
+import type { AnyActorLogic, EventObject } from 'xstate';
+import type { Cancel } from '../../../../actors/time/clock.js';
+import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
+import {
+  findClaimedActivity,
+  findPendingActivity,
+  type InvokedActivity,
+  isClaimOutdated,
+  type PendingActivity,
+} from '../../log/applying/activityClaims.js';
+import { abortCodeOf } from '../../model/abortReason.js';
+import { limits } from '../../model/limits.js';
+import type { Packed } from '../../model/packing/pack.js';
+import { type Activity, type Instance, parseAddress } from '../../model/state/instance.js';
+import { rankOf } from '../../model/state/invocationKey.js';
+import type { SettleCommand } from '../../model/systemCommand.js';
+import type { Interrupter } from '../../sandbox/interrupter.js';
+import { activityDefinitionOf } from '../../step/activity.js';
+import type { Migrations } from '../../step/machineVersions.js';
+import { ActivityRun, describeThrown, type RunOptions } from './activityRun.js';
+import { type AttemptEvent, type AttemptState, attemptStates } from './attemptStates.js';
+import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
+import { Lane } from './lane.js';
+import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
+import { OutcomeBatcher } from './outcomeBatcher.js';
+import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
+
+export type { ActivityOutcome } from './activityRun.js';
+
+export interface RunnerOptions
+  extends Pick<RunOptions, 'onAttemptEnded' | 'intercept'>,
+    DispatcherOptions {
+  /** Returns an activity's logic, or undefined if the active machine version lacks it. */
+  readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
+  /** Whether this server has the code of the active machines. Otherwise it starts nothing. */
+  readonly hasCode: () => boolean;
+  /** Whether this server also runs the activities with `workerOnly` while there is no worker. */
+  readonly replacesWorkers: boolean;
+  /** Whether this server is about to stop, and so starts no further attempt itself. */
+  readonly isDraining: () => boolean;
+  readonly memoryGuard?: FinisherGuard;
+  /** Returns the version of the machines from which `logicOf` takes the logic. */
+  readonly getCode?: () => Migrations;
+  readonly interrupter?: Interrupter | undefined;
+}
+
+interface Task {
+  readonly number: number;
+  readonly rank: string;
+  state: AttemptState;
+  lane: Lane<Task>;
+  key: ConcurrencyKey | undefined;
+  /** What the lane and the key derive from. */
+  source: string;
+  input: Packed | undefined;
+  /** Ends what the current state has started: a timer or a run. */
+  onExit?: Cancel | undefined;
+  run?: ActivityRun;
+  /** The latest claim of a worker, for the report of its outcome. */
+  assignment?: { readonly token: number; readonly startMs: number; isReported?: true };
+  /** The events that wait for the run. */
+  inbox?: EventObject[];
+}
+
+const claimsPerCommandMax = 256;
+const inboxLengthMax = 1_000;
+/** The pause of a lane whose keys cannot all be computed at once, in ms. */
+const keyPauseMs = 100;
+
+export class ActivityRunner {
+  readonly workers: WorkerDispatcher;
+  readonly #options: RunnerOptions & RunOptions;
+  readonly #outcomes: OutcomeBatcher;
+  readonly #lanes = new Map<string | AnyActorLogic, Lane<Task>>();
+  readonly #tasks = new Map<number, Task>();
+  readonly #throttle: MemoryThrottle<Task>;
+  /** The lanes that pause before they compute further keys. */
+  readonly #keyPauses = new Map<Lane<Task>, Cancel>();
+  #code: Migrations | undefined;
+  #servedHash: number | undefined;
+  #isClaiming = false;
+  #cancelClaimPause: Cancel | undefined;
+  #isStopped = false;
+
+  constructor(options: RunnerOptions) {
+    this.#outcomes = new OutcomeBatcher(options.leaderContext);
+    const propose: RunOptions['propose'] = (command, onSettled) =>
+      command.kind === 'settle' && options.getStore().logsResults
+        ? this.#outcomes.propose(command, onSettled)
+        : options.leaderContext.propose(command, onSettled);
+    this.#options = {
+      ...options,
+      propose,
+      clock: options.leaderContext.clock,
+      getRules: () => options.getStore().rules,
+      findActivity: (number) => findPendingActivity(options.getStore(), number)?.activity,
+    };
+    this.#throttle = new MemoryThrottle({
+      guard: options.memoryGuard,
+      clock: options.leaderContext.clock,
+      tasks: this.#tasks,
+      getStore: options.getStore,
+      retry: () => this.#proposeClaims(),
+    });
+    this.workers = new WorkerDispatcher(options, {
+      onWorkersChanged: () => this.#takeBackFromWorkers(),
+      keyOf: (number) => this.#tasks.get(number)?.key,
+      giveWayToOlder: (pending) => this.#giveWayToOlder(pending),
+      interruptionsMaxOf: (pending) =>
+        activityDefinitionOf(options.hasCode() && this.#logicOf(pending))?.interruptionsMax ??
+        limits.interruptionsMax,
+    });
+    options.getStore().activities.trackChanges();
+    this.reconcile();
+  }
+
+  /** Aborts unneeded activities, and claims new ones. Called after each applied log entry. */
+  reconcile(): void {
+    if (!this.#options.hasCode() || this.#isStopped) return;
+    const store = this.#options.getStore();
+    const hasNewCode = this.#followCode();
+    const changedNumbers = store.activities.takeChanges();
+    if (!changedNumbers && !hasNewCode && store.servedHash === this.#servedHash) return;
+    const claimed: PendingActivity[] = [];
+    for (const number of changedNumbers ?? []) {
+      const [pending, known] = [findPendingActivity(store, number), this.#tasks.get(number)];
+      if (known && hasEnded(known, pending?.activity)) this.#transition(known, 'end');
+      if (pending === undefined) continue;
+      const task = this.#taskOf(pending);
+      if (pending.activity.claim?.worker !== undefined) this.#followWorker(task, pending);
+      else if (task === known) continue;
+      else if (this.#isClaimed(pending)) claimed.push(pending);
+      else this.#delayUntil(task, pending.activity.notBeforeMs);
+      task.lane.expireReservations(store.lastNumber);
+    }
+    for (const pending of claimed) this.start(pending);
+    this.#proposeClaims();
+  }
+
+  /** Takes a transition of `attemptStates`. Returns false if the task's state ignores the event. */
+  #transition(task: Task, event: AttemptEvent): boolean {
+    const { on, isRemote } = attemptStates[task.state];
+    const target = on[event];
+    if (target === undefined) return false;
+    task.state = target;
+    task.onExit?.();
+    task.onExit = undefined;
+    if (isRemote && !attemptStates[target].isRemote) this.workers.remove(task.number);
+    if (target === 'ended') {
+      this.#tasks.delete(task.number);
+      task.lane.remove(task);
+    } else task.lane.place(task, attemptStates[target].place);
+    return true;
+  }
+
+  /** Returns the task of an activity, in its current lane. A new one is `delayed`. */
+  #taskOf(pending: PendingActivity): Task {
+    const { number, source, input } = pending.activity;
+    let task = this.#tasks.get(number);
+    if (task === undefined) {
+      const [rank, lane] = [rankOf(pending.activity), this.#laneOf(pending)];
+      task = { number, rank, state: 'delayed', lane, key: undefined, source, input };
+      lane.add(task);
+      this.#tasks.set(number, task);
+    } else if (isAdapted(task, pending)) this.#changeLane(task, pending);
+    return task;
+  }
+
+  #delayUntil(task: Task, notBeforeMs = 0): void {
+    const { leaderContext, getLogTimeMs } = this.#options;
+    const delayMs =
+      notBeforeMs && notBeforeMs - Math.max(leaderContext.clock.wallMs(), getLogTimeMs());
+    if (delayMs > 0) this.#delay(task, Math.min(delayMs, 2 ** 31 - 1));
+    else this.#transition(task, 'due');
+  }
+
+  #delay(task: Task, delayMs: number): void {
+    task.onExit = this.#options.leaderContext.clock.schedule(delayMs, () => {
+      this.#transition(task, 'due');
+      this.#proposeClaims();
+    });
+  }
+
+  /** After a switch of the code, old and new work must share the new lanes. */
+  #followCode(): boolean {
+    const code = this.#options.getCode?.();
+    if (code === this.#code) return false;
+    this.#code = code;
+    this.#lanes.clear();
+    for (const task of this.#tasks.values()) {
+      const pending = findPendingActivity(this.#options.getStore(), task.number);
+      if (pending !== undefined) this.#changeLane(task, pending);
+    }
+    return true;
+  }
+
+  #changeLane(task: Task, pending: PendingActivity): void {
+    const { source, input } = pending.activity;
+    task.lane.remove(task);
+    Object.assign(task, { lane: this.#laneOf(pending), source, input });
+    task.lane.add(task);
+    if (!this.#transition(task, 'laneChanged'))
+      task.lane.place(task, attemptStates[task.state].place);
+  }
+
+  /** Computes the missing keys of a lane. It pauses after a timeout, and for a migration. */
+  #computeKeys(lane: Lane<Task>): void {
+    if (lane.unkeyed.size === 0 || this.#keyPauses.has(lane)) return;
+    const { interrupter, clock } = this.#options;
+    const tasks = this.#awaitsMigration(lane) ? [] : [...lane.unkeyed];
+    const limitMs = this.#code?.stepTimeoutMs ?? limits.stepTimeoutMs;
+    const keys = keysOf(lane.keyFunction!, tasks, interrupter, limitMs);
+    for (const [index, key] of keys.entries()) lane.setKey(tasks[index]!, key);
+    if (lane.unkeyed.size === 0) return;
+    const resume = (): void => {
+      this.#keyPauses.delete(lane);
+      this.#proposeClaims();
+    };
+    this.#keyPauses.set(lane, clock.schedule(keyPauseMs, resume));
+  }
+
+  /** Whether a deploy has yet to convert an input of the lane, or to rename a running activity. */
+  #awaitsMigration({ unkeyed }: Lane<Task>): boolean {
+    const store = this.#options.getStore();
+    if (store.upgradedFrom === 0) return false;
+    if ([...this.#lanes.values()].some((it) => !it.hasLogic && it.active.size > 0)) return true;
+    return [...unkeyed].some(({ number }) => {
+      const instance = findPendingActivity(store, number)?.instance;
+      if (instance === undefined || !store.isServed(instance.address)) return false;
+      return convertsInputs(this.#code, instance);
+    });
+  }
+
+  /**
+   * Returns whether a step of an entry from `term` should claim the activity that it invokes. The
+   * step may be discarded, or the slot taken meanwhile, so `concurrency` is checked again later.
+   */
+  reserve(invoked: InvokedActivity, term: number): boolean {
+    const { leaderContext, hasCode, getStore } = this.#options;
+    if (!hasCode()) return false;
+    const lane = this.#laneOf(invoked);
+    // This comes first, so that an endless key function times out in the step, and stores nothing.
+    const key = lane.keyFunction && keyOf(lane.keyFunction, invoked.activity);
+    if (term !== leaderContext.term || key instanceof Error || this.#throttle.isActive)
+      return false;
+    if (this.#options.isDraining() || this.workers.isReclaiming || this.#needsWorker(invoked))
+      return false;
+    lane.expireReservations(getStore().lastNumber);
+    return lane.reserve(invoked.activity.number, key);
+  }
+
+  #needsWorker(invoked: InvokedActivity): boolean {
+    if (this.workers.hasWorkerFor(invoked)) return this.#laneOf(invoked).isPromise;
+    return (
+      !this.#options.replacesWorkers &&
+      activityDefinitionOf(this.#logicOf(invoked))?.workerOnly === true
+    );
+  }
+
+  /** Whether a worker should get a waiting task. The leader keeps those that it has claimed. */
+  #isForWorker({ key }: Task, pending: PendingActivity): boolean {
+    return !this.#isClaimed(pending) && !(key instanceof Error) && this.#needsWorker(pending);
+  }
+
+  #leaveToWorkers(task: Task, pending: PendingActivity): void {
+    this.#transition(task, 'turnOnWorker');
+    this.workers.add(pending);
+  }
+
+  #followWorker(task: Task, pending: PendingActivity): void {
+    const { token } = pending.activity.claim!;
+    this.#transition(task, 'workerClaimed');
+    if (task.assignment?.token !== token)
+      task.assignment = { token, startMs: this.#options.clock.monotonicMs() };
+    this.workers.add(pending);
+  }
+
+  /** While a task has waited for a worker, an older one may have returned to the lane's queue. */
+  #giveWayToOlder(pending: PendingActivity): PendingActivity {
+    const [task, store] = [this.#tasks.get(pending.activity.number), this.#options.getStore()];
+    if (task?.state !== 'unassigned' || this.#throttle.isActive) return pending;
+    const older = task.lane.waiting.firstBefore(task.key, task.rank);
+    const next = older && findPendingActivity(store, older.number);
+    if (!next || !store.isServed(next.instance.address) || !this.#isForWorker(older, next))
+      return pending;
+    this.#leaveToWorkers(older, next);
+    this.#transition(task, 'turnLost');
+    return next;
+  }
+
+  /** Queues the activities again that have waited in vain for a worker. */
+  #takeBackFromWorkers(): void {
+    if (!this.#options.hasCode()) return;
+    for (const task of this.#tasks.values()) {
+      if (task.state !== 'unassigned') continue;
+      const pending = findPendingActivity(this.#options.getStore(), task.number);
+      if (pending && !this.#needsWorker(pending)) this.#transition(task, 'turnLost');
+    }
+    this.#proposeClaims();
+  }
+
+  /** Counts and logs a worker's attempt like one of this server. Call it before the outcome. */
+  onOutcome(outcome: SettleCommand): void {
+    const { getStore, onAttemptEnded, clock } = this.#options;
+    const { state, assignment } = this.#tasks.get(outcome.number) ?? {};
+    const pending = state === 'assigned' && findClaimedActivity(getStore(), outcome);
+    if (!pending || assignment!.isReported) return;
+    assignment!.isReported = true;
+    const { retryInMs, error = outcome.lastError } = outcome;
+    const thrown: unknown = Object(error).$error ?? error;
+    onAttemptEnded({
+      address: pending.instance.address,
+      activity: pending.activity.source,
+      attempt: pending.activity.attempt ?? 1,
+      durationMs: clock.monotonicMs() - assignment!.startMs,
+      failure:
+        error === undefined
+          ? undefined
+          : { thrown, message: describeThrown(thrown).message, retryInMs },
+    });
+  }
+
+  /** Whether this server runs an attempt that will end by itself. */
+  get isBusy(): boolean {
+    return [...this.#lanes.values()].some(
+      ({ isPromise, active }) =>
+        isPromise && [...active].some(({ state }) => !attemptStates[state].isRemote),
+    );
+  }
+
+  #isClaimed({ activity }: PendingActivity): boolean {
+    const { claim } = activity;
+    return claim?.term === this.#options.leaderContext.term && claim.worker === undefined;
+  }
+
+  /** Starts an activity once this leader's claim on it has been applied, and it has a slot. */
+  start(pending: PendingActivity): void {
+    if (this.#isStopped) return;
+    const { getStore, leaderContext } = this.#options;
+    const [task, { number, claim }] = [this.#taskOf(pending), pending.activity];
+    this.#computeKeys(task.lane);
+    if (!task.lane.admits(task)) this.#transition(task, 'due');
+    else if (!isClaimOutdated(getStore(), pending)) {
+      if (this.#transition(task, 'claimed')) this.#run(task, pending);
+    } else if (this.#transition(task, 'claimOutdated')) {
+      const assignments = [{ number, replaces: claim!.token }];
+      leaderContext.propose({ kind: 'assign', assignments }, () => {
+        if (this.#transition(task, 'claimReleased')) this.#delay(task, backoffMs('proposal'));
+      });
+    }
+  }
+
+  #run(task: Task, pending: PendingActivity): void {
+    const refusal = task.key instanceof Error ? task.key : undefined;
+    const run = new ActivityRun(this.#options, pending, this.#logicOf(pending), refusal);
+    task.run = run;
+    task.onExit = () => {
+      const { instance, activity } = run.invoked;
+      if (this.#isStopped) run.stop('ACTIVITY_REASSIGNED', 'this server lost leadership');
+      else run.stop(abortCodeOf(this.#options.getStore(), instance.address, activity));
+    };
+    for (const event of task.inbox?.splice(0) ?? []) run.send(event);
+  }
+
+  /** Passes an event to an activity, at most once. Call `reconcile` first. */
+  send(activityNumber: number, event: EventObject): void {
+    const task = this.#tasks.get(activityNumber);
+    if (task === undefined) return;
+    if (task.run !== undefined) return task.run.send(event);
+    task.inbox ??= [];
+    if (task.inbox.length < inboxLengthMax) task.inbox.push(event);
+  }
+
+  /** The number of activities that have an attempt in progress. */
+  get runningCount(): number {
+    const activeCount = [...this.#lanes.values()].reduce((sum, { active }) => sum + active.size, 0);
+    return Math.max(0, activeCount - this.workers.waitingCount);
+  }
+
+  /** Aborts all running activities. Called when this server loses leadership. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#outcomes.clear();
+    this.workers.stop();
+    this.#options.getStore().activities.stopTracking();
+    // The lanes are dropped as a whole, which is faster than a transition for each task.
+    for (const task of this.#tasks.values()) {
+      task.state = 'ended';
+      task.onExit?.();
+    }
+    for (const cancel of this.#keyPauses.values()) cancel();
+    this.#cancelClaimPause?.();
+    this.#tasks.clear();
+    this.#lanes.clear();
+  }
+
+  #logicOf({ instance, activity }: InvokedActivity): AnyActorLogic | undefined {
+    return this.#options.logicOf(parseAddress(instance.address).machine, activity.source);
+  }
+
+  #laneOf(pending: InvokedActivity): Lane<Task> {
+    const logic = this.#logicOf(pending);
+    const definition = activityDefinitionOf(logic);
+    const { machine } = parseAddress(pending.instance.address);
+    const key =
+      definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
+    const lane = this.#lanes.get(key) ?? new Lane<Task>(logic);
+    this.#lanes.set(key, lane);
+    return lane;
+  }
+
+  /** Proposes claims for waiting activities in batches, with one command in flight at a time. */
+  #proposeClaims(): void {
+    if (this.#isClaiming || this.#isStopped || this.workers.isReclaiming) return;
+    const { getStore, leaderContext, isDraining } = this.#options;
+    const store = getStore();
+    if (store.servedHash !== this.#servedHash)
+      for (const task of this.#tasks.values()) this.#transition(task, 'shardsChanged');
+    this.#servedHash = store.servedHash;
+    const tasks: Task[] = [];
+    for (const lane of this.#lanes.values()) {
+      const { waiting, active, isPromise } = lane;
+      this.#computeKeys(lane);
+      if (!waiting.hasReady || !lane.hasRoom) continue;
+      const activeMax = active.size + claimsPerCommandMax;
+      for (const task of isPromise ? this.#throttle.startable(waiting) : waiting.values()) {
+        if (active.size >= activeMax || !lane.hasRoom) break;
+        const pending = findPendingActivity(store, task.number);
+        if (pending === undefined) this.#transition(task, 'end');
+        else if (!store.isServed(pending.instance.address)) this.#transition(task, 'shardClosed');
+        else if (this.#isForWorker(task, pending)) this.#leaveToWorkers(task, pending);
+        else if (isDraining()) break;
+        else {
+          this.#transition(task, 'turnOnLeader');
+          if (this.#isClaimed(pending)) this.start(pending);
+          else tasks.push(task);
+        }
+      }
+    }
+    if (tasks.length === 0) return;
+    this.#isClaiming = true;
+    const numbers = tasks.map(({ number }) => number);
+    const transfer = leaderContext.isTransferred === true && ({ isTransferred: true } as const);
+    const next = (): void => {
+      this.#isClaiming = false;
+      this.#proposeClaims();
+    };
+    leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
+      // The proposal may be lost. An entry also skips moving shards, and stops at its budget.
+      const lost = tasks.filter((task) => this.#transition(task, 'claimLost'));
+      // All claims pause, so that no younger task passes these.
+      if (lost.length < tasks.length) next();
+      else this.#cancelClaimPause = scheduleRetry(leaderContext.clock, 'proposal', next);
+    });
+  }
+}
+
+/** Whether the log has ended an attempt. Its activity may remain, and need another. */
+function hasEnded({ state, run }: Task, activity: Activity | undefined): boolean {
+  if (activity === undefined) return true;
+  if (state === 'running') return run!.token !== activity.claim?.token;
+  return attemptStates[state].isRemote === true && activity.claim?.worker === undefined;
+}
+
+/** Whether a version above that of the instance converts the input of one of its activities. */
+function convertsInputs(code: Migrations | undefined, instance: Instance): boolean {
+  if (code === undefined || code.version <= instance.release) return false;
+  const { actors = {} } = code.payloads?.get(parseAddress(instance.address).machine) ?? {};
+  return Object.values(actors).some((it) => it?.input) || convertsInputs(code.earlier, instance);
+}
+
+/** Whether a deploy has changed an activity since its task got a lane. */
+function isAdapted({ source, input }: Task, { activity }: PendingActivity): boolean {
+  if (source !== activity.source) return true;
+  return input !== activity.input && JSON.stringify(input) !== JSON.stringify(activity.input);
+}

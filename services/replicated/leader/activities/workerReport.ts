@@ -1,0 +1,136 @@
+/**
+ * Tells an operator which worker has which code, and why attempts wait. Any server may get such a
+ * query, so the report infers the leader's reasons from the state and the heartbeats in the log.
+ */
+import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
+import type {
+  ActivityWait,
+  WaitingActivities,
+  WorkerSummary,
+} from '../../../operations/admin/actorAdmin.js';
+import { findPendingActivity, type PendingActivity } from '../../log/applying/activityClaims.js';
+import { parseAddress } from '../../model/state/instance.js';
+import { type Heartbeat, silenceMsOf } from '../../model/workerProtocol.js';
+import type { InstanceViews } from '../../reads/instanceViews.js';
+import { activityDefinitionOf, logicNameOf } from '../../step/activity.js';
+import { activitiesLackedBy, canRun, isResponsible, neededCodeOf } from './workerCode.js';
+import type { KnownWorker } from './workerFeed.js';
+import { isSuspect, lossesOf } from './workerProbation.js';
+import { kindOf, WorkerSlots } from './workerSlots.js';
+
+/** How many pending activities a report counts. Those that have changed last are left out. */
+const examinedMax = 10_000;
+
+/** A report is valid for one query. */
+export class WorkerReport {
+  readonly #views: InstanceViews;
+  readonly #known: ReadonlyMap<string, KnownWorker>;
+  readonly #nowMs: number;
+  readonly #waitsByCase = new Map<string, ActivityWait>();
+  readonly #slots = new Map<Heartbeat, WorkerSlots>();
+
+  constructor(views: InstanceViews, known: ReadonlyMap<string, KnownWorker>, nowMs: number) {
+    this.#views = views;
+    this.#known = known;
+    this.#nowMs = nowMs;
+  }
+
+  /** Lists the workers that have a lease or a claim. */
+  workers(): WorkerSummary[] {
+    const { store } = this.#views;
+    const { byWorker } = store.activities;
+    return [...new Set([...this.#known.keys(), ...byWorker.keys()])].flatMap((id) => {
+      const summary = { id, running: byWorker.get(id)?.size ?? 0, isLost: this.#isLost(id) };
+      if (summary.isLost && summary.running === 0) return [];
+      const heartbeat = this.#known.get(id)?.heartbeat;
+      if (heartbeat === undefined) return summary;
+      const [{ release: version, charts }, lacks] = [
+        heartbeat,
+        activitiesLackedBy(heartbeat, store),
+      ];
+      return { ...summary, version, ...(charts && { charts }), ...(lacks.length > 0 && { lacks }) };
+    });
+  }
+
+  waiting(): WaitingActivities[] {
+    const { store } = this.#views;
+    const rows = new Map<string, WaitingActivities>();
+    let examinedCount = 0;
+    for (const number of store.activities.numbers()) {
+      if (++examinedCount > examinedMax) break;
+      const pending = findPendingActivity(store, number)!;
+      const waitsFor = this.waitOf(pending);
+      if (waitsFor === undefined || !store.isServed(pending.instance.address)) continue;
+      const { machine } = parseAddress(pending.instance.address);
+      const key = `${waitsFor} ${kindOf(pending)}`;
+      rows.set(key, {
+        machine: store.charts?.machines.get(machine)?.publicName ?? machine,
+        activity: logicNameOf(pending.activity.source),
+        waitsFor,
+        count: (rows.get(key)?.count ?? 0) + 1,
+      });
+    }
+    return [...rows.values()];
+  }
+
+  /** Returns undefined while an attempt runs, and during the delay before a retry. */
+  waitOf(pending: PendingActivity): ActivityWait | undefined {
+    const { instance, activity } = pending;
+    const { claim, checkpoint, source, notBeforeMs = 0 } = activity;
+    if (notBeforeMs > this.#nowMs) return undefined;
+    if (claim !== undefined && (claim.worker === undefined || !this.#isLost(claim.worker)))
+      return claim.isOffer && 'acceptance';
+    const { layout, release } = instance;
+    const key = [
+      kindOf(pending),
+      source,
+      layout,
+      release,
+      !claim,
+      !checkpoint,
+      lossesOf(activity),
+    ].join();
+    if (!this.#waitsByCase.has(key)) this.#waitsByCase.set(key, this.#inferWait(pending));
+    return this.#waitsByCase.get(key);
+  }
+
+  #inferWait(pending: PendingActivity): ActivityWait {
+    const { store, releases, isSimulated } = this.#views;
+    const [{ activity }, needed] = [pending, neededCodeOf(store, pending)];
+    const machine = releases.codeFor(store.release).machines.get(needed.machine);
+    // During a deploy, this server may lack the logic.
+    const logic = machine?.activityLogic(activity.source);
+    const live = [...this.#known.values()].filter((it) => !this.#isLost(it.heartbeat.worker));
+    const isForWorkers =
+      activity.claim !== undefined ||
+      logic === undefined ||
+      (isPromiseLogic(logic) && live.some(({ heartbeat }) => isResponsible(heartbeat, needed))) ||
+      (activityDefinitionOf(logic)?.workerOnly && !releases.isDevelopment && !isSimulated);
+    if (!isForWorkers) return 'turn';
+    const able = live.filter(({ heartbeat }) => canRun(heartbeat, needed));
+    if (able.length === 0 && live.length > 0) return 'code';
+    const available = able.filter(
+      ({ heartbeat, atMs }) =>
+        heartbeat.concurrency > 0 && this.#nowMs <= atMs + silenceMsOf(heartbeat),
+    );
+    if (available.length === 0) return 'worker';
+    if (!available.some(({ heartbeat }) => this.#slotsOf(heartbeat).hasRoomFor(kindOf(pending))))
+      return 'slot';
+    return isSuspect(lossesOf(activity)) ? 'isolation' : 'turn';
+  }
+
+  #slotsOf(heartbeat: Heartbeat): WorkerSlots {
+    if (!this.#slots.has(heartbeat)) {
+      const [{ store }, slots] = [this.#views, new WorkerSlots(heartbeat)];
+      for (const number of store.activities.byWorker.get(heartbeat.worker) ?? [])
+        slots.take(kindOf(findPendingActivity(store, number)!));
+      this.#slots.set(heartbeat, slots);
+    }
+    return this.#slots.get(heartbeat)!;
+  }
+
+  #isLost(id: string): boolean {
+    const { heartbeat, atMs = 0 } = this.#known.get(id) ?? {};
+    return !heartbeat || heartbeat.hasLeft === true || this.#nowMs > atMs + heartbeat.leaseMs;
+  }
+}

@@ -1,0 +1,377 @@
+import { describe, expect, it, vi } from 'vitest';
+import { assign, createMachine, raise, spawnChild } from 'xstate';
+import { actorAdmin } from '../../admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
+import { chartsInUse } from '../../log/sharding/chartsInUse.js';
+import { recordedAt, StoredCharts } from '../../model/state/storedCharts.js';
+import { type Replicated, replicate } from '../../replicate.js';
+import { activity } from '../../step/activity.js';
+import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
+
+const note = (text: string) => assign(({ context }: any) => ({ log: context.log + text }));
+const [fee, mail] = ['fee', 'mail'].map((type) => ({ actions: type }));
+const hang = activity(() => new Promise(() => {}));
+const final = { type: 'final' };
+const moveOn = (old: any) => ({ ...old, value: 'over' });
+const order = { machine: 'm', key: 'k' };
+
+/** Runs one instance for 100 ms in the state `open`. Each deploy restarts from a snapshot. */
+async function start(open: object) {
+  const keys = new Set<string>();
+  const bill = activity(async ({ id }) => void keys.add(id));
+  const fail = activity(() => Promise.reject(new Error('down')));
+  const parts = {
+    actors: { bill, invoice: bill, hang, fail },
+    actions: { fee: note('fee'), mail: note('mail') },
+    delays: { late: 10 },
+  };
+  const machinesOf = (state: object, options = {}): Replicated<any> => {
+    const states = { open: state, over: { on: { back: 'open' } } };
+    const config = { id: 'm', context: { log: '' }, initial: 'open', states, output: 'out' };
+    return replicate({ m: createMachine(config as never, parts as never) }, options);
+  };
+  const first = machinesOf(open);
+  const group = new InstantGroup(first);
+  const admin = actorAdmin(group.connection);
+  const wait = async (call?: Promise<unknown>): Promise<void> => {
+    for (let n = 0; n < 4; n++) await group.clock.pass(25);
+    await call;
+  };
+  group.send('k', 'begin');
+  await wait();
+  /** Returns the reason of the refusal, or else the state afterwards. */
+  const deploy = async (state: object, migrate?: (old: any) => unknown): Promise<unknown> => {
+    const next = machinesOf(state, migrate && { version: 2, migrate });
+    const { unfit } = await findUnfitInstances(next, admin);
+    if (unfit.length > 0) return unfit[0]!.reason;
+    group.restart(next);
+    await wait();
+    return group.stateOf('k').value;
+  };
+  const retry = () => wait(first.actor(group.connection, 'm', 'k').retry());
+  return { group, admin, keys, deploy, wait, retry, log: () => group.stateOf('k').context.log };
+}
+
+describe('names identify work', () => {
+  const twins = (inputs: string, ...ids: string[]) => ({
+    invoke: inputs
+      .split('')
+      .map((input, n) => ({ src: 'hang', input, ...(ids[n] && { id: ids[n] }) })),
+  });
+
+  it.each([
+    ['ba', ['1.m.open', '0.m.open'], 'a 0.m.open,b 1.m.open'],
+    ['b', ['1.m.open'], 'b 1.m.open'],
+    ['cab', ['c', '0.m.open', '1.m.open'], 'a 0.m.open,b 1.m.open,c c'],
+  ])(
+    'the unnamed siblings ab become %s with the ids that the refusal names',
+    async (next, ids, expected) => {
+      const { group, deploy } = await start(twins('ab'));
+      expect(await deploy(twins(next))).toContain("`id` '0.m.open'");
+      expect(await deploy(twins(next, ...ids))).toBe('open');
+      const { activities } = group.store.get('m/k')!;
+      expect(activities.map(({ id, input }) => `${input as string} ${id}`).join()).toBe(expected);
+    },
+  );
+
+  it('a rollback undoes the remedy for a new order', async () => {
+    const { group, deploy } = await start(twins('ab'));
+    await deploy(twins('ba', '1.m.open', '0.m.open'));
+    expect(await deploy(twins('ab'))).toBe('open');
+    expect(group.store.get('m/k')!.activities[0]).toMatchObject({ input: 'a', id: '0.m.open' });
+  });
+
+  it('siblings cannot lose their ids and change their order at once', async () => {
+    const { deploy } = await start(twins('ba', 'b', 'a'));
+    expect(await deploy(twins('ab'))).toContain('ambiguous');
+    expect(await deploy(twins('ba'))).toBe('open');
+  });
+
+  describe.each(['invoke', 'entry'])('if a minifier has changed all functions of %s', (field) => {
+    const built = (inputs: string, names: string) => ({
+      [field]: inputs.split('').map((input, n) => {
+        const src = activity(
+          Object.assign(() => new Promise(() => {}), { toString: () => names[n] }),
+        );
+        return field === 'invoke' ? { input, src } : spawnChild(src, { input } as never);
+      }),
+    });
+
+    it('the inputs show a new order', async () => {
+      const { deploy } = await start(built('ab', 'pq'));
+      expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
+      expect(await deploy(built('ab', 'rs'))).toBe('open');
+    });
+
+    it('a chart of 0.6.0 is in doubt', async () => {
+      const { group, deploy } = await start(built('ab', 'pq'));
+      group.store.charts = StoredCharts.first(
+        recordedAt(7, group.store.charts!.packed.active),
+        true,
+      );
+      expect(await deploy(built('ba', 'rs'))).toContain('ambiguous');
+      expect(await deploy(built('ab', 'ps'))).toBe('open');
+    });
+  });
+
+  it('a written id must not equal the generated one of a sibling', async () => {
+    const { deploy } = await start(twins('a'));
+    expect(await deploy(twins('ba', '', '0.m.open'))).toContain('give each its own `id`');
+    expect(await deploy(twins('ba', 'b', '0.m.open'))).toBe('open');
+  });
+
+  it('invocations that share an id outlive an edit elsewhere', async () => {
+    const invoke = ['hang', hang].map((src) => ({ src, id: 'job' }));
+    const { group, deploy } = await start({ invoke });
+    expect(await deploy({ invoke, after: { 9000: 'over' } })).toBe('open');
+    expect(group.store.get('m/k')!.activities.map(({ number }) => number)).toEqual([1, 2]);
+  });
+
+  it('spawns can be reordered after a deploy that gives them ids', async () => {
+    const spawns = (inputs: string[], hasIds: boolean) => ({
+      entry: inputs.map((input) =>
+        spawnChild(
+          activity(() => new Promise(() => {})),
+          { input, id: hasIds ? input : undefined } as never,
+        ),
+      ),
+    });
+    const { group, deploy } = await start(spawns(['a', 'b'], false));
+    expect(await deploy(spawns(['b', 'a'], false))).toContain('only gives an `id`');
+    await deploy(spawns(['a', 'b'], true));
+    await deploy(spawns(['b', 'a'], true));
+    expect(group.store.get('m/k')!.activities[0]).toMatchObject({
+      input: 'a',
+      source: 'xstate.spawn.1.m.open',
+    });
+  });
+
+  it('`replicate` warns of siblings that only their order tells apart', () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    for (const id of ['own', undefined])
+      replicate({
+        [`${id}`]: createMachine({
+          id: 'x',
+          invoke: [{ src: hang }, { src: hang, ...(id && { id }) }],
+        }),
+      });
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('undefined has several invocations of inline logic in x')],
+    ]);
+    warn.mockRestore();
+  });
+});
+
+describe('finished work', () => {
+  it('stays finished under another src with its id, unless `migrate` removes it', async () => {
+    const { deploy, keys } = await start({ invoke: { src: 'bill' } });
+    expect(await deploy({ invoke: { src: 'invoice' } })).toContain("`id` '0.m.open'");
+    const named = { invoke: { src: 'invoice', id: '0.m.open' } };
+    expect([await deploy(named), keys.size]).toEqual(['open', 1]);
+    await deploy(named, (old) => ({ ...old, children: {} }));
+    expect(keys.size).toBe(2);
+  });
+
+  it('can be replaced in two deploys', async () => {
+    const { deploy, keys } = await start({ invoke: { src: 'bill' } });
+    await deploy({});
+    expect([await deploy({ invoke: { src: 'invoice' } }), keys.size]).toEqual(['open', 2]);
+  });
+
+  it.each([
+    ['stay', 1],
+    ['again', 2],
+  ])('that a rollback brings back after %s has run %i times', async (type, count) => {
+    const on = { stay: { actions: assign({}) }, again: { target: 'open', reenter: true } };
+    const busy = { on, invoke: { src: 'bill' }, after: { 10: fee } };
+    const { group, deploy, keys, log } = await start(busy);
+    await deploy({ on });
+    group.send('k', type);
+    await deploy(busy);
+    expect([keys.size, log()]).toEqual([count, 'fee'.repeat(count)]);
+  });
+
+  it.each(['late', 5, 150])('does not fire again with the delay %s', async (delay) => {
+    const { deploy, log } = await start({ after: { 10: fee, 9000: 'over' } });
+    expect([await deploy({ after: { [delay]: fee, 9000: 'over' } }), log()]).toEqual([
+      'open',
+      'fee',
+    ]);
+  });
+
+  it('can take the delay of a sibling only in a deploy of its own', async () => {
+    const { deploy, log, group } = await start({ after: { 10: fee, 900: mail } });
+    expect(await deploy({ after: { 900: fee, 1800: mail } })).toContain(
+      'one delay or state in each',
+    );
+    await deploy({ after: { 10: fee, 1800: mail } });
+    await deploy({ after: { 900: fee, 1800: mail } });
+    await group.clock.pass(2_000);
+    expect(log()).toBe('feemail');
+  });
+
+  it.each([
+    [8, {}, [['m.open', 'after 10']]],
+    [8, { target: 'open', reenter: true }, undefined],
+    [7, {}, undefined],
+  ])('at level %i, an `after` with %j leaves the record %j', (level, transition, expected) => {
+    const machine = createMachine({
+      id: 'm',
+      initial: 'open',
+      states: { open: { after: { 10: transition } } },
+    });
+    expect(
+      new DraftedInstance(releaseOf(machine), level).fireNextTimer().state.finishedWork,
+    ).toEqual(expected);
+  });
+
+  it('includes the `onDone` of regions, which must be renamed one at a time', async () => {
+    const region = { initial: 'ok', states: { ok: final }, onDone: fee };
+    const edition = (b: string, a = 'a') => ({
+      type: 'parallel',
+      states: { [a]: region, [b]: region },
+    });
+    const migrate = (old: any) => ({ ...old, value: 'open' });
+    const { deploy, log } = await start(edition('b'));
+    expect(await deploy(edition('y', 'x'), migrate)).toContain('rename one state per deploy');
+    expect(await deploy(edition('y'), migrate)).toEqual({ open: { a: 'ok', y: 'ok' } });
+    expect(log()).toBe('feefee');
+  });
+
+  it('a history value whose state is gone needs `migrate`', async () => {
+    const edition = (name: string) => ({
+      initial: 'last',
+      on: { hold: 'over' },
+      states: { last: { type: 'history', target: 'a' }, a: { on: { begin: name } }, [name]: {} },
+    });
+    const { group, deploy } = await start(edition('b'));
+    group.send('k', 'hold');
+    expect(await deploy(edition('c'))).toContain('change `history` in `migrate`');
+    await deploy(edition('c'), (old) => ({ ...old, history: { 'm.open.last': ['m.open.c'] } }));
+    group.send('k', 'back');
+    expect(group.stateOf('k').value).toEqual({ open: 'c' });
+  });
+});
+
+describe('adapting is a step', () => {
+  const complete = { initial: 'ok', states: { ok: final } };
+  const copy = assign(({ event }: any) => ({ log: event.text }));
+
+  it.each<[string, object, object]>([
+    ['which is past', { invoke: { src: 'bill' } }, { invoke: { src: 'bill', onDone: 'over' } }],
+    [
+      'which is past',
+      { invoke: { src: 'fail', onError: {} } },
+      { invoke: { src: 'fail', onError: 'over' } },
+    ],
+    ['which is past', { after: { 10: fee } }, { after: { 10: { ...fee, target: 'over' } } }],
+    [
+      'which is past',
+      { ...complete, onDone: fee },
+      { ...complete, onDone: { ...fee, target: 'over' } },
+    ],
+    ['reads event.text', {}, { always: { target: 'over', actions: copy } }],
+    [
+      '`always` throws',
+      {},
+      { always: { target: 'over', guard: ({ context }: any) => context.a.b } },
+    ],
+  ])('`migrate` cures the refusal "%s" (%#)', async (reason, old, next) => {
+    const { deploy } = await start(old);
+    expect(await deploy(next)).toContain(reason);
+    expect(await deploy(next, moveOn)).toBe('over');
+  });
+
+  it('in which an `always` can make up for a transition that comes too late', async () => {
+    const { deploy, log } = await start({ after: { 10: fee } });
+    const always = { target: 'over', guard: ({ context }: any) => context.log === 'fee' };
+    const after = { 10: { ...fee, target: 'over' } };
+    expect([await deploy({ after, always }), log()]).toEqual(['over', 'fee']);
+  });
+
+  it('that runs actions and raised events, but no wildcard and no passing invocation', async () => {
+    const { deploy, log, keys, admin } = await start({});
+    const always = { target: 'over', actions: ['fee', raise({ type: 'ignored' })] };
+    expect(await deploy({ always, on: { '*': mail }, invoke: { src: 'bill' } })).toBe('over');
+    expect([log(), keys.size]).toEqual(['fee', 0]);
+    expect((await admin.history(order))!.entries.at(-1)).toMatchObject({
+      cause: 'upgrade',
+      value: 'over',
+    });
+  });
+
+  it('in which a guard that reads the event is not enabled', async () => {
+    const { deploy } = await start({});
+    expect(await deploy({ always: { target: 'over', guard: ({ event }: any) => !event.a } })).toBe(
+      'open',
+    );
+  });
+
+  it('in which a child can finish', async () => {
+    const edition = (a: object) => ({
+      invoke: {
+        src: createMachine({ initial: 'a', states: { a, final } } as never),
+        onDone: 'over',
+      },
+    });
+    expect(await (await start(edition({}))).deploy(edition({ always: 'final' }))).toBe('over');
+  });
+
+  it('that gives an output to an instance whose state has become final', async () => {
+    const { group, deploy } = await start({});
+    await deploy(final);
+    expect(group.stateOf('k')).toMatchObject({ status: 'done', output: 'out' });
+  });
+
+  it.each([
+    ['over', 0],
+    ['open', 1],
+  ])('that leaves a paused instance in %s after all, with %i bills', async (state, count) => {
+    const { group, admin, deploy, wait, keys } = await start({});
+    await wait(admin.pause(order));
+    for (const guard of [() => true, () => state === 'over'])
+      await deploy({ invoke: { src: 'bill' }, always: { guard, target: 'over' } });
+    await wait(admin.resume(order));
+    expect([group.stateOf('k').value, keys.size]).toEqual([state, count]);
+  });
+
+  it('that is checked for a paused instance as for any other', async () => {
+    const { group, admin, deploy, wait } = await start({ invoke: { src: 'bill' } });
+    await wait(admin.pause(order));
+    const actions = assign(({ event }: any) => ({ log: event.amount + 1 }));
+    expect(await deploy({ always: { target: 'over', actions } })).toContain('event.amount');
+    const invoke = [{ src: 'bill', onDone: 'over' }, { src: 'hang' }];
+    const child = { src: createMachine({}) };
+    expect(await deploy({ invoke: [...invoke, child], always: 'over' })).toContain('while paused');
+    expect(await deploy({ invoke, always: 'over' })).toBe('open');
+    await wait(admin.resume(order));
+    expect(group.stateOf('k').value).toBe('over');
+  });
+
+  it.each(['always', 'onDone'])('whose %s waits for the end of a pause', async (kind) => {
+    const { group, admin, deploy, wait, log } = await start(complete);
+    await wait(admin.pause(order));
+    const next = { ...complete, [kind]: { ...fee, target: 'over' } };
+    for (const id of ['a', 'b']) expect(await deploy({ ...next, id })).toEqual({ open: 'ok' });
+    await wait(admin.resume(order));
+    expect([group.stateOf('k').value, log()]).toEqual(['over', 'fee']);
+  });
+
+  it('that a failed instance takes after `retry`', async () => {
+    const { group, deploy, retry } = await start({ invoke: { src: 'fail' } });
+    expect(await deploy({ always: 'over' })).toBe('open');
+    await retry();
+    expect(group.stateOf('k')).toMatchObject({ status: 'active', value: 'over' });
+  });
+
+  it('also on the charts of release 0.6.0, which have no reactions', async () => {
+    const old = { ...complete, onDone: fee, invoke: { src: 'bill' } };
+    const { group, deploy, log } = await start(old);
+    const [{ active }, inUse] = [group.store.charts!.packed, chartsInUse(group.store)];
+    group.store.charts = StoredCharts.first(recordedAt(7, active), true);
+    expect(chartsInUse(group.store)).toEqual(inUse);
+    expect(await deploy({ ...old, invoke: { src: 'bill', onDone: 'over' } })).toContain('past');
+    expect([await deploy({ ...old, on: { go: 'over' } }), log()]).toEqual([{ open: 'ok' }, 'fee']);
+  });
+});

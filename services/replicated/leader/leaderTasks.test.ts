@@ -1,0 +1,96 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { Replica } from '../log/replica.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import { createMessage } from '../model/state/outbox.js';
+import { Releases } from '../step/machineVersions.js';
+import { releaseOf } from '../testSupport/drafts.fixture.js';
+import {
+  chartsWith,
+  emptyStore,
+  heartbeatOf,
+  scriptedLeader,
+} from '../testSupport/stores.fixture.js';
+import { Diagnostics } from './diagnostics.js';
+import { LeaderTasks } from './leaderTasks.js';
+
+function lead(rules = newestRules) {
+  const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
+  const store = Object.assign(emptyStore(rules), { charts: chartsWith() });
+  replica.install(store);
+  const [leader, route, onWarning, level] = [
+    scriptedLeader(),
+    vi.fn(),
+    vi.fn(),
+    vi.fn(() => rules),
+  ];
+  const memoryGuard = { lead: vi.fn(), reconcile: vi.fn(), reset: vi.fn() };
+  const tasks = new LeaderTasks({ ...leader.leaderContext, level }, {
+    replica,
+    memoryGuard,
+    route,
+    diagnostics: Object.assign(new Diagnostics(), { onWarning }),
+    workerFeed: { workers: new Map() },
+    deployment: { lacksCode: false, lead: () => () => {} },
+    rulesMax: newestRules,
+    idKeptMs: 1_000,
+    getMemory: () => undefined,
+  } as never);
+  return { ...leader, tasks, replica, store, route, onWarning, level, memoryGuard };
+}
+
+it.each([
+  [false, ['flush', 'expireIds']],
+  [true, []],
+])('with a new message and id, a leader that has stopped (%s) proposes %j', (stops, kinds) => {
+  const { tasks, store, clock, pending } = lead();
+  store.receipts.add({ address: 'm/k', id: 'a', at: 0, index: 1, outcomes: [] });
+  store.outbox.add(createMessage('m/a', 'm/b', 0), 0);
+  tasks.reconcile();
+  if (stops) tasks.stop();
+  clock.advance(5_000);
+  expect(pending.map(({ kind }) => kind)).toEqual(kinds);
+});
+
+it('an idle leader schedules nothing, and one with messages looks at them once in a tick', () => {
+  const { tasks, store, clock, replica, onWarning } = lead();
+  expect([clock.timers, clock.deferred]).toEqual([0, 0]);
+  store.outbox.add(createMessage('m/a', 'm/b', 0), 0);
+  replica.context.logTimeMs = 10_000;
+  for (let n = 0; n < 2; n++) tasks.reconcile();
+  expect(clock.deferred).toBe(1);
+  expect(onWarning.mock.calls).toEqual([[{ type: 'messagesWaiting', count: 1, ms: 10_000 }]]);
+});
+
+it('a leader proposes newer semantics soon after the level rises, and then rarely', () => {
+  const { tasks, clock, pending, level } = lead(newestRules - 1);
+  clock.advance(10);
+  level.mockReturnValue(newestRules);
+  expect([0, 20, 249, 1].map((ms) => (clock.advance(ms), pending.length))).toEqual([0, 1, 1, 2]);
+  tasks.stop();
+  expect(clock.timers).toBe(0);
+});
+
+it('the memory guard reaches other groups, follows the entries, and ends with the term', () => {
+  const { tasks, memoryGuard, route } = lead();
+  memoryGuard.lead.mock.lastCall![1]('a wait');
+  tasks.reconcile();
+  tasks.stop();
+  expect(route.mock.lastCall![0]).toBe('a wait');
+  for (const spy of Object.values(memoryGuard)) expect(spy).toHaveBeenCalledTimes(1);
+});
+
+it('a leader warns once of each outdated worker, and remembers a limited number', () => {
+  onTestFinished(overrideLimits({ workersMax: 2 }));
+  const { tasks, onWarning } = lead();
+  for (const id of 'ababca') tasks.onHeartbeat(heartbeatOf(id, { keys: [] }));
+  tasks.onHeartbeat(heartbeatOf('current'));
+  expect(onWarning.mock.calls.map(([{ worker }]) => worker).join('')).toBe('abca');
+});
+
+it('a step without actions defers no work', () => {
+  const { tasks, clock } = lead();
+  tasks.runSideEffects({ address: 'm/k', activityEvents: [], effects: [] } as never);
+  expect(clock.deferred).toBe(0);
+});

@@ -1,0 +1,166 @@
+/** What a server does for its instances while it leads: side effects, messages and upgrades. */
+import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import type { Replica } from '../log/replica.js';
+import { adoptNewestRules } from '../model/semanticsVersions.js';
+import { IdExpiry, type IdExpiryOptions } from '../model/state/ids/idExpiry.js';
+import type { Delivery, Draft, LeaderAction } from '../model/stepResult.js';
+import type { SystemCommand } from '../model/systemCommand.js';
+import { type Heartbeat, workerLimits } from '../model/workerProtocol.js';
+import type { Interrupter } from '../sandbox/interrupter.js';
+import { runDetached } from '../sandbox/nodeActivityScope.js';
+import { ActivityRunner } from './activities/activityRunner.js';
+import type { WorkerFeed } from './activities/workerFeed.js';
+import type { Deployment } from './deploys/deployment.js';
+import { describeOutdated } from './deploys/outdatedWorkers.js';
+import type { Diagnostics } from './diagnostics.js';
+import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
+import type { SearchHooks } from './searchHooks.js';
+import type { MemoryGuard } from './speculation/memoryGuard.js';
+
+export type ActionErrorListener = (error: unknown, address: string) => void;
+
+export interface LeaderOptions
+  extends Pick<SearchHooks, 'intercept'>,
+    Pick<IdExpiryOptions, 'idKeptMs' | 'getMemory'> {
+  readonly replica: Replica;
+  readonly diagnostics: Diagnostics;
+  readonly memoryGuard: MemoryGuard;
+  readonly interrupter: Interrupter | undefined;
+  readonly workerFeed: WorkerFeed;
+  readonly deployment: Deployment;
+  /** Sends a command to the group that owns its shards. Undefined without shards. */
+  readonly route: RouteCommand | undefined;
+  readonly groupOf?: GroupOf | undefined;
+  /** The newest semantics that this state machine can use. */
+  readonly rulesMax: number;
+  readonly isDraining: () => boolean;
+  readonly onActionError: ActionErrorListener | undefined;
+}
+
+export class LeaderTasks {
+  readonly leaderContext: LeaderContext<SystemCommand>;
+  readonly runner: ActivityRunner;
+  readonly deployment: Deployment;
+  readonly #options: LeaderOptions;
+  readonly #outboxSender: OutboxSender;
+  readonly #idExpiry: IdExpiry;
+  /** The active code with which each worker was last compared. */
+  readonly #comparedWorkers = new Map<string, string>();
+  readonly #stopAdopting: () => void;
+  readonly #stopDeploying: () => void;
+
+  constructor(leaderContext: LeaderContext<SystemCommand>, options: LeaderOptions) {
+    const { replica, diagnostics, deployment, route } = options;
+    const views = replica.context;
+    const { releases } = views;
+    const { version } = releases.newest;
+    const getStore = () => views.store;
+    this.leaderContext = leaderContext;
+    this.deployment = deployment;
+    this.#options = options;
+    // An empty log starts at the newest version of the machines. A group that has no shards yet
+    // waits, and adopts the version of the first shards that migrate to it.
+    if (views.store.release === 0 && version > 1 && views.store.servesAnyShard)
+      leaderContext.propose({ kind: 'upgrade', release: version });
+    options.memoryGuard.lead(leaderContext.clock, (wait) => route?.(wait, () => {}));
+    this.runner = new ActivityRunner({
+      leaderContext,
+      getStore,
+      onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
+      intercept: options.intercept,
+      knownWorkers: options.workerFeed.workers,
+      replacesWorkers: releases.isDevelopment || views.isSimulated,
+      memoryGuard: options.memoryGuard,
+      isDraining: options.isDraining,
+      logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
+      getCode: () => releases.codeFor(views.store.release),
+      interrupter: options.interrupter,
+      hasCode: () => !deployment.lacksCode,
+      getLogTimeMs: () => views.logTimeMs,
+    });
+    const send: RouteCommand = (command, done, group) =>
+      route!(
+        command,
+        (isApplied, result) => {
+          // While the receivers take no messages, this group may apply no entry.
+          diagnostics.checkOutbox(views.store, leaderContext.clock.wallMs());
+          done(isApplied, result);
+        },
+        group,
+      );
+    const getPauseMs = () => replica.flushPauseMs;
+    this.#outboxSender = new OutboxSender(
+      leaderContext,
+      getStore,
+      route && send,
+      getPauseMs,
+      options.groupOf,
+    );
+    this.#idExpiry = new IdExpiry({
+      ...options,
+      leaderContext,
+      getStore,
+      onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
+    });
+    this.#stopAdopting = adoptNewestRules(leaderContext, getStore, options.rulesMax);
+    this.#stopDeploying = deployment.lead(leaderContext);
+  }
+
+  /** Call it whenever the state may have changed. */
+  reconcile(): void {
+    const { store, logTimeMs } = this.#options.replica.context;
+    this.runner.reconcile();
+    this.#outboxSender.reconcile();
+    this.#idExpiry.reconcile();
+    this.#options.memoryGuard.reconcile();
+    this.#options.diagnostics.checkOutbox(store, logTimeMs);
+  }
+
+  onHeartbeat(heartbeat: Heartbeat): void {
+    const { replica, diagnostics } = this.#options;
+    const [{ store, releases }, { worker }] = [replica.context, heartbeat];
+    const active = `${store.rules} ${store.release} ${store.charts?.hash}`;
+    this.runner.workers.onHeartbeat(heartbeat);
+    if (heartbeat.hasLeft || this.#comparedWorkers.get(worker) === active) return;
+    if (this.#comparedWorkers.size >= workerLimits.workersMax) this.#comparedWorkers.clear();
+    this.#comparedWorkers.set(worker, active);
+    const reason = describeOutdated(heartbeat, store, releases);
+    if (reason !== undefined) diagnostics.onWarning({ type: 'workerDiffers', worker, reason });
+  }
+
+  runSideEffects({ address, activities, activityEvents, effects }: Draft): void {
+    if (effects.length > 0) this.#runActions(address, effects);
+    this.runner.reconcile();
+    for (const { actor, event } of activityEvents) {
+      const receiver = activities.find((activity) => activity.actor === actor);
+      if (receiver !== undefined) this.runner.send(receiver.number, event);
+    }
+  }
+
+  reportDeadLetter(address: string, error: Error): void {
+    this.leaderContext.clock.defer(() => this.#options.onActionError?.(error, address));
+  }
+
+  stop(): void {
+    this.#stopAdopting();
+    this.#stopDeploying();
+    this.runner.stop();
+    this.#options.memoryGuard.reset();
+    this.#outboxSender.stop();
+    this.#idExpiry.stop();
+  }
+
+  /** Runs a machine's plain function actions at most once, after their step is applied. */
+  #runActions(address: string, actions: readonly LeaderAction[]): void {
+    const { release } = this.#options.replica.context.store;
+    const send = (delivery: Delivery) =>
+      runDetached(() => this.leaderContext.propose({ kind: 'relay', address, delivery, release }));
+    const onError = (error: unknown) => this.#options.onActionError?.(error, address);
+    this.leaderContext.clock.defer(() => {
+      for (const action of actions) {
+        const run = () => new Promise((resolve) => resolve(action(send))).catch(onError);
+        void runDetached(run, `an action of ${address}`);
+      }
+    });
+  }
+}

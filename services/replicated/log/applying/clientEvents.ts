@@ -1,0 +1,324 @@
+/** Applies the events of clients, deduplicates them by their ids, and builds the replies. */
+
+import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { limits } from '../../model/limits.js';
+import { copyPacked, unpack } from '../../model/packing/pack.js';
+import type { PackedState } from '../../model/packing/packedState.js';
+import { isTemporary, Rejection } from '../../model/rejection.js';
+import { encodeRejection } from '../../model/rejectionCodec.js';
+import { handlersOf } from '../../model/state/codeIdentity.js';
+import { storedKindOf } from '../../model/state/commandCodec.js';
+import type { Receipt } from '../../model/state/ids/receiptRecord.js';
+import { truncateErrors } from '../../model/state/ids/receipts.js';
+import { addressOf } from '../../model/state/instance.js';
+import {
+  type BatchCommand,
+  type BatchResult,
+  commandLimits,
+  type EventOutcome,
+  type InstanceCommand,
+  type InstanceResult,
+  type InstanceView,
+  type Rejected,
+  resolveAddress,
+  type SendCommand,
+  type SenderVersion,
+  type SendResult,
+  unpackEvent,
+} from '../../model/state/instanceCommand.js';
+import { resultStateOf, unparsedStateOf } from '../../model/state/stateText.js';
+import type { Delivery, Draft } from '../../model/stepResult.js';
+import { parseSystemCommand } from '../../model/systemCommand.js';
+import { seedOf } from '../../sandbox/stepContext.js';
+import { versionOfSender } from '../../step/adapting/payloadVersions.js';
+import { Backpressure } from '../../step/stepRunner.js';
+import { BatchResultBuilder, changeResultOf } from './batchResult.js';
+import type { CoreParts } from './timers.js';
+
+export class ClientEvents {
+  protected readonly parts: CoreParts;
+
+  constructor(parts: CoreParts) {
+    this.parts = parts;
+  }
+
+  /** Applies an event, creating the instance if needed. An event that throws has no effect. */
+  send(command: InstanceCommand, index: number, logTimeMs: number): Draft {
+    const { timers, steps } = this.parts;
+    const address = this.#prepare(command, logTimeMs);
+    unpackEvent(command);
+    this.assertVersion(command);
+    timers.fireBeforeEvent(address);
+    const from = versionOfSender(command);
+    const delivery: Delivery = { event: command.event as never, from, call: 'plain' };
+    const draft = steps.applyEvent(address, delivery, seedOf(index, address));
+    this.#chargeReply(draft);
+    return draft;
+  }
+
+  /** Returns the reply to `send`. */
+  replyOf(draft: Draft, index: number): InstanceResult {
+    if (!this.needsReplies) return { index } as InstanceResult;
+    const { logTimeMs: at, store, hasJsonResults } = this.parts.context;
+    if (hasJsonResults && draft.isChanged) return changeResultOf(draft, store, index, at);
+    const { version, snapshot, release } = this.viewAfter(draft);
+    const result = { index, version, snapshot, at, handled: draft.handled };
+    if (draft.replyJson !== undefined) Object.assign(result, { replyJson: draft.replyJson });
+    return release === undefined ? result : { ...result, release };
+  }
+
+  /** Applies events for several instances. Each is accepted or rejected on its own. */
+  sendBatch({ commands }: BatchCommand, index: number, logTimeMs: number): BatchResult {
+    const { store } = this.parts.context;
+    const batch = this.needsReplies ? new BatchResultBuilder(index, logTimeMs) : undefined;
+    let length = 0;
+    for (const command of commands) {
+      if (length >= commandLimits.batchResultLengthMax || store.isOverBudget) break;
+      try {
+        const send = this.batchedSendOf(command);
+        if (send !== undefined) {
+          const result = this.sendAll(send, index, logTimeMs, true);
+          const text = this.omitsState(send)
+            ? undefined
+            : store.get(addressOf(send.machine, send.key))?.text;
+          batch?.add(result, result.snapshot === undefined ? text : undefined);
+          length += text?.length ?? 0;
+          continue;
+        }
+        const draft = this.send(command as InstanceCommand, index, logTimeMs);
+        if (draft.isChanged) batch?.addChange(draft, store);
+        else batch?.add(this.replyOf(draft, index));
+        length += draft.text.length;
+      } catch (thrown) {
+        if (thrown instanceof CannotApply) throw thrown;
+        batch?.add(this.rejectionOf(thrown));
+      }
+    }
+    return batch?.finish() ?? { index, at: logTimeMs, results: [] };
+  }
+
+  /**
+   * Applies a list of events to one instance, unless the command's id marks it as a duplicate. No
+   * event has an effect if it throws. With `isBatched`, the result may leave out the stored state.
+   */
+  sendAll(command: SendCommand, index: number, logTimeMs: number, isBatched = false): SendResult {
+    const address = this.#prepare(command, logTimeMs);
+    const { context, steps } = this.parts;
+    const { store } = context;
+    const { id, start, events } = command;
+    const from = versionOfSender(command);
+    const receipt = this.receiptOf(command, address);
+    const obstacle = this.#fireTimers(command, address, receipt);
+    if (receipt !== undefined && receipt.isPartial !== true) {
+      const { address: _, id: _id, unknownType: _type, ...originalResult } = receipt;
+      for (const outcome of receipt.outcomes) if ('handled' in outcome) this.#chargeReply(outcome);
+      return { ...originalResult, ...this.#currentView(command, address), duplicate: true };
+    }
+    const outcomes: EventOutcome[] = [...(receipt?.outcomes ?? [])];
+    if (receipt !== undefined && obstacle !== undefined) {
+      while (outcomes.length < events.length) outcomes.push(this.rejectionOf(obstacle));
+      return { index, outcomes, ...this.#currentView(command, address) };
+    }
+    if (id !== undefined) this.receipts.reserve(logTimeMs);
+    const isCreated =
+      typeof start === 'object' && receipt === undefined && store.get(address) === undefined;
+    if (isCreated) {
+      const input =
+        start.input === undefined
+          ? undefined
+          : { value: unpack(copyPacked(start.input), 'input'), from };
+      steps.start(address, input, seedOf(index, address));
+    }
+    const call = id === undefined ? 'plain' : 'withId';
+    let draft: Draft | undefined;
+    for (const [position, event] of events.entries()) {
+      if (position < outcomes.length) continue;
+      if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
+      try {
+        unpackEvent({ event });
+        if (start === false && store.get(address) === undefined)
+          throw new Rejection(
+            'missing',
+            `${address} does not exist, and the call has create: false`,
+          );
+        draft = steps.applyEvent(
+          address,
+          { event, from, call },
+          seedOf(index, `${position} ${address}`),
+        );
+        const { handled, replyJson } = draft;
+        this.#chargeReply(draft);
+        // Only `actor.send` sends several events at once, and it has no use for replies.
+        const hasReply = replyJson !== undefined && events.length === 1;
+        outcomes.push(hasReply ? { handled, replyJson } : { handled });
+      } catch (thrown) {
+        if (thrown instanceof CannotApply) throw thrown;
+        // Store no receipt for a lone event that must wait, so that its sender can resend the id.
+        if (steps.mustWait(thrown) && events.length === 1) throw thrown;
+        outcomes.push(this.rejectionOf(thrown));
+      }
+    }
+    const created = isCreated || receipt?.created === true ? { created: true as const } : {};
+    if (id !== undefined) {
+      const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
+      const unknownType =
+        isIgnored && draft?.replyJson === undefined ? this.unknownTypeOf(command) : undefined;
+      const mark = unknownType !== undefined && { unknownType };
+      this.#remember({ address, id, at: logTimeMs, index, outcomes, ...created, ...mark }, receipt);
+    }
+    const instance = isBatched || !this.needsReplies ? store.get(address) : undefined;
+    if (instance !== undefined && instance.reason === undefined) {
+      const { version } = instance;
+      return { index, outcomes, at: logTimeMs, version, ...created, ...context.tagOf(instance) };
+    }
+    return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
+  }
+
+  /** Tells the client that it may put such commands into a batch. */
+  withBatchHint(result: SendResult): SendResult {
+    return Object.assign(result, { isBatchable: true });
+  }
+
+  viewAfter(draft: Draft): InstanceView {
+    const { context } = this.parts;
+    const { version, release } = context.store;
+    if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
+    const snapshot = wholeStateOf(draft);
+    return release > 1 ? { version, snapshot, release } : { version, snapshot };
+  }
+
+  /** Where new receipts go. */
+  protected get receipts(): { reserve(logTimeMs: number): void; add(receipt: Receipt): void } {
+    return this.parts.context.store.receipts;
+  }
+
+  protected get needsReplies(): boolean {
+    return !this.parts.context.store.isSpeculative;
+  }
+
+  protected omitsState(command: SendCommand): boolean {
+    return command.omitsState === true;
+  }
+
+  /** Replies count against the entry's budget, which so bounds the result of a batch. */
+  #chargeReply({ replyJson }: Pick<Draft, 'replyJson'>): void {
+    if (replyJson !== undefined) this.parts.context.store.work += replyJson.length;
+  }
+
+  /** Throws if the payloads have a meaning that the active version does not know yet. */
+  protected assertVersion({ releaseMin = 0 }: SenderVersion): void {
+    const { release } = this.parts.context.store;
+    if (!(releaseMin > release)) return;
+    const problem = `the call needs version ${releaseMin} of the machines`;
+    throw new Backpressure(
+      `${problem}, and the group runs version ${release}; finish the deploy`,
+      'unfit',
+    );
+  }
+
+  /** An event that an older chart did not know has not used up its id. */
+  protected receiptOf(command: SendCommand, address: string): Receipt | undefined {
+    if (command.id === undefined) return undefined;
+    const receipt = this.parts.context.store.receipts.get(address, command.id);
+    const type = receipt?.unknownType;
+    return type !== undefined && this.#knows(command.machine, type) ? undefined : receipt;
+  }
+
+  /** Returns the type of a command's only event, if the active chart has no transition for it. */
+  protected unknownTypeOf({ machine, events }: SendCommand): string | undefined {
+    if (events.length !== 1) return undefined;
+    const { type } = unpackEvent({ event: events[0] });
+    // A receipt must stay small.
+    return type.length > commandLimits.idLengthMax || this.#knows(machine, type) ? undefined : type;
+  }
+
+  #knows(machine: string, type: string): boolean {
+    return handlersOf(this.parts.context.store.charts?.machines.get(machine), type) !== undefined;
+  }
+
+  protected rejectionOf(thrown: unknown): Rejected {
+    return encodeRejection(thrown);
+  }
+
+  /** Whether an id remembers this rejection. */
+  protected isFinal({ reason }: Rejected): boolean {
+    return reason === undefined || !isTemporary(reason);
+  }
+
+  protected batchedSendOf(command: BatchCommand['commands'][number]): SendCommand | undefined {
+    if (storedKindOf(command) !== 'send') return undefined;
+    const send = parseSystemCommand(command) as SendCommand;
+    if (send.events.length <= 1) return send;
+    throw new Rejection('invalid', 'a batch takes one event for each command');
+  }
+
+  /** Sets the machine version, fires due timers, and returns the address of the target instance. */
+  #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
+    const { context, timers, steps } = this.parts;
+    const catalog = context.catalog(command.release ?? 1);
+    context.store.release ||= catalog.version;
+    timers.fireDue(logTimeMs, limits.firedPerCommandMax);
+    steps.setCause(command.trace, true);
+    const { machine, key } = resolveAddress(command, catalog.machines);
+    return addressOf(machine.name, key);
+  }
+
+  /** Throws why events must wait. A duplicate must not be rejected, so it gets that as a result. */
+  #fireTimers(command: SendCommand, address: string, receipt?: Receipt): Backpressure | undefined {
+    try {
+      this.assertVersion(command);
+      this.parts.timers.fireBeforeEvent(address);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof Backpressure)) throw error;
+      const isPaused = this.parts.context.store.get(address)?.pause !== undefined;
+      if (receipt !== undefined || (command.events.length === 0 && isPaused)) return error;
+      throw error;
+    }
+  }
+
+  /**
+   * Stores a receipt without the temporary rejections at its end. One that a later event has
+   * overtaken is final, because events must keep their order.
+   */
+  #remember(receipt: Receipt, earlier: Receipt | undefined): void {
+    const { receipts } = this;
+    const { outcomes } = receipt;
+    const count = outcomes.findLastIndex((it) => !('error' in it) || this.isFinal(it)) + 1;
+    const kept = { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) };
+    if (count === outcomes.length) receipts.add(kept);
+    else if (count > (earlier?.outcomes.length ?? 0) || (receipt.created && !earlier))
+      receipts.add({ ...kept, isPartial: true });
+  }
+
+  /** `draft` is that of a recent step. If it is still current, the state need not be parsed. */
+  #currentView(
+    command: SendCommand,
+    address: string,
+    draft?: Draft,
+  ): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
+    const { context } = this.parts;
+    const instance = context.store.get(address);
+    if (this.omitsState(command))
+      return { at: context.logTimeMs, version: (instance ?? context.store).version };
+    if (context.hasJsonResults && context.shownAsStored(address) !== undefined) {
+      const { version, text } = instance!;
+      return {
+        at: context.logTimeMs,
+        version,
+        snapshot: unparsedStateOf(text),
+        ...context.releaseTag,
+      };
+    }
+    const isCurrent = draft?.isChanged === true && draft.text === instance?.text;
+    const { version, state } = isCurrent
+      ? { version: instance.version, state: wholeStateOf(draft) }
+      : context.updateOf(address);
+    const at = context.logTimeMs;
+    return { at, version, ...(state && { snapshot: state }), ...context.tagOf(instance) };
+  }
+}
+
+function wholeStateOf({ state, text }: Draft): PackedState {
+  return 'context' in state ? (state as PackedState) : resultStateOf(text);
+}

@@ -1,0 +1,208 @@
+/**
+ * The bookkeeping of a log entry: a deterministic function of the store, the entry and the results
+ * of its steps. It does not know where those results come from (`StepRunner`).
+ *
+ * This class passes each command to its part: `clientEvents.ts`, `messageDelivery.ts`,
+ * `activityCommands.ts`, `repairs.ts` or `timers.ts`. They take steps through `instanceSteps.ts`,
+ * whose results `instanceWriter.ts` stores. All of them have the newest semantics only. The
+ * subclasses in `../legacy` override them for the entries of earlier releases.
+ */
+import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { supports } from '../../../../actors/capabilities.js';
+import { limits } from '../../model/limits.js';
+import { withBareTags } from '../../model/packing/barePaths.js';
+import { withBuffers } from '../../model/packing/bufferPaths.js';
+import { Rejection } from '../../model/rejection.js';
+import { encodeRejection } from '../../model/rejectionCodec.js';
+import { decodeRelease, newestRules, type ReleaseAndRules } from '../../model/semanticsVersions.js';
+import { addressOf } from '../../model/state/instance.js';
+import type { InstanceCommand, RequestOptions } from '../../model/state/instanceCommand.js';
+import { watermarksOf } from '../../model/state/outbox.js';
+import {
+  type Decision,
+  invalidCommandError,
+  isDecision,
+  parseSystemCommand,
+  type SystemCommand,
+} from '../../model/systemCommand.js';
+import type { ActivityCommands } from './activityCommands.js';
+import type { Repairs, RepairsParts } from './repairs.js';
+
+export interface EntriesParts extends RepairsParts {
+  readonly activities: ActivityCommands;
+  readonly repairs: Repairs;
+}
+
+export class Entries {
+  readonly parts: EntriesParts;
+
+  constructor(parts: EntriesParts) {
+    this.parts = parts;
+  }
+
+  /** Applies a command, and returns its result. */
+  apply(stored: unknown, entry: AppliedEntry): object {
+    const { context, events } = this.parts;
+    const { index, at } = entry;
+    const request = this.decode(stored);
+    this.begin();
+    try {
+      const command = this.parse(request);
+      if (command === undefined)
+        return events.replyOf(events.send(request as InstanceCommand, index, at), index);
+      if (command.kind === 'send') return events.withBatchHint(events.sendAll(command, index, at));
+      if (command.kind === 'batch') return events.sendBatch(command, index, at);
+      if (!isDecision(command)) return { index, ...this.#applySystemCommand(command, entry) };
+      if (command.kind === 'results') context.observer?.onSeal();
+      return { index };
+    } catch (thrown) {
+      if (thrown instanceof CannotApply || !this.returnsRejection(request)) throw thrown;
+      return encodeRejection(thrown);
+    } finally {
+      this.#finish();
+      context.workSinceTick += context.store.work;
+    }
+  }
+
+  /** Applies an entry that has no command. */
+  tick(logTimeMs: number): void {
+    const { context, timers, upgrader } = this.parts;
+    context.workSinceTick = 0;
+    this.begin();
+    timers.fireDue(logTimeMs, limits.firedPerTickMax);
+    upgrader.sweep();
+    this.#finish();
+  }
+
+  protected decode(stored: unknown): unknown {
+    return withBareTags(withBuffers(stored));
+  }
+
+  /** Returns undefined for a single event. Throws for a command that is not valid. */
+  protected parse(request: unknown): SystemCommand | undefined {
+    const command = parseSystemCommand(request);
+    // Releases before 0.7.0 do not know this command, and must get the same result.
+    if (command?.kind === 'catchUp' && !supports(this.parts.context.store.rules, 'inboxes'))
+      throw invalidCommandError(request);
+    return command;
+  }
+
+  protected returnsRejection(request: unknown): boolean {
+    return (request as RequestOptions | null | undefined)?.why === true;
+  }
+
+  protected begin(): void {
+    const { context, steps, messages } = this.parts;
+    context.isInEntry = true;
+    context.isFromTimer = false;
+    context.store.work = 0;
+    context.store.workMax = limits.workPerEntryMax;
+    steps.setCause(undefined);
+    messages.beginEntry();
+  }
+
+  protected adoptRules(rules: number): void {
+    const { store } = this.parts.context;
+    if (rules > newestRules) {
+      const reason = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
+      const remedy = 'start it with a newer release of raftchart';
+      throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
+    }
+    store.rules = Math.max(rules, store.rules);
+  }
+
+  #finish(): void {
+    this.parts.messages.finishEntry();
+    this.parts.context.isInEntry = false;
+  }
+
+  /** Returns the fields of the command's result other than `index`. */
+  #applySystemCommand(
+    command: Exclude<SystemCommand, Decision | { readonly kind: 'send' | 'batch' }>,
+    entry: AppliedEntry,
+  ): object | void {
+    const { context, timers, activities, messages, repairs } = this.parts;
+    const { store, observer } = context;
+    timers.fireDue(entry.at, limits.firedPerCommandMax);
+    // The command has a budget of its own, so that expensive timers cannot starve it.
+    store.work = 0;
+    switch (command.kind) {
+      case 'claim':
+        return activities.claim(command, entry);
+      case 'assign':
+        return activities.assign(command, entry);
+      case 'begin':
+        return activities.begin(command);
+      case 'heartbeat':
+        observer?.onHeartbeat(command);
+        return { version: store.version };
+      case 'stable':
+        return activities.markStable(command);
+      case 'report':
+        return activities.report(command);
+      case 'relay':
+        return activities.relay(command, entry.index);
+      case 'settle':
+        observer?.onOutcome(command);
+        return activities.settle(command);
+      case 'settleAll':
+        for (const outcome of command.outcomes) observer?.onOutcome(outcome);
+        return activities.settleAll(command.outcomes);
+      case 'deliver':
+      case 'deliverExtended': {
+        store.release ||= context.catalog(command.release ?? 1).version;
+        const received = messages.accept(command.messages, command);
+        if (received.length === command.messages.length) return undefined;
+        const isDivisible = command.isDivisible === true && supports(store.rules, 'turns');
+        if (command.kind === 'deliverExtended' || (isDivisible && received.length > 0))
+          return { received: watermarksOf(received) };
+        // The sending group then resends them all, and those that were applied are skipped.
+        throw new Rejection('overloaded', 'some messages must wait for a later entry; try again');
+      }
+      case 'linkWait':
+        return observer?.onLinkWait(command);
+      case 'delivered':
+        return messages.confirm(command.watermarks);
+      case 'catchUp':
+        return command.key === undefined ? undefined : repairs.continueRepair(command);
+      case 'flush':
+        return messages.flush();
+      case 'expireIds':
+        return store.receipts.expire(command, entry.at, store.serves);
+      case 'erase': {
+        const address = addressOf(command.machine, command.key);
+        if (store.get(address)) return { exists: true };
+        return store.receipts.erase(address) ? undefined : { isPartial: true };
+      }
+      case 'purge':
+        if (command.resultsUntil !== undefined) entry.purge?.(entry.index, command.resultsUntil);
+        return undefined;
+      case 'check':
+        return observer?.onDigest(command, entry);
+      case 'upgrade':
+        return this.#upgrade(decodeRelease(command.release), command.since);
+      case 'repair':
+        return repairs.applyRepair(command, entry.index);
+      default:
+        return repairs.applyCall(command, entry.index);
+    }
+  }
+
+  /** The command names either the semantics or a version of the machines. */
+  #upgrade({ release: version, rules }: ReleaseAndRules, since: number | undefined): void {
+    if (rules > 1) return this.adoptRules(rules);
+    const { context, upgrader } = this.parts;
+    const { store } = context;
+    if (version < store.release) {
+      const state = `the log is at version ${store.release} of the machines`;
+      throw new Rejection('invalid', `${state}: it cannot go back to ${version}`);
+    }
+    const isNewer = version > store.release;
+    if (isNewer) upgrader.begin(version, since);
+    // A server that needs the code of this version stops here if it lacks it.
+    context.release();
+    // Watchers may lack the code of the version that produced the buffered changes.
+    if (isNewer) context.watchers.recent.reset(store.version);
+    upgrader.sweep();
+  }
+}

@@ -1,0 +1,41 @@
+import { expect, it, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import { newestRules } from '../../model/semanticsVersions.js';
+import { Releases } from '../../step/machineVersions.js';
+import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { Replica } from '../replica.js';
+
+const bounce = {
+  from: 'm/b',
+  to: 'm/a',
+  event: '{"type":"@undelivered"}',
+  isBounce: true,
+} as const;
+
+function setUp(rules: number) {
+  const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
+  replica.context.store.rules = rules;
+  return replica.chooseSemantics().parts;
+}
+
+it('a bounce that is returned goes to its receiver again, unchanged', () => {
+  const { messages, outgoing } = setUp(newestRules);
+  outgoing.returnToSender(bounce, 'final');
+  const deliver = vi.spyOn(messages, 'deliver').mockReturnValue(true);
+  messages.finishEntry();
+  expect(deliver.mock.calls).toEqual([[{ ...bounce, from: 'm/a' }]]);
+});
+
+it('an entry does not deliver the messages of an unfinished entry', () => {
+  const { messages, outgoing } = setUp(newestRules);
+  const deliver = vi.spyOn(messages, 'deliver');
+  outgoing.returnToSender(bounce, 'final');
+  messages.beginEntry();
+  messages.finishEntry();
+  expect(deliver).not.toHaveBeenCalled();
+});
+
+it.each([4, newestRules])('under rules %i, a bounce does not create its receiver', (rules) => {
+  const { messages, context } = setUp(rules);
+  expect([messages.deliver(bounce), context.store.instanceCount]).toEqual([true, 0]);
+});

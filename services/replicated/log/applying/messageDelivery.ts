@@ -1,0 +1,422 @@
+/** Delivers messages to the instances of this group, as part of applying a log entry. */
+
+import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { asError } from '../../../../actors/raftError.js';
+import { parseBuiltInEvent } from '../../../../machines/xstate/xstateInternals.js';
+import { limits } from '../../model/limits.js';
+import type { Packed } from '../../model/packing/pack.js';
+import { describeEvent, parseState } from '../../model/packing/packedState.js';
+import { Rejection } from '../../model/rejection.js';
+import { handlersOf } from '../../model/state/codeIdentity.js';
+import { addressOf, type Instance, parseAddress } from '../../model/state/instance.js';
+import { unpackEvent } from '../../model/state/instanceCommand.js';
+import {
+  channelOf,
+  lengthOf,
+  type Message,
+  messageLimits,
+  type NumberedMessage,
+  type Watermark,
+  watermarksOf,
+} from '../../model/state/outbox.js';
+import { shardOfAddress } from '../../model/state/shardMapping.js';
+import { statusAndValueOf } from '../../model/state/stateText.js';
+import { type Delivery, type Draft, madeBy } from '../../model/stepResult.js';
+import { seedOf } from '../../sandbox/stepContext.js';
+import { publicAddressOf } from '../../step/machineVersions.js';
+import { cancellation, isNotice, type LinkOutcome } from '../../step/messages/links.js';
+import type { UndeliveredEvent } from '../../step/messages/sendToInstance.js';
+import { inboxEvent } from '../../step/stepRunner.js';
+import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
+import type { ReturnReason } from './outgoingMessages.js';
+import type { CoreParts } from './timers.js';
+
+/** The pause between two entries that continue a chain of messages, in ms. */
+const chainPauseMs = 10;
+/** The pause before a message that found the outbox full is tried again, in ms. */
+const backpressurePauseMs = 100;
+/** A `flush` takes no further shard once this many messages of links have run a step in vain. */
+const refusedPerFlushMax = 64;
+
+const rejectionReasons = {
+  final: 'ended',
+  failed: 'failed',
+  threw: 'threw',
+  unhandled: 'invalid',
+  missing: 'missing',
+} as const;
+
+/** The version and the id of the charts that the sending group runs. Empty for this group. */
+interface SendingGroup {
+  readonly release?: number;
+  readonly charts?: string | undefined;
+}
+
+export class MessageDelivery {
+  /**
+   * How long the leader should wait before it proposes the next `flush`, in ms. It leaves the log
+   * to others while instances keep responding to each other. This is a local hint.
+   */
+  flushPauseMs = 0;
+  protected readonly parts: CoreParts;
+  #deliveredCount = 0;
+  #refusedCount = 0;
+  #isFlush = false;
+
+  constructor(parts: CoreParts) {
+    this.parts = parts;
+  }
+
+  beginEntry(): void {
+    this.parts.outgoing.beginEntry();
+    this.parts.context.message = undefined;
+    this.#deliveredCount = this.#refusedCount = 0;
+    this.#isFlush = false;
+  }
+
+  /**
+   * Delivers the messages that the current log entry has produced, or puts them into the outbox. A
+   * message that is delivered at once needs no sequence number, because it cannot be duplicated.
+   */
+  finishEntry(): void {
+    const { store, logTimeMs } = this.parts.context;
+    // A delivery may send more messages, which the next round of this loop handles.
+    for (let chainLength = 1; ; chainLength++) {
+      const messages = this.parts.outgoing.take();
+      if (messages === undefined) return;
+      const isChainCut = chainLength > this.chainLengthMax;
+      for (const message of messages) {
+        const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
+        const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
+        if (isDirect && !isChainCut && this.#hasBudget && this.deliver(message)) continue;
+        store.outbox.add(this.withIdentity(message), logTimeMs);
+        const isReply = this.#deliveredCount > 0 && (chainLength > 1 || this.#isFlush);
+        if (isReply && store.serves(to) && !store.isOverBudget) this.flushPauseMs ||= chainPauseMs;
+      }
+    }
+  }
+
+  /** Delivers waiting messages whose sender and receiver are both in this group. */
+  flush(): void {
+    const { outbox, serves } = this.parts.context.store;
+    this.#isFlush = true;
+    this.flushPauseMs = 0;
+    for (const to of outbox.destinations()) {
+      if (!this.#hasBudget || this.#refusedCount >= refusedPerFlushMax) break;
+      if (!serves(to)) continue;
+      const messages = outbox.batchFor(to, serves);
+      const received = this.accept(messages);
+      // An empty confirmation moves a channel that waits behind the others.
+      if (received.length < messages.length)
+        this.confirm(watermarksOf(messages).map(([from]) => [from, to, 0]));
+      this.confirm(watermarksOf(received));
+    }
+    if (this.#deliveredCount === 0) this.flushPauseMs = backpressurePauseMs;
+  }
+
+  /**
+   * Delivers messages from an outbox, and skips duplicates by their sequence numbers. Returns the
+   * messages that are now received. The others exceed the budget of the entry, or must wait for
+   * capacity or a deploy, and with them all later messages of their channel.
+   */
+  accept(
+    messages: readonly NumberedMessage[],
+    sender: SendingGroup = {},
+  ): readonly NumberedMessage[] {
+    const { store } = this.parts.context;
+    const waitingChannels = new Set<number>();
+    const received: NumberedMessage[] = [];
+    for (const message of messages) {
+      if (!store.outbox.isReceived(message)) {
+        const mustWait = store.isOverBudget || waitingChannels.has(channelOf(message));
+        const versioned = this.parts.outgoing.withRelease(message, sender.release);
+        const admitted = mustWait ? undefined : this.admit(versioned, sender.charts);
+        if (admitted === undefined || !this.deliver(admitted)) {
+          waitingChannels.add(channelOf(message));
+          continue;
+        }
+        store.outbox.markReceived(message);
+      }
+      received.push(message);
+    }
+    return received;
+  }
+
+  /** Removes delivered messages from the outbox, except those of shards that are being moved. */
+  confirm(watermarks: readonly Watermark[]): void {
+    const { outbox, serves } = this.parts.context.store;
+    for (const watermark of watermarks) if (serves(watermark[0])) outbox.confirm(watermark);
+  }
+
+  get #hasBudget(): boolean {
+    const { isOverBudget } = this.parts.context.store;
+    return !isOverBudget && this.#deliveredCount < messageLimits.deliveredPerEntryMax;
+  }
+
+  /**
+   * Delivers a message, adds it to its receiver's inbox, or returns it to its sender. Returns false
+   * if the message must wait. `heldSinceMs` is given for a message from an inbox.
+   */
+  deliver(message: Message, heldSinceMs?: number): boolean {
+    const { store } = this.parts.context;
+    // The wake-up may wait behind this message, so any message has its effect.
+    if (store.get(message.to)?.pause?.isCatchingUp) this.catchUp(message.to);
+    const { pause } = store.get(message.to) ?? {};
+    if (message.isWakeUp) return pause?.isCatchingUp !== true;
+    store.work += lengthOf(message);
+    if (pause !== undefined && message.link?.kind !== 'start') {
+      const isHeld = this.hold(message, heldSinceMs);
+      if (isHeld) this.#deliveredCount++;
+      return isHeld;
+    }
+    const { steps, outgoing } = this.parts;
+    steps.setCause(message.trace);
+    this.parts.context.message = message;
+    const outerLengthMax = outgoing.setOutboxLimit(
+      isNotice(message) ? Number.POSITIVE_INFINITY : messageLimits.outboxLengthForRepliesMax,
+    );
+    try {
+      let isDelivered: boolean;
+      if (message.link?.kind === 'start') isDelivered = startChild(this.parts, message);
+      else if (isNotice(message)) isDelivered = this.deliverNotice(message, heldSinceMs);
+      else isDelivered = this.#settle(message, this.receive(message, heldSinceMs));
+      if (isDelivered) this.#deliveredCount++;
+      else if (message.link !== undefined) this.#refusedCount++;
+      // Only a delivery ends a turn, so messages that must wait cannot starve those behind them.
+      if (isDelivered && this.parts.context.runner.isTurnOver?.('messages'))
+        store.work += limits.workPerEntryMax;
+      return isDelivered;
+    } finally {
+      outgoing.setOutboxLimit(outerLengthMax);
+      this.parts.context.message = undefined;
+    }
+  }
+
+  /**
+   * Ends the pause of an instance, if it has one, and lets it handle its inbox and its due timers
+   * in the order of their times. If the entry's budget ends first, or a step must wait, a later
+   * entry continues. If the instance fails, the rest waits for the next repair.
+   */
+  catchUp(address: string): void {
+    const { context, inbox, upgrader } = this.parts;
+    const { store } = context;
+    if (upgrader.tryAdapt(address) === 'waits') return;
+    const instance = store.get(address);
+    if (instance === undefined) return;
+    if (instance.pause !== undefined)
+      store.change({ ...instance, pause: undefined, lastNumber: store.lastNumber });
+    let triedCount = 0;
+    inbox.drain(instance, (message, atMs) => {
+      if (triedCount++ > 0 && store.isOverBudget) return false;
+      return this.#fireUntil(address, atMs) && this.deliver(this.admit(message, undefined)!, atMs);
+    });
+    if (store.outbox.parkedLengthFor(address) > 0)
+      return inbox.catchUpLater(address, instance.pause?.isCatchingUp);
+    // An activity must not start again in a state whose deadline has passed.
+    this.#fireUntil(address, context.logTimeMs);
+  }
+
+  /** Fires an instance's timers. Returns false if one must wait, or if the instance has failed. */
+  #fireUntil(address: string, untilMs: number): boolean {
+    const { context, timers, steps } = this.parts;
+    try {
+      timers.fireBeforeEvent(address, untilMs);
+    } catch (thrown) {
+      if (steps.mustWait(thrown)) return false;
+      throw thrown;
+    }
+    return context.store.get(address)?.failure === undefined;
+  }
+
+  /** Adds a message to the inbox of its receiver. Returns false if the message must wait. */
+  protected hold(message: Message, _heldSinceMs: number | undefined): boolean {
+    const isSignal = isNotice(message) && message.event.length <= limits.signalBytesMax;
+    if (!isSignal && !this.hasMemoryToHold(message)) return false;
+    return this.parts.inbox.add(this.withIdentity(message));
+  }
+
+  /** A message from this group takes the same memory in an inbox as in the outbox. */
+  protected hasMemoryToHold({ from, to: address }: Message): boolean {
+    const { context, steps } = this.parts;
+    const { store, logTimeMs } = context;
+    if (store.isServed(from)) return true;
+    const [seed, { lastNumber }] = [seedOf(logTimeMs, address) >>> 0, store];
+    try {
+      return steps.run(
+        { address, event: inboxEvent, seed, base: undefined, lastNumber },
+        () => true,
+      );
+    } catch (thrown) {
+      if (thrown instanceof CannotApply) throw thrown;
+      return false;
+    }
+  }
+
+  /** Records the code that a message is meant for, since a deploy may come before its delivery. */
+  protected withIdentity(message: Message): Message {
+    if (message.isBounce || message.link?.kind === 'outcome') return message;
+    const handlers = this.#handlersFor(message);
+    return handlers === undefined ? message : { ...message, handlers };
+  }
+
+  /**
+   * Returns undefined while a message must wait for a deploy to reach both groups. If that leaves
+   * the receiver with other transitions than the sender had expected, ignoring it returns it.
+   */
+  protected admit(message: Message, senderCharts: string | undefined): Message | undefined {
+    const { release, charts } = this.parts.context.store;
+    if (senderCharts !== undefined && (message.release ?? 1) > release) return undefined;
+    if (message.handlers === undefined) return message;
+    const handlers = this.#handlersFor(message);
+    if (handlers === message.handlers) return message;
+    const isDeploying = senderCharts !== undefined && senderCharts !== charts?.packed.active.id;
+    if (isDeploying) return undefined;
+    const isUnrecorded = handlers !== undefined && (handlers === '' || message.handlers === '');
+    return isUnrecorded ? message : { ...message, returnUnhandled: true };
+  }
+
+  #handlersFor({ to, event, link }: Message): string | undefined {
+    const chart = this.parts.context.store.charts?.machines.get(parseAddress(to).machine);
+    if (link?.kind === 'start') return chart?.name;
+    return handlersOf(chart, unpackEvent({ event: JSON.parse(event) }).type);
+  }
+
+  protected get chainLengthMax(): number {
+    return messageLimits.chainLengthMax;
+  }
+
+  /** Sends a rejected message back. Returns false if the message must wait. */
+  #settle(message: Message, result: Draft | ReturnReason | 'backpressure'): boolean {
+    const { outgoing } = this.parts;
+    if (result === 'backpressure') return false;
+    if (typeof result === 'string') outgoing.returnToSender(message, result);
+    else if (!result.handled) this.returnIgnored(message, result);
+    return true;
+  }
+
+  /**
+   * Applies a message as if a client had sent its event. Returns the step, or why there is none.
+   */
+  protected receive(message: Message, heldSinceMs?: number): Draft | ReturnReason | 'backpressure' {
+    const { context, timers, steps, writer } = this.parts;
+    const [address, event] = [message.to, JSON.parse(message.event) as Packed];
+    try {
+      timers.fireBeforeEvent(address, heldSinceMs);
+      if (isMissing(context.store.get(address), message)) return 'missing';
+      return steps.applyEvent(
+        address,
+        { event, from: message.release },
+        seedOf(context.logTimeMs, address),
+        'message',
+      );
+    } catch (thrown) {
+      if (thrown instanceof CannotApply) throw thrown;
+      if (steps.mustWait(thrown)) return 'backpressure';
+      const instance = context.store.get(address);
+      if (thrown instanceof Rejection && thrown.reason === 'missing') return 'missing';
+      if (instance === undefined) return 'threw';
+      writer.reportRejection(address, event, asError(thrown));
+      if (instance.failure !== undefined) return 'failed';
+      return parseState(instance.text).status === 'active' ? 'threw' : 'final';
+    }
+  }
+
+  protected returnIgnored(message: Message, { state }: Draft): void {
+    const { outgoing } = this.parts;
+    // An instance whose initial state is final has not seen the event.
+    if (state.status !== 'active') outgoing.returnToSender(message, 'final');
+    else if (message.returnUnhandled === true) outgoing.returnToSender(message, 'unhandled');
+  }
+
+  /**
+   * Applies a bounce or the end of a link like the event of a timer: the instance fails if its
+   * machine throws. Neither creates an instance, or causes a bounce.
+   */
+  protected deliverNotice(message: Message, heldSinceMs?: number): boolean {
+    const { context, timers, steps } = this.parts;
+    const [{ store }, address] = [context, message.to];
+    // The end of a link does not wait, because outcomes may be what fills the outbox.
+    const isFull = store.outbox.length >= messageLimits.outboxLengthForRepliesMax;
+    if (isFull && message.link === undefined) return false;
+    try {
+      timers.fireBeforeEvent(address, heldSinceMs);
+    } catch (thrown) {
+      if (steps.mustWait(thrown)) return false;
+      throw thrown;
+    }
+    const instance = store.get(address);
+    if (instance?.failure !== undefined) return this.hold(message, heldSinceMs);
+    if (message.link === undefined) return this.#deliverBounce(message, instance);
+    const delivery = instance && deliveryOf(message, instance, store);
+    if (delivery !== undefined && statusAndValueOf(instance!).status === 'active')
+      return this.endLink(message, instance!, delivery);
+    // If a cancellation is too late, the parent learns that from the child's outcome.
+    return message.link.kind === 'cancel' || this.deliverLateOutcome(message, instance);
+  }
+
+  /** Applies an outcome or a cancellation. Returns false if the message must wait. */
+  protected endLink(message: Message, instance: Instance, delivery: Delivery): boolean {
+    if (message.link!.kind !== 'cancel')
+      return applyLinkEnd(this.parts, message, instance, delivery);
+    const child = { ...instance, parent: { ...instance.parent!, isCancelled: true as const } };
+    // The step may end the child, whose output must then not count as awaited.
+    const onAdmitted = (): void => void this.parts.writer.update(child);
+    return applyLinkEnd(this.parts, message, child, delivery, onAdmitted);
+  }
+
+  /**
+   * Handles the outcome of a child that its parent has stopped. If the child has finished without
+   * receiving `@cancelled`, that event returns with the output. Others enter only the history.
+   */
+  protected deliverLateOutcome(message: Message, parent: Instance | undefined): boolean {
+    const { context, writer } = this.parts;
+    const { type, output, error } = JSON.parse(message.event) as LinkOutcome;
+    if (message.isAwaited !== true) {
+      const event = { type, ...(error === undefined ? { output: output! } : { error }) };
+      if (parent !== undefined)
+        writer.record(parent.address, 'message', { event, isIgnored: true });
+      return true;
+    }
+    const child = publicAddressOf(context.catalog(), parseBuiltInEvent(type)!.about);
+    const bounce = { type: '@undelivered', ...child, reason: 'final', event: cancellation, output };
+    return this.#deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
+  }
+
+  #deliverBounce(message: Message, instance: Instance | undefined): boolean {
+    const { context, writer } = this.parts;
+    const { to: address, senders = [] } = message;
+    const bounce = JSON.parse(message.event) as Record<keyof UndeliveredEvent, string>;
+    const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
+    const rejection = new Rejection(rejectionReasons[bounce.reason as ReturnReason], problem);
+    const report = (): void => writer.reportRejection(address, bounce.event, rejection);
+    if (instance === undefined || parseState(instance.text).status !== 'active') {
+      if (instance !== undefined) {
+        report();
+        this.recordDeadLetter(address, bounce);
+      }
+      const error = new Error(`${problem}, and its sender ${address} has ended`);
+      const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
+      context.observer?.onDeadLetter(address, Object.assign(error, fields));
+      return true;
+    }
+    const [to, ...ancestors] = senders;
+    const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
+    return this.applyBounce(instance, madeBy(message.release, { event: bounce, ...route }), report);
+  }
+
+  protected recordDeadLetter(address: string, event: Packed): void {
+    this.parts.writer.record(address, 'message', { event, isIgnored: true });
+  }
+
+  /** The step may wait for memory many times, but watchers must hear of the rejection only once. */
+  protected applyBounce(sender: Instance, delivery: Delivery, report?: () => void): boolean {
+    const { context, steps } = this.parts;
+    const source = { number: context.store.version, cause: 'message', onAdmitted: report } as const;
+    return steps.applyInternalEvent(sender, delivery, source);
+  }
+}
+
+function isMissing(receiver: Instance | undefined, { link, create }: Message): boolean {
+  if (link !== undefined) return receiver?.parent?.id !== link.id;
+  return receiver === undefined && create === false;
+}

@@ -1,0 +1,198 @@
+/** Applies an operator's commands for one instance: retry, forget, pause, resume and send. */
+
+import { Rejection } from '../../model/rejection.js';
+import { contextOf, matchesContext } from '../../model/state/fieldIndex.js';
+import { addressOf, type Instance, type InstanceFailure } from '../../model/state/instance.js';
+import {
+  type Backlog,
+  type InstanceView,
+  resolveAddress,
+} from '../../model/state/instanceCommand.js';
+import type { NextInstance } from '../../model/state/instanceStore.js';
+import type { Draft } from '../../model/stepResult.js';
+import type { CatchUpCommand, OperatorCommand, RepairCommand } from '../../model/systemCommand.js';
+import {
+  failedAgainReason,
+  matchesFilter,
+  missingReason,
+  obstacleOf,
+  type RepairReply,
+  summaryOf,
+} from '../../reads/listing/instanceSummary.js';
+import { seedOf } from '../../sandbox/stepContext.js';
+import { noActor, restoreFailed } from '../../step/failure.js';
+import { withoutBackoff } from './activityClaims.js';
+import type { ClientEvents } from './clientEvents.js';
+import { pausedError, pauseInstance } from './inbox.js';
+import type { MessageDelivery } from './messageDelivery.js';
+import type { CoreParts } from './timers.js';
+
+export interface RepairsParts extends CoreParts {
+  readonly events: ClientEvents;
+  readonly messages: MessageDelivery;
+}
+
+export class Repairs {
+  protected readonly parts: RepairsParts;
+
+  constructor(parts: RepairsParts) {
+    this.parts = parts;
+  }
+
+  /** Applies a program's call of `retry` or `forget`. */
+  applyCall(command: OperatorCommand, index: number): Partial<InstanceView> {
+    const { context, upgrader, writer } = this.parts;
+    const address = context.addressOf(command);
+    upgrader.adapt(address);
+    const instance = context.store.get(address);
+    if (command.kind === 'forget') {
+      if (instance !== undefined) writer.forget(instance);
+      return { version: context.store.version };
+    }
+    if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
+    return this.#retry(instance, index);
+  }
+
+  /** Lets an instance catch up, unless it has finished that or an operator has paused it. */
+  continueRepair(command: CatchUpCommand): InstanceView & Backlog {
+    const { context, messages } = this.parts;
+    const address = context.addressOf(command as never);
+    const instance = context.store.get(address);
+    if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
+    if (instance.pause?.isCatchingUp) messages.catchUp(address);
+    return this.#currentView(address);
+  }
+
+  #currentView(address: string): InstanceView & Backlog {
+    const { context, inbox } = this.parts;
+    const { version, state } = context.updateOf(address);
+    const tag = context.tagOf(context.store.get(address));
+    return { version, snapshot: state!, ...tag, ...inbox.backlogOf(address) };
+  }
+
+  /** Applies a command of the administration interface. */
+  applyRepair(command: RepairCommand, index: number): RepairReply {
+    const { context, upgrader, timers } = this.parts;
+    const { store } = context;
+    const { machines } = context.catalog(command.release ?? 1);
+    const { machine, key } = resolveAddress(command, machines);
+    const address = addressOf(machine.name, key);
+    upgrader.adapt(address);
+    // The filter must see the state that the event will find.
+    if (command.operation === 'send' && store.get(address)?.pause === undefined)
+      timers.fireBeforeEvent(address);
+    const instance = store.get(address);
+    const reason = skipReasonOf(command, instance);
+    const reply: RepairReply =
+      reason === undefined
+        ? this.#repair(command, instance, index)
+        : { outcome: 'skipped', reason };
+    const after = store.get(address);
+    return after === undefined ? reply : { ...reply, value: summaryOf(after).value };
+  }
+
+  /** Only `send` may lack its instance. */
+  #repair(command: RepairCommand, instance: Instance | undefined, index: number): RepairReply {
+    const { operation } = command;
+    if (operation === 'send' || instance === undefined) return this.#send(command, index);
+    const { context, writer, messages, inbox } = this.parts;
+    const [{ store, logTimeMs: atMs }, { address }] = [context, instance];
+    if (operation === 'forget') writer.forget(instance);
+    else if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
+    else {
+      writer.record(address, operation);
+      if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
+      else if (operation === 'pause') pauseInstance(store, instance, { atMs, inbox: [] });
+      else messages.catchUp(address);
+    }
+    const hasFailed = operation !== 'pause' && store.get(address)?.failure !== undefined;
+    return {
+      outcome: 'done',
+      ...(hasFailed && { reason: failedAgainReason }),
+      ...inbox.backlogOf(address),
+    };
+  }
+
+  #send(command: RepairCommand, index: number): RepairReply {
+    const { context, events } = this.parts;
+    const { kind: _, operation: _operation, where: _where, event = null, ...target } = command;
+    const sendCommand = { ...target, kind: 'send', events: [event] } as const;
+    const { outcomes, duplicate } = events.sendAll(sendCommand, index, context.logTimeMs);
+    if (duplicate) return { outcome: 'skipped', reason: 'it has seen this id before' };
+    const outcome = outcomes[0]!;
+    if ('error' in outcome) return { outcome: 'rejected', reason: outcome.error };
+    return { outcome: 'done', ...(!outcome.handled && { reason: 'no transition took the event' }) };
+  }
+
+  /**
+   * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
+   * failed activity. Throws, with no effect, if the instance fails again.
+   */
+  #retry(instance: Instance, index: number): InstanceView {
+    const { address, failure, pause } = instance;
+    if (pause !== undefined) throw new Rejection('paused', pausedError(address, pause).message);
+    let view: InstanceView;
+    try {
+      view = this.#restore(instance, index);
+    } catch (thrown) {
+      if (failure?.event !== undefined)
+        this.parts.writer.recordRejection(address, 'retry', failure.event, thrown);
+      throw thrown;
+    }
+    return this.afterRetry(instance) ?? view;
+  }
+
+  /** Returns the instance after all that it could handle in this entry. */
+  protected afterRetry(instance: Instance): InstanceView | undefined {
+    this.parts.inbox.markRetried(instance);
+    this.parts.messages.catchUp(instance.address);
+    return this.#currentView(instance.address);
+  }
+
+  #restore(instance: Instance, index: number): InstanceView {
+    const { context, writer, events } = this.parts;
+    const [{ store }, { address, failure }] = [context, instance];
+    const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
+    const recorded = failure!.to === noActor ? {} : { event };
+    const draft = this.#redeliver({ ...restored, lastNumber }, failure!, seedOf(index, address));
+    if (draft !== undefined) writer.store(draft);
+    if (draft?.isChanged === true) {
+      writer.record(address, 'retry', recorded);
+      return events.viewAfter(draft);
+    }
+    const stored = store.change({ ...restored, lastNumber });
+    writer.record(address, 'retry', recorded);
+    writer.notify({ address, version: stored.version, text: stored.text, emitted: [] });
+    return context.viewOf(stored);
+  }
+
+  /** Returns undefined if the instance resumes without a step. */
+  #redeliver(restored: NextInstance, failure: InstanceFailure, seed: number): Draft | undefined {
+    const { steps, outgoing } = this.parts;
+    const { event, to, fallbacks, from } = failure;
+    if (event === undefined) return undefined;
+    try {
+      return steps.draft(restored, { event, to, fallbacks, from }, seed, restored.lastNumber);
+    } catch (thrown) {
+      if (outgoing.retryChild(failure, thrown)) return undefined;
+      throw thrown;
+    }
+  }
+}
+
+function skipReasonOf(
+  { operation, where }: RepairCommand,
+  instance: Instance | undefined,
+): string | undefined {
+  if (instance === undefined)
+    return operation === 'send' && where === undefined ? undefined : missingReason;
+  const summary = summaryOf(instance);
+  const isMatch =
+    matchesFilter(summary, where ?? {}) &&
+    (!where?.context || matchesContext(contextOf(instance), where.context));
+  if (!isMatch) return 'it has stopped matching the filter';
+  // That pause would end by itself.
+  if (operation === 'pause' && instance.pause?.isCatchingUp && summary.status === 'active')
+    return undefined;
+  return obstacleOf(operation, summary);
+}

@@ -1,0 +1,297 @@
+/**
+ * The server side of an upgrade of the machines.
+ *
+ * Every instance is adapted to the new machines (`adaptInstance.ts`), because an idle instance may
+ * gain a timer or an invocation. The work is spread over log entries, so that no server blocks.
+ * Each tick entry adapts the next few instances in the table, and a step adapts its own instance
+ * first. `store.upgradedFrom` is set until all are adapted.
+ */
+
+import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import type { MemorySize } from '../../../operations/memory/processMemory.js';
+import { parseState } from '../../model/packing/packedState.js';
+import { Rejection } from '../../model/rejection.js';
+import { type Instance, parseAddress } from '../../model/state/instance.js';
+import { type InstanceStore, type StoreCounters, workOf } from '../../model/state/instanceStore.js';
+import {
+  type Activation,
+  type Catalog,
+  recordedAt,
+  StoredCharts,
+} from '../../model/state/storedCharts.js';
+import type { ComputedDraft, Draft } from '../../model/stepResult.js';
+import { hostedMachineOf, upgradeDraft } from '../../step/adapting/adaptInstance.js';
+import {
+  assertKeepsConversions,
+  type ParkedEvent,
+  parkedEventsOf,
+} from '../../step/adapting/droppedConversions.js';
+import type { UpgradeCheckResult, UpgradeQuery } from '../../step/adapting/fitCheck.js';
+import { FitCheck, reasonOf, type StoredInstance } from '../../step/adapting/fitCheck.js';
+import { growthOf } from '../../step/adapting/migrationGrowth.js';
+import { chartSetOf, previousReleaseOf } from '../../step/adapting/skeleton.js';
+import type { DraftOptions } from '../../step/evaluation/instanceDraft.js';
+import {
+  type MachineRelease,
+  type Releases,
+  versionedStateOf,
+} from '../../step/machineVersions.js';
+import {
+  Backpressure,
+  endOfSpeculation,
+  MissingState,
+  type Step,
+  StepTimeout,
+  upgradeEvent,
+} from '../../step/stepRunner.js';
+import { MigrationTimeout } from '../../step/timeLimit.js';
+
+/** How many instances one log entry upgrades. Rounded up to whole pages. */
+const instancesPerBatch = 256;
+
+/**
+ * The maximum number of recently changed instances that get a full check when the upgrade is
+ * applied. To avoid blocking, the others get only a check of their state, and are marked as failed
+ * later if they cannot be adapted.
+ */
+const recheckedMax = 1_000;
+
+export interface SweepPosition {
+  /**
+   * The first table page that may hold an instance that is not adapted yet. Undefined if all such
+   * instances are in migrating shards. This is a local hint: starting from page 0 gives the same
+   * result.
+   */
+  nextPage: number | undefined;
+  hasSkippedInstances: boolean;
+}
+
+export interface UpgraderHost {
+  readonly position: SweepPosition;
+  readonly releases: Releases;
+  /** See `InstanceViews.nowMs`. */
+  readonly nowMs: () => number;
+  getStore(): InstanceStore;
+  /** Returns what a migration may add to the memory of the instances. */
+  getRoom(): MemorySize | undefined;
+  draftOptions(): DraftOptions;
+  store(draft: Draft): void;
+  forget(instance: Instance): void;
+  /** Runs the code of `release` for an instance outside any log entry, within its time limit. */
+  runCheck<T>(release: MachineRelease, instance: Instance, compute: () => T): T;
+  runStep<T>(step: Step, compute: () => T): T;
+  /** Resumes an instance whose only failure was that earlier charts could not adapt it. */
+  restore(instance: Instance): void;
+  /** Marks an instance as failed because it could not be adapted, despite the earlier check. */
+  fail(instance: Instance, error: Error): void;
+}
+
+export class Upgrader {
+  protected readonly host: UpgraderHost;
+
+  constructor(host: UpgraderHost) {
+    this.host = host;
+  }
+
+  get isAdapting(): boolean {
+    return this.host.getStore().upgradedFrom > 0 && this.host.position.nextPage !== undefined;
+  }
+
+  /** Restarts the search for instances to upgrade. Call it after a shard move or a restore. */
+  rescan(): void {
+    this.host.position.nextPage = 0;
+    this.host.position.hasSkippedInstances = false;
+  }
+
+  /** Scans one batch of the table for instances that are incompatible with the new version. */
+  check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
+    const [store, check] = [this.host.getStore(), new FitCheck()];
+    const { version } = store;
+    if (upgrade <= store.release)
+      return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
+    const target = this.targetOf(upgrade);
+    const trial = (instance: Instance): MemorySize => this.tryInstance(instance, target);
+    const next = check.addSlice(store, { page }, trial, this.host.nowMs);
+    return { ...check.findings(), version, room: this.host.getRoom(), ...(next && { next }) };
+  }
+
+  /** Throws if an instance does not fit `target`. Returns its growth. */
+  tryInstance(instance: Instance, target: MachineRelease): MemorySize {
+    const adapted = this.host.runCheck(target, instance, () => this.tryAdapting(instance, target));
+    return growthOf(instance, adapted);
+  }
+
+  protected targetOf(version: number): MachineRelease {
+    const { releases } = this.host;
+    if (releases.has(version)) return releases.get(version);
+    const reason = `the leader has version ${releases.newest.version} of the machines`;
+    throw new Rejection('invalid', `${reason}: deploy version ${version} to all servers first`);
+  }
+
+  /**
+   * Switches the log to `version`. Throws if an instance that has changed since the store version
+   * `since` is incompatible.
+   */
+  begin(version: number, since: number | undefined): void {
+    const { lastNumber, rules } = this.host.getStore();
+    const step = { address: '', event: upgradeEvent, seed: 0, base: undefined, lastNumber };
+    const set = this.host.runStep(step, () =>
+      recordedAt(rules, chartSetOf(this.targetOf(version))),
+    );
+    if (since !== undefined) this.recheck(this.host.releases.codeFor(version), version, since);
+    this.activate({ set, release: version, adapts: true });
+  }
+
+  /** `target` is this server's code for `version`. */
+  protected recheck(target: MachineRelease, version: number, since: number): void {
+    const { table, hasActorSystems, logsResults } = this.host.getStore();
+    const changed = [...table.instances()].filter((it) => it.version > since);
+    let count = 0;
+    const trial = (instance: Instance): false => {
+      const isFull = hasActorSystems && count++ < recheckedMax;
+      this.#runStep(instance, () => {
+        if (isFull) this.tryAdapting(instance, target);
+        else this.tryMigrating(instance, target);
+      });
+      return false;
+    };
+    const check = new FitCheck((error) => {
+      if (error instanceof CannotApply || error instanceof Backpressure) throw error;
+      return error instanceof (logsResults ? StepTimeout : MigrationTimeout);
+    });
+    for (const instance of changed) check.add(instance, trial);
+    const problem = check.refusalOf(version);
+    if (problem !== undefined) throw new Rejection('unfit', problem);
+  }
+
+  /** Switches the log to other charts. */
+  activate({ set, release, adapts }: Activation): void {
+    const store = this.host.getStore();
+    const isInUse = store.upgradedFrom === 0 && [0, set.version].includes(store.release);
+    store.charts = store.charts?.with(set) ?? StoredCharts.first(set, isInUse);
+    if (adapts) store.upgradedFrom ||= store.release;
+    store.release = release;
+    this.rescan();
+  }
+
+  /** A step without `base` is only a trial. */
+  #runStep<T>(instance: Instance, compute: () => T, base?: Instance, isSweep = false): T {
+    const store = this.host.getStore();
+    const [{ address, version: seed }, { lastNumber }] = [instance, store];
+    store.work += workOf(instance);
+    const step = { address, event: upgradeEvent, seed, base, lastNumber, isSweep };
+    return this.host.runStep(step, compute);
+  }
+
+  /** Adapts the next batch of instances, if an upgrade is in progress. */
+  sweep(): void {
+    if (!this.isAdapting) return;
+    const store = this.host.getStore();
+    for (let count = 0; this.host.position.nextPage !== undefined; ) {
+      const { instances, next } = store.table.pagesFrom(this.host.position.nextPage, 1);
+      const outdated = instances.filter((instance) => this.#isOutdated(instance));
+      const servedInstances = outdated.filter(({ address }) => store.isServed(address));
+      const isFull = count >= instancesPerBatch || (count > 0 && store.isOverBudget);
+      if (servedInstances.length > 0 && isFull) return;
+      for (const { address } of servedInstances)
+        if (this.tryAdapt(address, true) === 'waits') return;
+      count += servedInstances.length;
+      this.host.position.hasSkippedInstances ||= servedInstances.length < outdated.length;
+      this.host.position.nextPage = next;
+    }
+    if (!this.host.position.hasSkippedInstances) store.upgradedFrom = 0;
+  }
+
+  /** Like `adapt`, but says whether the instance must wait instead of throwing. */
+  tryAdapt(address: string, isSweep = false): 'adapted' | 'needless' | 'waits' {
+    try {
+      return this.adapt(address, isSweep) ? 'adapted' : 'needless';
+    } catch (error) {
+      if (error instanceof Backpressure) return 'waits';
+      throw error;
+    }
+  }
+
+  /**
+   * Upgrades one instance if the upgrade has not reached it yet. Returns true if it did so. Throws
+   * {@link Backpressure} if the step must wait.
+   */
+  adapt(address: string | undefined, isSweep = false): boolean {
+    const { releases } = this.host;
+    const store = this.host.getStore();
+    if (store.upgradedFrom === 0 || address === undefined) return false;
+    const instance = store.get(address);
+    if (instance === undefined || !this.#isOutdated(instance) || !store.isServed(address))
+      return false;
+    const { charts } = store;
+    // Without stored charts, a server that lacks one of the two versions must stop here.
+    const release = charts ? releases.codeFor(store.release) : releases.get(store.release);
+    if (charts === undefined) previousReleaseOf(instance, store, releases);
+    if (isLeftBehind(instance, charts ?? release)) {
+      this.host.forget(instance);
+      return true;
+    }
+    try {
+      const upgrade = (): Draft => {
+        if (instance.release < release.version) assertKeepsConversions(instance, charts, release);
+        const previous = previousReleaseOf(instance, store, releases);
+        return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
+      };
+      this.host.store(this.#runStep(instance, upgrade, instance, isSweep));
+      const { refusedBy, event } = instance.failure ?? {};
+      const hasNoOtherFailure = Object(event).type === upgradeEvent.type;
+      if (refusedBy === store.release && hasNoOtherFailure) this.host.restore(store.get(address)!);
+    } catch (cause) {
+      if (cause === endOfSpeculation || (charts && cause instanceof Backpressure)) throw cause;
+      const problem = reasonOf(cause) ?? 'the new chart lacks its state';
+      const reason = `version ${store.release} cannot take it over: ${problem}`;
+      this.host.fail(instance, new Rejection('unfit', reason, { cause }));
+    }
+    return true;
+  }
+
+  #isOutdated(instance: Instance): boolean {
+    const { release, charts } = this.host.getStore();
+    const { refusedBy, refusedByCharts } = instance.failure ?? {};
+    if (charts === undefined) return instance.release < release && refusedBy !== release;
+    if (refusedBy !== undefined) return refusedByCharts !== charts.packed.active.id;
+    return instance.release !== release || !charts.hasActiveLayout(instance);
+  }
+
+  protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
+    const [{ releases }, store] = [this.host, this.host.getStore()];
+    const parked = parkedEventsOf(store, instance.address);
+    return adaptCopy(instance, parked, store, { releases, release }, this.host.draftOptions());
+  }
+
+  /** Checks only that the state can be migrated. */
+  protected tryMigrating(instance: Instance, release: MachineRelease): void {
+    const { stepContext, semantics } = this.host.draftOptions();
+    if (isLeftBehind(instance, release)) return;
+    const hosted = hostedMachineOf(release, instance.address);
+    const state = semantics.migrateForStep(release, versionedStateOf(instance), stepContext);
+    if (!hosted.hasState(state)) throw new MissingState();
+  }
+}
+
+/** Whether an instance has finished and its machine is removed. An upgrade then drops it. */
+function isLeftBehind({ address, text }: StoredInstance, catalog: Catalog): boolean {
+  return !catalog.machines.has(parseAddress(address).machine) && parseState(text).status === 'done';
+}
+
+/** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
+export function adaptCopy(
+  instance: StoredInstance,
+  parked: readonly ParkedEvent[] | undefined,
+  group: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  { releases, release }: { readonly releases: Releases; readonly release: MachineRelease },
+  options: DraftOptions,
+): ComputedDraft | undefined {
+  if (isLeftBehind(instance, release)) return undefined;
+  assertKeepsConversions(instance, group.charts, release, parked);
+  const previous = previousReleaseOf(instance, group, releases);
+  const draft = upgradeDraft({ previous, release }, instance, options);
+  if (instance.pause === undefined) return draft;
+  // The copy also takes the transitions that would wait for the end of the pause.
+  return upgradeDraft({ previous, release }, { ...instance, pause: undefined }, options);
+}

@@ -1,0 +1,71 @@
+/** Below feature level 6, every server runs the machines, and needs the log's exact version. */
+
+import { supports } from '../../../../actors/capabilities.js';
+import { replyType } from '../../../../machines/xstate/replicatedParts.js';
+import { level7MissingMessage } from '../../model/state/instanceCommand.js';
+import type { StepResult } from '../../model/stepResult.js';
+import type { DraftOptions } from '../../step/evaluation/instanceDraft.js';
+import type { StepSemantics } from '../../step/evaluation/stepSemantics.js';
+import { MachineCode } from '../../step/machineCode.js';
+import type { MachineRelease } from '../../step/machineVersions.js';
+import { isMessageEvent } from '../../step/messages/encodeMessage.js';
+import { isExtended } from '../../step/messages/links.js';
+import { Backpressure, type MachineStep } from '../../step/stepRunner.js';
+import { stepSemanticsOf } from '../stepSemanticsOf.js';
+
+export class Level7Code extends MachineCode {
+  override get semantics(): StepSemantics {
+    return stepSemanticsOf(this.host.store.rules);
+  }
+}
+
+export class LegacyCode extends Level7Code {
+  /** Throws `CannotApply` if this server lacks the version. */
+  override release(senderVersion = this.host.releases.newest.version): MachineRelease {
+    const { store, releases } = this.host;
+    return store.logsResults ? super.release() : releases.get(store.release || senderVersion);
+  }
+
+  override get mayEndBatches(): boolean {
+    return supports(this.host.store.rules, 'shortBatches');
+  }
+
+  override get migratesReads(): boolean {
+    return !this.host.store.logsResults || super.migratesReads;
+  }
+
+  override draftOptions(seed: number, lastNumber: number): DraftOptions {
+    return Object.assign(super.draftOptions(seed, lastNumber), { assertSupported });
+  }
+
+  /** An id would remember the reason `missing`, and a message would return with another one. */
+  protected override missingError(): Error {
+    return new Backpressure(level7MissingMessage('create: false'));
+  }
+
+  protected override withCurrentPayload(step: MachineStep): MachineStep {
+    return this.host.store.logsResults ? super.withCurrentPayload(step) : step;
+  }
+
+  protected override get runsOnce(): boolean {
+    return this.host.store.logsResults && super.runsOnce;
+  }
+
+  protected override get finalKeptMs(): MachineRelease['finalKeptMs'] {
+    const { store, releases } = this.host;
+    return supports(store.rules, 'versionedOptions')
+      ? super.finalKeptMs
+      : releases.newest.finalKeptMs;
+  }
+}
+
+/** Makes a step wait if a server of an earlier release would misread its result. */
+function assertSupported({ emitted, replyJson }: StepResult): void {
+  // Below feature level 4, a reply is among the emitted events.
+  if (replyJson !== undefined || emitted.some(({ type }) => type === replyType))
+    throw new Backpressure(level7MissingMessage('reply()'));
+  const message = emitted.filter(isMessageEvent).find(isExtended);
+  if (message === undefined) return;
+  const feature = message.link === undefined ? 'create: false' : 'instance()';
+  throw new Backpressure(level7MissingMessage(feature));
+}

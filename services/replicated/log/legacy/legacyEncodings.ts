@@ -1,0 +1,20 @@
+/** How the entries of earlier feature levels keep the classes of values. */
+import { supports } from '../../../../actors/capabilities.js';
+import { withoutBuffers } from '../../model/packing/bufferPaths.js';
+import { currentEncoding, type Encoding } from '../../model/packing/pack.js';
+
+/** Below level 7, an object without a prototype becomes an ordinary one. */
+const withPrototypes: Encoding = { ...currentEncoding, isBare: () => false, toBare: (it) => it };
+
+/** Below level 5, a subclass such as `Buffer` also becomes its built-in base class. */
+const withBaseClasses: Encoding = {
+  ...withPrototypes,
+  isArray: Array.isArray,
+  isOfClass: <T>(value: object, type: new () => T): value is T & object => value instanceof type,
+  bufferTag: undefined,
+  adapt: withoutBuffers,
+};
+
+export function legacyEncodingOf(rules: number): Encoding {
+  return supports(rules, 'exactClasses') ? withPrototypes : withBaseClasses;
+}

@@ -1,0 +1,112 @@
+/**
+ * The entries of earlier releases, which `model/semanticsVersions.ts` describes. This folder serves
+ * a replay of an older log, a cluster with older servers, and a wrapper without `lookAhead`.
+ *
+ * Each override reads the log's rules when it is called, because the entry that adopts newer rules
+ * ends under them. Old logs must replay with the same result, so no behaviour here may change.
+ */
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
+import { type Capability, supports } from '../../../../actors/capabilities.js';
+import { limits } from '../../model/limits.js';
+import { withBuffers } from '../../model/packing/bufferPaths.js';
+import { currentEncoding, setEncoding } from '../../model/packing/pack.js';
+import { storedKindOf } from '../../model/state/commandCodec.js';
+import { earlierReleaseReason, invalidStartReason } from '../../model/state/instanceCommand.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
+import type { SystemCommand } from '../../model/systemCommand.js';
+import { Entries } from '../applying/entries.js';
+import type { EntryContext } from '../applying/entryContext.js';
+import { createParts } from '../applying/semantics.js';
+import type { DigestChecks } from './divergenceDetection.js';
+import { legacyEncodingOf } from './legacyEncodings.js';
+import { legacySemantics } from './legacySemantics.js';
+
+/** The commands that an earlier release rejects before it fires any timer. */
+const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
+  send: 'actorSystems',
+  batch: 'actorSystems',
+  repair: 'actorRepairs',
+  results: 'loggedResults',
+  slowSteps: 'loggedResults',
+  settleAll: 'loggedResults',
+  assign: 'loggedResults',
+  heartbeat: 'loggedResults',
+  expireIds: 'packedIds',
+  erase: 'erasure',
+  purge: 'erasure',
+  deliverExtended: 'instanceLinks',
+  linkWait: 'instanceLinks',
+};
+
+/**
+ * Whether a server of an earlier release may await a seal for a command that it does not know. The
+ * leader must then seal and reject that command, even if it belongs to another group.
+ */
+export function isSealedAsUnknown({ rules, isBounded }: InstanceStore, command: unknown): boolean {
+  if (supports(rules, 'rejectionReasons') || !isBounded) return false;
+  const capability = capabilityByKind[storedKindOf(command) as SystemCommand['kind']];
+  return capability !== undefined && !supports(rules, capability);
+}
+
+export class LegacyEntries extends Entries {
+  readonly #digests: DigestChecks | undefined;
+
+  constructor(context: EntryContext, digests: DigestChecks | undefined) {
+    super(createParts(legacySemantics, context));
+    this.#digests = digests;
+  }
+
+  override apply(stored: unknown, entry: AppliedEntry): object {
+    try {
+      return super.apply(stored, entry);
+    } finally {
+      setEncoding(currentEncoding);
+      this.#digests?.onCommand(entry.index);
+    }
+  }
+
+  override tick(logTimeMs: number): void {
+    try {
+      super.tick(logTimeMs);
+    } finally {
+      setEncoding(currentEncoding);
+    }
+  }
+
+  protected override decode(stored: unknown): unknown {
+    return this.#supports('exactClasses') ? withBuffers(stored) : stored;
+  }
+
+  protected override parse(request: unknown): SystemCommand | undefined {
+    const command = super.parse(request);
+    if (command && 'start' in command && command.start === false)
+      throw new Error(invalidStartReason);
+    if (!command || this.#supports(capabilityByKind[command.kind] ?? 'basics')) return command;
+    if (command.kind !== 'repair') throw new Error(`${command.kind}: ${earlierReleaseReason}`);
+    throw new Error(`${command.operation}: ${earlierReleaseReason}, or is down`);
+  }
+
+  protected override returnsRejection(): boolean {
+    return false;
+  }
+
+  protected override begin(): void {
+    super.begin();
+    setEncoding(legacyEncodingOf(this.parts.context.store.rules));
+    const { store } = this.parts.context;
+    if (!store.isBounded) store.workMax = Number.POSITIVE_INFINITY;
+  }
+
+  protected override adoptRules(rules: number): void {
+    const { store } = this.parts.context;
+    const wasBounded = store.isBounded;
+    super.adoptRules(rules);
+    if (wasBounded || !store.isBounded) return;
+    store.workMax = limits.workPerEntryMax;
+    if (store.version > 0) this.#digests?.requireDigest();
+  }
+
+  #supports(capability: Capability): boolean {
+    return supports(this.parts.context.store.rules, capability);
+  }
+}

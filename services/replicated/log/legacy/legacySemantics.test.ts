@@ -1,0 +1,155 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { assign, createMachine } from 'xstate';
+import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { pack } from '../../model/packing/pack.js';
+import { encodeRelease } from '../../model/semanticsVersions.js';
+import { replicate } from '../../replicate.js';
+import { inSandbox } from '../../sandbox/sandbox.js';
+import { random, seedOf } from '../../sandbox/stepContext.js';
+import { activity } from '../../step/activity.js';
+import { Releases } from '../../step/machineVersions.js';
+import { sendToInstance } from '../../step/messages/sendToInstance.js';
+import { releaseOf } from '../../testSupport/drafts.fixture.js';
+import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
+import { emptyStore, put } from '../../testSupport/stores.fixture.js';
+import { LegacyCode } from './legacyCode.js';
+import { LegacyUpgrader } from './legacyUpgrader.js';
+
+const go = { type: 'go' };
+
+function logAt(rules: number, config: object, options?: object): InstancesLog {
+  const log = new InstancesLog(createMachine(config as never), options);
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) });
+  return log;
+}
+
+const snapshotText = (log: InstancesLog) => Buffer.concat([...log.instances.snapshot()]).toString();
+
+it('the encoding of an old tick ends with it', () => {
+  logAt(2, {}).instances.tick(1);
+  expect(pack(Buffer.of(1), '')).toEqual({ $buffer: 'AQ==' });
+});
+
+it.each([2, 4])('the seed of a step under rules %i is salted only from rules 4 on', (rules) => {
+  const log = logAt(rules, { on: { go: { actions: assign(() => ({ drawn: random() })) } } });
+  for (let n = 0; n < 2; n++) log.send(go);
+  const unsalted = inSandbox({ at: 0, seed: seedOf(log.index, 'm/k') }, '', random);
+  expect(Object(log.state()!.context).drawn === unsalted).toBe(rules < 4);
+});
+
+it.each([5, 6])('an activity under rules %i stores its trace only from rules 6 on', (rules) => {
+  const log = logAt(rules, { invoke: { src: activity(async () => {}) } });
+  const trace = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
+  log.apply({ duty: 'send', machine: 'm', key: 'k', events: [go], trace });
+  expect(snapshotText(log).includes(trace)).toBe(rules === 6);
+});
+
+it('under rules 4, the watchers of a sender hear of its rejected message', () => {
+  const on = {
+    go: { actions: sendToInstance('m', 'other', { type: 'bad' }) },
+    bad: { actions: assign(() => JSON.parse('{')) },
+  };
+  const log = logAt(4, { on });
+  const updates = log.watch();
+  log.send(go);
+  expect(updates.at(-1)?.rejected?.error.message).toContain('m/other rejected a message');
+});
+
+it('a message with create: false waits for a newer level, and says so', () => {
+  const actions = sendToInstance('m', 'other', go, { create: false });
+  expect(() => logAt(5, { on: { go: { actions } } }).send(go)).toThrow('create: false');
+});
+
+it.each([
+  [4, 200],
+  [5, 100],
+])('under rules %i, a final instance of the earlier version stays for %i ms', (rules, ms) => {
+  const config = {
+    initial: 'a',
+    states: { a: { on: { go: 'b' } }, b: { type: 'final' } },
+  } as const;
+  const before = replicate({ m: createMachine(config) }, { finalKeptMs: 100 });
+  const log = logAt(rules, config, { version: 2, before, finalKeptMs: 200 });
+  log.apply({ duty: 'upgrade', release: 1 });
+  log.send(go);
+  expect(log.instances.dueMs()).toBe(ms);
+});
+
+it('under rules 4, each upgrade adapts the idle instances', () => {
+  const machineOf = (ms: number) => createMachine({ after: { [ms]: {} } });
+  const first = replicate({ m: machineOf(10) });
+  const before = replicate({ m: machineOf(20) }, { version: 2, before: first });
+  const log = logAt(4, machineOf(30).config, { version: 3, before });
+  log.apply({ duty: 'upgrade', release: 1 });
+  log.send(go);
+  for (const release of [2, 3]) {
+    log.apply({ duty: 'upgrade', release });
+    expect(log.instances.dueMs()).toBe(10 * release);
+  }
+});
+
+/** Returns a server whose instance `m/k` is at version 1. Version 2 has these changes. */
+function upgradeTo(rules: number, config: object, fields: object = {}) {
+  const machineOf = (more: object) => createMachine({ initial: 'a', states: { a: {} }, ...more });
+  const newest = { ...releaseOf(machineOf(config), 2), ...fields };
+  const [releases, store] = [new Releases([newest, releaseOf(machineOf({}))]), emptyStore(rules)];
+  const code = new LegacyCode({ releases, store, logTimeMs: 0 } as never);
+  const upgrader = new LegacyUpgrader({
+    releases,
+    position: { nextPage: 0, hasSkippedInstances: false },
+    getStore: () => store,
+    getRoom: () => undefined,
+    nowMs: () => 0,
+    draftOptions: () => code.draftOptions(0, 0),
+    runStep: (_: unknown, compute: () => unknown) => compute(),
+    runCheck: (_: unknown, __: unknown, compute: () => unknown) => compute(),
+  } as never);
+  const check = () => upgrader.check({ upgrade: 2, page: 0 }).unfit;
+  return { store, code, upgrader, check, instance: put(store, 'm/k') };
+}
+
+it('the entry of an upgrade checks new invocations only from rules 4 on', () => {
+  const invoke = { src: activity(async () => {}), input: () => JSON.parse('{') };
+  expect(() => upgradeTo(2, { invoke }).upgrader.begin(2, 0)).not.toThrow();
+  expect(() => upgradeTo(4, { invoke }).upgrader.begin(2, 0)).toThrow('JSON');
+});
+
+it('under rules 2, the check finds a migration that the next step would refuse', () => {
+  const migrate = (old: object) => ({ ...old, context: { at: Date.now() } });
+  const { check } = upgradeTo(2, {}, { migrate, traps: true });
+  expect(Object.keys(check())).toEqual([expect.stringContaining('Date.now()')]);
+});
+
+const payloads = new Map([['m', { events: { go: () => ({ type: 'converted' }) } }]]);
+
+it('conversions of payloads stop an upgrade, but not a new log or one at their version', () => {
+  const { store, check, instance } = upgradeTo(5, {}, { payloads });
+  expect(check).toThrow('needs feature level 7');
+  store.remove(instance);
+  for (const release of [0, 2]) {
+    store.release = release;
+    expect(check()).toEqual({});
+  }
+});
+
+it.each([5, 6])('a step under rules %i converts its event only from rules 6 on', (rules) => {
+  const { store, code, instance: base } = upgradeTo(rules, { on: { converted: {} } }, { payloads });
+  store.release = 2;
+  const step = { base, delivery: { event: go, from: 1 }, seed: 0, lastNumber: 0 };
+  expect(code.compute(step as never).handled).toBe(rules === 6);
+});
+
+it.each([
+  [4, true],
+  [5, false],
+])(
+  'the entry that switches to rules %i delivers messages beyond its budget: %s',
+  (rules, isAll) => {
+    onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
+    const actions = ['a', 'b', 'c'].map((key) => sendToInstance('m', key, go));
+    const log = logAt(4, { after: { 10: { actions } } });
+    log.send(go);
+    log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) }, 10);
+    expect(log.state('c') !== undefined).toBe(isAll);
+  },
+);

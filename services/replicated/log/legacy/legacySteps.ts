@@ -1,0 +1,160 @@
+/** The steps of entries below feature level 6, which every server evaluates. */
+
+import type { EventObject } from 'xstate';
+import { supports } from '../../../../actors/capabilities.js';
+import { copyJson, pack, unpack } from '../../model/packing/pack.js';
+import { actorSystemRules } from '../../model/semanticsVersions.js';
+import { largeStateLengthMin, withLargeMark } from '../../model/state/instance.js';
+import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
+import { inSandbox } from '../../sandbox/sandbox.js';
+import type { StepContext } from '../../sandbox/stepContext.js';
+import type { UpgradeSemantics } from '../../step/adapting/matchWork.js';
+import type { HostedMachine } from '../../step/evaluation/hostedMachine.js';
+import { cancelTimer } from '../../step/evaluation/instanceDraft.js';
+import {
+  currentSteps,
+  type MachineRunner,
+  type StepSemantics,
+} from '../../step/evaluation/stepSemantics.js';
+import { migrationsFrom, prepareMigration, withPlaceholders } from '../../step/machineVersions.js';
+import { needsActorSystem } from '../../step/validation/validateMachine.js';
+import { DeterminismCheck, stepKindOf } from './determinismCheck.js';
+import { legacyMatcher } from './legacyMatcher.js';
+import {
+  areTrapsEnabled,
+  enterLocalTime,
+  enterTraps,
+  enterUtc,
+  NotDeterministic,
+} from './nondeterminismGuards.js';
+import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
+
+/** The steps at feature levels 6 and 7, where the first claim makes the idempotency key. */
+export const level7Steps: StepSemantics = {
+  ...currentSteps,
+  recordsWork: false,
+  identify: (_, number) => ({ number }),
+};
+
+export function legacySteps(rules: number): StepSemantics {
+  const runners = new WeakMap<HostedMachine, MachineRunner>();
+  const steps: { -readonly [Part in keyof UpgradeSemantics]: UpgradeSemantics[Part] } = {
+    ...level7Steps,
+    matcher: legacyMatcher,
+    runnerOf(machine) {
+      if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, rules));
+      return runners.get(machine)!;
+    },
+    enterSandbox: enterUtc,
+    migrate: migratorOf(Math.max(rules, actorSystemRules)),
+    migrateForStep: migratorOf(rules),
+    mark: (json) => withLargeMark(json, largeStateLengthMin),
+  };
+  if (!supports(rules, 'largeStates')) {
+    steps.cachedLengthMin = Number.POSITIVE_INFINITY;
+    steps.mark = (json) => json;
+  }
+  if (!supports(rules, 'boundedSteps')) {
+    steps.copy = (delivery) => delivery;
+    steps.digestOf = () => undefined;
+  }
+  if (!supports(rules, 'failedInstances')) {
+    steps.assertStorable = () => {};
+    steps.addTimer = (timers, timer) => cancelTimer(timers, timer).concat(timer);
+  }
+  return steps;
+}
+
+function migratorOf(rules: number): StepSemantics['migrate'] {
+  return (release, versioned, context) => {
+    const { address } = versioned;
+    let { state, from } = versioned;
+    for (const link of migrationsFrom(release, from)) {
+      if (link !== release && !supports(rules, 'chainedMigrations')) continue;
+      const isSystem = rules >= actorSystemRules || state.lastActor !== undefined;
+      const extension = isSystem ? withPlaceholders : undefined;
+      const migrate = prepareMigration(link, { address, state, from }, extension);
+      state = runStep({ context, traps: link.traps, isSystem }, `migrate ${address}`, migrate);
+      from = link.version;
+    }
+    return state;
+  };
+}
+
+interface StepMode {
+  readonly context: StepContext;
+  readonly traps: boolean | undefined;
+  /** Whether the instance runs as an actor system, as in version 4 of the step semantics. */
+  readonly isSystem: boolean;
+}
+
+function runStep<T>({ context, traps, isSystem }: StepMode, salt: string, run: () => T): T {
+  if (isSystem || !areTrapsEnabled(traps, context.isSimulated))
+    return inSandbox(context, salt, run, isSystem ? enterUtc : enterLocalTime);
+  try {
+    return inSandbox(context, salt, run, enterTraps);
+  } catch (error) {
+    if (error instanceof NotDeterministic) error.message += `, while ${olderServerReason}`;
+    throw error;
+  }
+}
+
+function checksDeterminism({ context, traps, isSystem }: StepMode): boolean {
+  return isSystem ? traps !== false : areTrapsEnabled(traps, context.isSimulated);
+}
+
+class LegacyRunner implements MachineRunner {
+  readonly #machine: HostedMachine;
+  readonly #check = new DeterminismCheck();
+  /** Older servers cannot host a machine with children, so that is an actor system in any log. */
+  readonly #isSystem: boolean;
+  #stepper: SingleActorStepper | undefined;
+
+  constructor(machine: HostedMachine, rules: number) {
+    this.#machine = machine;
+    this.#isSystem = rules >= actorSystemRules || needsActorSystem(machine.chart.original);
+  }
+
+  begin(key: string, context: StepContext, input?: { readonly value: unknown }): StepResult {
+    const machine = this.#machine;
+    const mode = { context, traps: machine.traps, isSystem: this.#isSystem };
+    const stepper = this.#stepperFor(mode);
+    const beginWith = (given: typeof input) => () =>
+      runStep(mode, `${machine.name}/begin ${key}`, () => {
+        const value = given === undefined ? machine.inputFor(key) : given.value;
+        return (stepper ?? machine.createSystem(key)).begin(value);
+      });
+    if (!checksDeterminism(mode)) return beginWith(input)();
+    return this.#check.run(`${mode.isSystem}`, beginWith(input), () =>
+      beginWith(input && (unpack(copyJson(pack(input, 'input')), 'input') as typeof input)),
+    );
+  }
+
+  deliver(base: StepBase, delivery: Delivery, context: StepContext): StepResult {
+    const machine = this.#machine;
+    const isSystem = this.#isSystem || base.state.lastActor !== undefined;
+    const mode = { context, traps: machine.traps, isSystem };
+    const stepper = this.#stepperFor(mode);
+    const stepOf = (from: StepBase, sent: Delivery) => () =>
+      runStep(mode, `${machine.name}/${base.key}`, () =>
+        stepper === undefined
+          ? machine.createSystem(base.key).deliver(from, sent)
+          : stepper.deliver(from, unpack(sent.event, 'event') as EventObject),
+      );
+    const step = stepOf(base, delivery);
+    if (!checksDeterminism(mode)) return step();
+    const repeat = () => stepOf(copyJson(base), copyJson(delivery));
+    return this.#check.run(stepKindOf(base, delivery, isSystem), step, repeat);
+  }
+
+  /** Creating the stepper runs the machine, which must not draw the step's random numbers. */
+  #stepperFor({ context, isSystem }: StepMode): SingleActorStepper | undefined {
+    if (isSystem) return undefined;
+    const { name, chart } = this.#machine;
+    return (this.#stepper ??= inSandbox(
+      context,
+      name,
+      () => new SingleActorStepper(chart.machine),
+    ));
+  }
+}

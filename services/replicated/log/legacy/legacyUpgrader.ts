@@ -1,0 +1,62 @@
+/**
+ * Upgrades of the machines in a log without stored charts. Every server needs both versions. Below
+ * feature level 4, only the state is migrated, at the instance's next step.
+ */
+import { supports } from '../../../../actors/capabilities.js';
+import type { Instance } from '../../model/state/instance.js';
+import type { Draft } from '../../model/stepResult.js';
+import type { UpgradeCheckResult, UpgradeQuery } from '../../step/adapting/fitCheck.js';
+import { payloadLevelProblem } from '../../step/adapting/payloadVersions.js';
+import type { MachineRelease } from '../../step/machineVersions.js';
+import { Upgrader } from '../applying/upgrader.js';
+import { olderServerReason } from './singleActorStepper.js';
+
+export class LegacyUpgrader extends Upgrader {
+  override check(query: UpgradeQuery): UpgradeCheckResult {
+    const { release, rules } = this.host.getStore();
+    const isMigration = release > 0 && query.upgrade > release;
+    const problem = isMigration && payloadLevelProblem(this.targetOf(query.upgrade));
+    if (problem) throw new Error(problem);
+    if (supports(rules, 'versionedOptions') || !isMigration) return super.check(query);
+    const { machines } = this.targetOf(query.upgrade);
+    for (const name of this.host.releases.codeFor(release).machines.keys()) {
+      if (!machines.has(name))
+        throw new Error(`the machine ${name} cannot be removed while ${olderServerReason}`);
+    }
+    return super.check(query);
+  }
+
+  override begin(version: number, since: number | undefined): void {
+    const store = this.host.getStore();
+    if (store.logsResults) return super.begin(version, since);
+    // Release 0.1.0 has no check.
+    if (since !== undefined && supports(store.rules, 'failedInstances'))
+      this.recheck(this.host.releases.get(version), version, since);
+    if (store.hasActorSystems) store.upgradedFrom ||= store.release;
+    store.release = version;
+    this.rescan();
+  }
+
+  protected override tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
+    if (this.host.getStore().hasActorSystems) return super.tryAdapting(instance, release);
+    this.tryMigrating(instance, release);
+    const draft = super.tryAdapting(instance, release);
+    if (!draft || describePendingWork(draft) === describePendingWork(instance)) return draft;
+    throw new Error(`its timers or invocations must change, but ${olderServerReason}`);
+  }
+}
+
+/** Describes an instance's timers and activities, to detect whether an upgrade changes them. */
+function describePendingWork(
+  instance: Pick<Instance, 'timers' | 'activities' | 'failure'>,
+): string {
+  const { timers, activities } = instance.failure ?? instance;
+  const timerParts = timers.flatMap(({ event, dueMs }) =>
+    event === undefined ? [] : [[event, dueMs]],
+  );
+  const parts = [...timerParts, ...activities.map(({ id, source }) => [id, source])];
+  return parts
+    .map((part) => JSON.stringify(part))
+    .sort()
+    .join();
+}

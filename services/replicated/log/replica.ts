@@ -1,0 +1,62 @@
+/** One copy of the instances, real or speculative. It chooses the semantics for each entry. */
+import { supports } from '../../../actors/capabilities.js';
+import { newestRules } from '../model/semanticsVersions.js';
+import type { InstanceStore } from '../model/state/instanceStore.js';
+import type { ViewsOptions } from '../reads/instanceViews.js';
+import { MachineCode } from '../step/machineCode.js';
+import { Entries } from './applying/entries.js';
+import { EntryContext } from './applying/entryContext.js';
+import { createParts, currentSemantics } from './applying/semantics.js';
+import type { Upgrader } from './applying/upgrader.js';
+import type { DigestChecks } from './legacy/divergenceDetection.js';
+import { LegacyCode, Level7Code } from './legacy/legacyCode.js';
+import { LegacyEntries } from './legacy/legacyEntries.js';
+import { level7Semantics } from './legacy/level7Semantics.js';
+
+interface Implementation {
+  readonly code: MachineCode;
+  readonly entries: Entries;
+}
+
+export class Replica {
+  readonly context: EntryContext;
+  readonly #current: Implementation;
+  readonly #level7: Implementation;
+  readonly #legacy: Implementation;
+
+  constructor(options: ViewsOptions, digests?: DigestChecks) {
+    const context = (this.context = new EntryContext(options));
+    const code = new MachineCode(context);
+    this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
+    const level7Entries = new Entries(createParts(level7Semantics, context));
+    this.#level7 = { code: new Level7Code(context), entries: level7Entries };
+    this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
+    this.chooseSemantics();
+  }
+
+  get upgrader(): Upgrader {
+    return this.#implementationFor(this.context.store).entries.parts.upgrader;
+  }
+
+  /** See `MessageDelivery.flushPauseMs`. */
+  get flushPauseMs(): number {
+    return this.#implementationFor(this.context.store).entries.parts.messages.flushPauseMs;
+  }
+
+  /** Returns the bookkeeping for the next entry. */
+  chooseSemantics(): Entries {
+    const { code, entries } = this.#implementationFor(this.context.store);
+    this.context.code = code;
+    return entries;
+  }
+
+  install(store: InstanceStore): void {
+    this.context.code = this.#implementationFor(store).code;
+    this.context.install(store);
+  }
+
+  #implementationFor({ rules }: InstanceStore): Implementation {
+    if (rules >= newestRules) return this.#current;
+    return supports(rules, 'rejectionReasons') ? this.#level7 : this.#legacy;
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Why an event or a command was rejected. The library throws a {@link Rejection}. Any other error
+ * of a step is the machine's own, whatever its text says.
+ */
+import type { RejectionReason } from '../../../actors/raftError.js';
+
+export class Rejection extends Error {
+  /** It is private, because a state may hold an error, and must not gain a field in a replay. */
+  readonly #reason: RejectionReason;
+
+  constructor(reason: RejectionReason, message?: string, options?: ErrorOptions) {
+    super(message, options);
+    this.#reason = reason;
+  }
+
+  get reason(): RejectionReason {
+    return this.#reason;
+  }
+}
+
+const temporaryReasons: ReadonlySet<RejectionReason> = new Set([
+  'failed',
+  'paused',
+  'needsInput',
+  'missing',
+  'overloaded',
+  'unfit',
+  'moved',
+]);
+
+/** Whether the same event may succeed later. Its id then stays unused. */
+export function isTemporary(reason: RejectionReason): boolean {
+  return temporaryReasons.has(reason);
+}
+
+/** The error for an activity that failed when its machine has no `onError` for it. */
+export class UnhandledActivityError extends Error {}

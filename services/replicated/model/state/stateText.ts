@@ -1,0 +1,44 @@
+/** Reads the stored JSON of a state without parsing its context, which few readers need. */
+
+import { JsonText, rawJson } from '../../../../actors/wire/rawJson.js';
+import { type PackedState, parseState } from '../packing/packedState.js';
+import type { Instance } from './instance.js';
+import { labelOf, labelOfInstance } from './instanceIndex.js';
+
+export type StateHead = Pick<PackedState, 'status' | 'value'>;
+
+const heads = new Map<string, StateHead>();
+const headsMax = 1_024;
+/** A longer state is parsed only when one of its fields is read. */
+const parsedLengthMax = 1_024;
+const stateFields =
+  'status value context output error history order childIds finishedWork actors lastActor'.split(
+    ' ',
+  );
+
+/** Returns the status and the value of a state. Equal states share the object: never change it. */
+export function headOf(text: string): StateHead {
+  const label = labelOf(text);
+  let head = heads.get(label);
+  if (head !== undefined) return head;
+  if (heads.size === headsMax) heads.clear();
+  head = parseState(`${label}}`);
+  // The key is a copy, because a slice would keep the whole state in memory.
+  heads.set(JSON.stringify(head).slice(0, -1), head);
+  return head;
+}
+
+/** Returns a state for the result of a command. Encoding a long one only copies its text. */
+export function resultStateOf(text: string): PackedState {
+  if (text.length <= parsedLengthMax) return parseState(text);
+  return rawJson(text.trimEnd(), stateFields, {});
+}
+
+/** Returns a state for a result that is only ever encoded as JSON. It has no readable fields. */
+export function unparsedStateOf(text: string): PackedState {
+  return new JsonText(text.trimEnd()) as unknown as PackedState;
+}
+
+export function statusAndValueOf(instance: Instance): StateHead {
+  return JSON.parse(`${labelOfInstance(instance)}}`) as StateHead;
+}

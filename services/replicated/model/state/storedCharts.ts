@@ -1,0 +1,214 @@
+/**
+ * The structure of the charts, as part of the replicated state. It lets a server apply entries
+ * without the machines' code, and lets new code adapt instances without the old code.
+ *
+ * The layout of a chart is a hash of all that stored instances depend on: its states, delays and
+ * invocations. An instance whose layout is not the active one must be adapted before its next step.
+ * A hash of the chart's reactions follows after a `+`. It needs feature level 8.
+ */
+import { supports } from '../../../../actors/capabilities.js';
+import type { InlinePlace } from '../packing/childLogic.js';
+import { digestOf, type Instance, parseAddress } from './instance.js';
+
+/** A chart without its code; see `adapting/skeleton.ts`. */
+export interface ChartSkeleton {
+  /** An XState configuration. */
+  readonly config: object;
+  /** The logic of the children. A number stands for the enclosing chart at that depth. */
+  readonly actors: Readonly<Record<string, ChartSkeleton | 'reducer' | 'activity' | number>>;
+  /** The logic of `instance()`. For release 0.5.0, `actors` lists it as a reducer. */
+  readonly links?: readonly string[];
+  /** The named delays that are numbers. */
+  readonly delays?: Readonly<Record<string, number>>;
+  /** The types of the events that some state handles. */
+  readonly events?: readonly string[];
+  /** By `src`, the inline logic that `config` does not identify. Release 0.5.0 records none. */
+  readonly inline?: Readonly<Record<string, InlineSite>>;
+}
+
+/** A state in the `config` of a skeleton. */
+export interface StateConfig {
+  readonly id: string;
+  readonly type: string;
+  readonly after?: object;
+  readonly invoke?: readonly { readonly id: string; readonly src: string }[];
+  readonly states?: Readonly<Record<string, StateConfig>>;
+}
+
+export interface InlineSite extends InlinePlace {
+  /** A hash of the text of the logic's function. */
+  readonly code?: string;
+}
+
+/** What the transitions of a state for one event can do. The numbers are stored. */
+export const reach = { none: 0, stays: 1, mayMove: 2, exits: 3 } as const;
+
+/**
+ * By state and event: the reach of the transitions, and for an `after` a hash of their text. The
+ * keys `logic ID` and `use ID` hold only the hashes of a spawn or a sibling invocation.
+ */
+export type Reactions = Readonly<
+  Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>
+>;
+
+export interface StoredChart {
+  /** The name under which the instances are stored, and the name in the code. */
+  readonly name: string;
+  readonly publicName: string;
+  readonly layout: string;
+  readonly skeleton: ChartSkeleton;
+  /** For each of the skeleton's events, a hash of its transitions. Release 0.5.0 records none. */
+  readonly handlers?: Readonly<Record<string, string>>;
+  /** See `adapting/reactions.ts`. The key is empty for the root, and `/src` for a child. */
+  readonly reactions?: Readonly<Record<string, Reactions>>;
+  /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
+  readonly conversions?: Readonly<Record<string, number>>;
+}
+
+/** The charts of one deploy. `id` is a hash of all of it, and of the transitions. */
+export interface ChartSet {
+  readonly id: string;
+  readonly version: number;
+  readonly charts: readonly StoredChart[];
+}
+
+/** The leader's decision to switch a group to other charts. */
+export interface Activation {
+  readonly set: ChartSet;
+  /** The version of the machines after the switch. It stays 0 in a group that has no shards. */
+  readonly release: number;
+  /** Whether some instances must be adapted. */
+  readonly adapts: boolean;
+}
+
+/** What the bookkeeping of a log entry knows about the machines. */
+export interface Catalog {
+  readonly version: number;
+  readonly machines: ReadonlyMap<string, { readonly name: string }>;
+  readonly storedNames?: ReadonlyMap<string, string>;
+}
+
+export interface PackedCharts {
+  readonly active: ChartSet;
+  /** For each machine, the layout of the instances that name none. That saves their memory. */
+  readonly defaults: readonly (readonly [machine: string, layout: string])[];
+  /** The charts that were active before, oldest first. */
+  readonly earlier: readonly StoredChart[];
+}
+
+/** The layout of an instance whose chart the log has never recorded. */
+export const unknownLayout = '';
+/** How many earlier charts are kept for each machine. */
+const earlierChartsMax = 16;
+
+/** Returns the part of a layout on which all feature levels agree. */
+export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
+
+/** Returns the charts as a group records them under this version of the semantics. */
+export function recordedAt(rules: number, set: ChartSet): ChartSet {
+  if (supports(rules, 'reactions')) return set;
+  const charts = set.charts.map((chart) => {
+    const { reactions: _, ...rest } = chart;
+    return { ...rest, layout: baseLayoutOf(chart.layout) };
+  });
+  return { ...set, charts };
+}
+
+/** The active and the earlier charts of a group. It is immutable. */
+export class StoredCharts implements Catalog {
+  readonly packed: PackedCharts;
+  readonly version: number;
+  readonly hash: number;
+  readonly hasConversions: boolean;
+  readonly machines: ReadonlyMap<string, StoredChart>;
+  readonly storedNames: ReadonlyMap<string, string>;
+  readonly #defaults: ReadonlyMap<string, string>;
+  readonly #areDefaultsActive: boolean;
+
+  constructor(packed: PackedCharts) {
+    const { id, version, charts } = packed.active;
+    this.packed = packed;
+    this.version = version;
+    this.hash = digestOf(id, '').low;
+    this.hasConversions = charts.some(({ conversions }) => conversions !== undefined);
+    this.machines = new Map(charts.map((chart) => [chart.name, chart]));
+    this.storedNames = new Map(charts.map(({ name, publicName }) => [publicName, name]));
+    this.#defaults = new Map(packed.defaults);
+    this.#areDefaultsActive = charts.every((it) => this.#defaults.get(it.name) === it.layout);
+  }
+
+  /** Whether any of the charts invokes other instances. */
+  get hasLinks(): boolean {
+    const has = ({ links, actors }: ChartSkeleton): boolean =>
+      links !== undefined || Object.values(actors).some((it) => typeof it === 'object' && has(it));
+    return [...this.machines.values(), ...this.packed.earlier].some((it) => has(it.skeleton));
+  }
+
+  /** Returns the first charts of a group. `isInUse` says that its instances already follow them. */
+  static first(active: ChartSet, isInUse: boolean): StoredCharts {
+    const defaults = active.charts.map(
+      ({ name, layout }) => [name, isInUse ? layout : unknownLayout] as const,
+    );
+    return new StoredCharts({ active, defaults, earlier: [] });
+  }
+
+  /** Returns the charts after a switch to `active`. `others` are remembered as earlier charts. */
+  with(active: ChartSet, others: readonly StoredChart[] = []): StoredCharts {
+    const added = active.charts.filter(({ name }) => !this.#defaults.has(name));
+    const defaults = [...this.#defaults, ...added.map((it) => [it.name, it.layout] as const)];
+    const kept = [...active.charts];
+    for (const chart of [
+      ...this.packed.earlier,
+      ...this.machines.values(),
+      ...others,
+    ].toReversed()) {
+      const siblings = kept.filter(({ name }) => name === chart.name);
+      const isKnown = siblings.some(({ layout }) => layout === chart.layout);
+      if (!isKnown && siblings.length <= earlierChartsMax) kept.push(chart);
+    }
+    const earlier = kept.slice(active.charts.length).toReversed();
+    const known = [...this.machines.values(), ...others];
+    const charts = active.charts.map((chart) => withConversionsOf(known, chart, active.version));
+    return new StoredCharts({ active: { ...active, charts }, defaults, earlier });
+  }
+
+  layoutOf({ address, layout }: Pick<Instance, 'address' | 'layout'>): string {
+    return layout ?? this.#defaults.get(parseAddress(address).machine) ?? unknownLayout;
+  }
+
+  /** Returns the chart that an instance follows, unless it is unknown. */
+  chartOf(instance: Pick<Instance, 'address' | 'layout'>): StoredChart | undefined {
+    const [{ machine }, layout] = [parseAddress(instance.address), this.layoutOf(instance)];
+    const active = this.machines.get(machine);
+    if (active?.layout === layout) return active;
+    return this.packed.earlier.find((chart) => chart.name === machine && chart.layout === layout);
+  }
+
+  hasActiveLayout(instance: Pick<Instance, 'address' | 'layout'>): boolean {
+    const { machine } = parseAddress(instance.address);
+    return this.machines.get(machine)?.layout === this.layoutOf(instance);
+  }
+
+  /** Returns the field `layout` for an instance that has this layout, by default the active one. */
+  fieldFor(address: string, layout?: string): string | undefined {
+    if (layout === undefined && this.#areDefaultsActive) return undefined;
+    const { machine } = parseAddress(address);
+    const value = layout ?? this.machines.get(machine)?.layout;
+    return value === this.#defaults.get(machine) ? undefined : value;
+  }
+}
+
+/** Adds the conversions up to `versionMax` that other charts of the same machine have recorded. */
+function withConversionsOf(
+  others: readonly StoredChart[],
+  chart: StoredChart,
+  versionMax: number,
+): StoredChart {
+  const entries = [chart, ...others]
+    .flatMap(({ name, conversions = {} }) =>
+      name === chart.name ? Object.entries(conversions) : [],
+    )
+    .filter(([, version]) => version <= versionMax)
+    .sort(([, a], [, b]) => a - b);
+  return entries.length === 0 ? chart : { ...chart, conversions: Object.fromEntries(entries) };
+}

@@ -1,0 +1,144 @@
+/**
+ * Serves long polls for an instance's changes. If the requested changes are no longer buffered,
+ * responds with the instance's current state.
+ */
+import { VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
+import { parseState } from '../../model/packing/packedState.js';
+import type { Instance } from '../../model/state/instance.js';
+import type {
+  InstanceChanges,
+  InstanceQuery,
+  ReleaseTag,
+} from '../../model/state/instanceCommand.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
+import { type Change, ChangeRing } from './changeRing.js';
+import { deltaOf } from './stateDelta.js';
+import type { InstanceUpdate, Unsubscribe } from './watchable.js';
+
+/** The watches of instances, by address. A change is a function that builds the update. */
+export class Watchers extends VersionedWatches<string, () => InstanceUpdate> {
+  /** The buffer of recent changes. It records every change, even one that has no watches. */
+  readonly recent = new ChangeRing();
+
+  /** Records and publishes a change. The state is parsed only on demand, and only once. */
+  notify(change: Change): void {
+    this.recent.add(change);
+    let update: InstanceUpdate | undefined;
+    this.publish(change.address, change.version, () => (update ??= updateOf(change)));
+  }
+
+  /** Publishes every watched instance after a snapshot has replaced the state at `version`. */
+  notifyAll(version: number, updateOf: (address: string) => InstanceUpdate): void {
+    this.recent.reset(version);
+    for (const address of this.topics()) {
+      const update: InstanceUpdate = { ...updateOf(address), isCompacted: true };
+      this.publish(address, update.version, () => update);
+    }
+  }
+}
+
+function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate {
+  const state = text === undefined ? undefined : parseState(text);
+  return { version, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
+}
+
+export interface ChangeSource {
+  readonly watchers: Watchers;
+  readonly store: InstanceStore;
+  /** The tag that is added to responses. It says which version of the machines the log uses. */
+  readonly releaseTag: ReleaseTag;
+  updateOf(address: string): InstanceUpdate;
+  shownAsStored(address: string): Instance | undefined;
+}
+
+/** Validates the version after which a watch resumes. Undefined requests the current state. */
+export function validateAfter({ after }: Pick<InstanceQuery, 'after'>): number | undefined {
+  if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return after;
+  throw new Error('after must be a version from an earlier watch response');
+}
+
+export class ChangeFeed {
+  readonly #source: ChangeSource;
+  /** Caches the responses for the latest change, which thousands of watchers may be waiting for. */
+  #latest: { readonly address: string; readonly version: number } | undefined;
+  readonly #responseByBase = new Map<string | undefined, InstanceChanges>();
+
+  constructor(source: ChangeSource) {
+    this.#source = source;
+  }
+
+  /** Returns the instance's changes after a version, without waiting. */
+  read(address: string, after: number | undefined, base?: string): InstanceChanges {
+    const { version, isPlaceholder } = this.#source.store;
+    if (isPlaceholder) return { version: after ?? 0, changes: [] };
+    if (after === undefined) return this.#currentState(address, base);
+    // The watcher's version may be ahead of ours, if it came from a server that has applied more
+    // entries.
+    if (after >= version) return { version: after, changes: [] };
+    const lastChangeVersion = this.#source.store.get(address)?.version;
+    if (lastChangeVersion !== undefined && lastChangeVersion <= after)
+      return { version, changes: [] };
+    return this.#changesAfter(address, after, base);
+  }
+
+  /** Like `read`, but waits until there is a change. Calls `done` at most once. */
+  waitForChange(
+    address: string,
+    after: number | undefined,
+    done: (changes: InstanceChanges) => void,
+    base?: string,
+  ): Unsubscribe {
+    const current = this.read(address, after, base);
+    // If instances have migrated to this group since version `after`, respond at once. The watcher
+    // needs a version number from this group, in case its instance migrates again.
+    const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
+    const isDue = hasNewShards && !this.#source.store.isPlaceholder;
+    if ('compacted' in current || current.changes.length > 0 || isDue) {
+      done(current);
+      return () => {};
+    }
+    // The instance is known to be unchanged up to `current.version`. That stays true even if the
+    // buffer drops older changes during the wait.
+    return this.#source.watchers.wait(address, current.version, (_, version) =>
+      done(this.#responseForChange(address, version, base)),
+    );
+  }
+
+  #responseForChange(address: string, version: number, base?: string): InstanceChanges {
+    if (this.#latest?.version !== version || this.#latest.address !== address) {
+      this.#latest = { address, version };
+      this.#responseByBase.clear();
+    }
+    const response =
+      this.#responseByBase.get(base) ?? this.#changesAfter(address, version - 1, base);
+    this.#responseByBase.set(base, response);
+    return response;
+  }
+
+  #changesAfter(address: string, after: number, base?: string): InstanceChanges {
+    const { watchers, store, releaseTag } = this.#source;
+    const recent = watchers.recent.changesAfter(address, after, base);
+    if (recent === undefined) return this.#currentState(address, base);
+    const { changes, isTruncated } = recent;
+    // All buffered changes come from the current machine version: an upgrade clears the buffer.
+    const version = isTruncated ? changes.at(-1)!.version : store.version;
+    return { version, changes, ...releaseTag };
+  }
+
+  #currentState(address: string, base?: string): InstanceChanges {
+    const { version } = this.#source.store;
+    const instance = base === undefined ? undefined : this.#source.shownAsStored(address);
+    const delta = instance && deltaOf(undefined, instance);
+    if (instance !== undefined && delta !== undefined) {
+      const whole = { patch: [instance.text], hash: delta.hash };
+      return { version, compacted: true, ...whole, ...this.#source.releaseTag };
+    }
+    const { state, release, awaitsMigration } = this.#source.updateOf(address);
+    const snapshot = state === undefined ? {} : { snapshot: state };
+    const tag = {
+      ...(release !== undefined && { release }),
+      ...(awaitsMigration && { awaitsMigration }),
+    };
+    return { version, compacted: true, ...snapshot, ...tag };
+  }
+}

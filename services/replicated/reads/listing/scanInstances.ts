@@ -1,0 +1,334 @@
+/**
+ * Serves one group's list and count queries. Each query does bounded work and returns a cursor.
+ * Filters and counts see the stored states, so they use the indexes during a migration too.
+ */
+import { matchesState, type StateValue } from 'xstate';
+import type {
+  ContextFilter,
+  InstanceCondition,
+  InstanceSummary,
+} from '../../../operations/admin/actorAdmin.js';
+import type { PackedState } from '../../model/packing/packedState.js';
+import { contextOf, fieldProblemOf, matchesContext } from '../../model/state/fieldIndex.js';
+import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';
+import { type ReleaseTag, resolveAddress } from '../../model/state/instanceCommand.js';
+import { labelOfInstance, type StateBucket } from '../../model/state/instanceIndex.js';
+import { shardCount, shardOfAddress } from '../../model/state/shardMapping.js';
+import type { InstanceViews } from '../instanceViews.js';
+import { summaryOf } from './instanceSummary.js';
+
+export interface InstanceFilter {
+  /** Selects the instances of the machine with this name. Default: all machines. */
+  readonly machine?: string | undefined;
+  /** Selects the instances whose key starts with this text. */
+  readonly prefix?: string | undefined;
+  /** Selects instances by state, like `snapshot.matches`: `'paying'` or `{ paying: 'card' }`. */
+  readonly state?: StateValue | undefined;
+  /** Selects the instances that are running, have finished (`done`), or have failed (`error`). */
+  readonly status?: 'active' | 'done' | 'error' | undefined;
+  /**
+   * Selects instances by fields of their context: `{ customer: 'ann' }`. It needs `machine`. Values
+   * are compared as text. Unless one of the fields is in `indexes`, all instances are read.
+   */
+  readonly context?: ContextFilter | undefined;
+}
+
+export interface ScanQuery extends InstanceFilter {
+  readonly scan: 'list' | 'count';
+  /** The shards to scan. Default: all that the group serves. */
+  readonly shards?: readonly number[] | undefined;
+  /** The cursor: the scan starts after the instance with this address. */
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+  readonly condition?: InstanceCondition | undefined;
+  /** Lists summaries instead of states. Earlier releases ignore this field and `condition`. */
+  readonly isSummary?: boolean;
+  /** Lists states as they are stored. A client of an earlier release expects them migrated. */
+  readonly isStored?: boolean;
+}
+
+export interface StateCount {
+  readonly machine: string;
+  readonly status: PackedState['status'];
+  readonly value: StateValue;
+  /** Absent in the response of an earlier release. */
+  readonly condition?: InstanceCondition;
+  readonly count: number;
+}
+
+interface ScannedInstance extends ReleaseTag {
+  readonly address: string;
+  readonly snapshot?: PackedState;
+  readonly summary?: InstanceSummary;
+}
+
+export interface ScanResult extends ReleaseTag {
+  /** The shards that were scanned. They are the requested shards that this group serves. */
+  readonly shards: readonly number[];
+  readonly instances: readonly ScannedInstance[];
+  readonly counts: readonly StateCount[];
+  /** Confirms the filter `context`, which earlier releases ignore. */
+  readonly hasContextFilter?: true;
+  /** Says that a field of the filter has a value that no filter can match. */
+  readonly warning?: string;
+  /** Set if the filter has seen states of an earlier version. */
+  readonly isMigrating?: true;
+  /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
+  readonly next?: string;
+}
+
+export const listLimitMax = 1_000;
+
+/** Limits the work of one query. Each instance costs 1 to examine, `migrationCost` to migrate. */
+const workBudget = 10_000;
+const migrationCost = 10;
+/** A migration may take any time, so a query that migrates also ends after this many ms. */
+const migrationSliceMs = 10;
+/** Parsing this many characters of a state costs 1. */
+const parsedLengthPerWork = 200;
+/** How many entries of each index a query reads to find the most selective one. */
+const probeLengthMax = 2_000;
+const responseLengthMax = 1024 * 1024;
+
+type Summary = Pick<StateCount, 'status' | 'value'>;
+
+export const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
+
+/** Separates a filter from the other options. Throws if the filter is invalid. */
+export function validateFilter<T extends InstanceFilter>(
+  { machine, prefix, state, status, context, ...rest }: T,
+  machines: ReadonlyMap<string, unknown>,
+): [InstanceFilter, Omit<T, keyof InstanceFilter>] {
+  if (machine !== undefined) resolveAddress({ machine, key: 'any' }, machines);
+  if (prefix !== undefined && typeof prefix !== 'string') {
+    throw new RangeError('prefix must be a string');
+  }
+  if (state === null || !['undefined', 'string', 'object'].includes(typeof state)) {
+    throw new RangeError('state must be a string or an object, as for snapshot.matches');
+  }
+  if (![undefined, 'active', 'done', 'error'].includes(status)) {
+    throw new RangeError(`status: ${status} is not active, done or error`);
+  }
+  if (context === undefined) return [{ machine, prefix, state, status }, rest];
+  if (machine === undefined) throw new RangeError('a filter on the context must name a machine');
+  if (Object(context) !== context || Array.isArray(context))
+    throw new RangeError('context must be an object with the values of fields');
+  for (const [path, value] of Object.entries(context)) {
+    // JSON would drop an undefined value, and the filter would then select everything.
+    if (typeof value !== 'string' && typeof value !== 'boolean' && !Number.isFinite(value))
+      throw new RangeError(`context.${path} must be a string, a number or a boolean`);
+  }
+  return [{ machine, prefix, state, status, context }, rest];
+}
+
+export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResult {
+  const { store, releaseTag } = source;
+  const { machine, prefix = '', after, context } = query;
+  const shards = (query.shards ?? allShards).filter(store.serves);
+  const scan = new Scan(source, query, new Set(shards));
+  const buckets = store.index
+    .buckets()
+    .filter((bucket) => machine === undefined || bucket.machine === machine);
+  const isMigrating =
+    (store.upgradedFrom > 0 || !store.logsResults) &&
+    buckets.some((it) => it.release < store.release);
+  const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
+  const result = {
+    shards,
+    instances: scan.instances,
+    counts: [],
+    ...releaseTag,
+    ...(isMigrating && { isMigrating }),
+    ...(context && { hasContextFilter: true as const }),
+  };
+  if (shards.length === 0 || matchingBuckets.length === 0) return result;
+  const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined && !context;
+  if (isFromIndex && scan.subtractOtherShards()) {
+    for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
+    return { ...result, counts: scan.counts() };
+  }
+  const next = scan.run(matchingBuckets);
+  const { warning } = scan;
+  return {
+    ...result,
+    ...(warning !== undefined && { warning }),
+    counts: scan.counts(),
+    ...(next === undefined ? {} : { next }),
+  };
+}
+
+class Scan {
+  readonly instances: ScannedInstance[] = [];
+  warning: string | undefined;
+  readonly #source: InstanceViews;
+  readonly #query: ScanQuery;
+  readonly #shards: ReadonlySet<number>;
+  readonly #matchByLabel = new Map<string, Summary | undefined>();
+  readonly #counts = new Map<string, StateCount>();
+
+  constructor(source: InstanceViews, query: ScanQuery, shards: ReadonlySet<number>) {
+    this.#source = source;
+    this.#query = query;
+    this.#shards = shards;
+  }
+
+  /**
+   * Parses a label, which is the start of an instance's JSON state, into its status and state
+   * value. Returns undefined if the filter excludes them.
+   */
+  match(label: string, condition: InstanceCondition): Summary | undefined {
+    if ((this.#query.condition ?? condition) !== condition) return undefined;
+    if (!this.#matchByLabel.has(label)) {
+      const summary = JSON.parse(`${label}}`) as Summary;
+      const { state, status = summary.status } = this.#query;
+      const isMatch =
+        status === summary.status && (state === undefined || matchesState(state, summary.value));
+      this.#matchByLabel.set(label, isMatch ? summary : undefined);
+    }
+    return this.#matchByLabel.get(label);
+  }
+
+  count(machine: string, label: string, condition: InstanceCondition, difference: number): void {
+    const summary = this.match(label, condition);
+    if (summary === undefined || (this.#query.machine ?? machine) !== machine) return;
+    const key = `${machine}/${condition}/${label}`;
+    const count = (this.#counts.get(key)?.count ?? 0) + difference;
+    this.#counts.set(key, { machine, ...summary, condition, count });
+  }
+
+  counts(): StateCount[] {
+    return [...this.#counts.values()].filter(({ count }) => count > 0);
+  }
+
+  /**
+   * Corrects the counts by subtracting the instances in shards that are not being scanned, such as
+   * migrating shards. Returns false, with no effect, if there are too many such instances.
+   */
+  subtractOtherShards(): boolean {
+    const { table } = this.#source.store;
+    const excludedInstances: Instance[] = [];
+    for (const shard of allShards) {
+      if (this.#shards.has(shard)) continue;
+      for (const instance of table.instancesOfShard(shard)) {
+        if (excludedInstances.push(instance) > workBudget) return false;
+      }
+    }
+    for (const instance of excludedInstances) {
+      const { machine } = parseAddress(instance.address);
+      this.count(machine, labelOfInstance(instance), conditionOf(instance), -1);
+    }
+    return true;
+  }
+
+  #matchesContext(instance: Instance, filter: ContextFilter): boolean {
+    const context = contextOf(instance);
+    if (matchesContext(context, filter)) return true;
+    for (const path in filter) this.warning ??= fieldProblemOf(this.#query.machine!, context, path);
+    return false;
+  }
+
+  /** Returns the addresses from `first` on that may match, from the most selective index. */
+  #candidates(first: string, buckets: readonly StateBucket[]): Iterable<string> {
+    const { index, fieldIndex } = this.#source.store;
+    const { machine = '', condition = 'normal', context = {} } = this.#query;
+    const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
+    if (!paths?.length) return (index.byCondition[condition] ?? index.addresses).from(first);
+    for (const path of paths) this.warning ??= fieldIndex!.problemOf(machine, path);
+    const open = (path: string) =>
+      fieldIndex!.addresses(buckets, path, String(context[path]), first);
+    const probes = paths.map(open);
+    for (let length = 0; paths.length > 1 && length < probeLengthMax; length++) {
+      const shortest = probes.findIndex((probe) => probe.next().done);
+      if (shortest >= 0) return open(paths[shortest]!);
+    }
+    return open(paths[0]!);
+  }
+
+  /**
+   * Examines instances in address order. Returns the last address if it stops early. `buckets` are
+   * the matching states.
+   */
+  run(buckets: readonly StateBucket[]): string | undefined {
+    const source = this.#source;
+    const { machine, prefix = '', after = '', limit = listLimitMax, scan, context } = this.#query;
+    const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
+    let [workSpent, length, last] = [0, 0, after];
+    const isStored = this.#query.isStored === true && source.store.logsResults;
+    const endMs = source.nowMs() + migrationSliceMs;
+    for (const address of this.#candidates(
+      after > addressPrefix ? after : addressPrefix,
+      buckets,
+    )) {
+      if (!address.startsWith(addressPrefix)) break;
+      if (address === after) continue;
+      const isFull = this.instances.length >= Math.min(limit, listLimitMax);
+      if (isFull || length >= responseLengthMax || workSpent++ >= workBudget) return last;
+      last = address;
+      const slash = address.indexOf('/');
+      if (!address.startsWith(prefix, slash + 1)) continue;
+      if (!this.#shards.has(shardOfAddress(address))) continue;
+      const instance = source.store.get(address)!;
+      const label = labelOfInstance(instance);
+      const condition = conditionOf(instance);
+      const match = this.match(label, condition);
+      if (match === undefined) continue;
+      if (context !== undefined) {
+        workSpent += instance.text.length / parsedLengthPerWork;
+        if (!this.#matchesContext(instance, context)) continue;
+      }
+      if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
+      else if (this.#query.isSummary === true) {
+        this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });
+      } else {
+        if (source.needsMigration(instance.release) && !isStored) {
+          const snapshot = source.stateOf(instance, true);
+          this.instances.push({ address, snapshot, ...source.releaseTag });
+          workSpent += source.nowMs() > endMs ? workBudget : migrationCost;
+        } else {
+          const snapshot = source.storedStateOf(instance);
+          this.instances.push({ address, snapshot, ...source.storedTagOf(instance) });
+        }
+        length += instance.text.length;
+      }
+    }
+    return undefined;
+  }
+}
+
+export interface InstanceCounts {
+  readonly total: number;
+  /**
+   * The number of instances in each state, by dotted path. An instance in `{ paying: 'card' }`
+   * counts for both `paying` and `paying.card`.
+   */
+  readonly byState: Readonly<Record<string, number>>;
+  /** The number of instances that are running, have finished (`done`), or have failed (`error`). */
+  readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
+  readonly byMachine: Readonly<Record<string, number>>;
+  /** Set if some instances were counted by their state and context from before a migration. */
+  readonly isMigrating?: true;
+}
+
+export function summarize(counts: readonly StateCount[]): InstanceCounts {
+  const sumBy = (namesOf: (count: StateCount) => readonly string[]) => {
+    const sums = new Map<string, number>();
+    for (const count of counts) {
+      for (const name of namesOf(count)) sums.set(name, (sums.get(name) ?? 0) + count.count);
+    }
+    return Object.fromEntries([...sums].sort(([a], [b]) => (a < b ? -1 : 1)));
+  };
+  return {
+    total: counts.reduce((sum, { count }) => sum + count, 0),
+    byState: sumBy(({ value }) => pathsOf(value)),
+    byStatus: { active: 0, done: 0, error: 0, ...sumBy(({ status }) => [status]) },
+    byMachine: sumBy(({ machine }) => [machine]),
+  };
+}
+
+function pathsOf(value: StateValue): string[] {
+  if (typeof value === 'string') return [value];
+  return Object.entries(value).flatMap(([name, child = {}]) => [
+    name,
+    ...pathsOf(child).map((path) => `${name}.${path}`),
+  ]);
+}

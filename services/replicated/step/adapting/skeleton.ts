@@ -1,0 +1,235 @@
+/**
+ * Converts machines to their skeletons and back. A skeleton has the states, delays, invocations and
+ * event types of a chart, as JSON and without any code. That is all that an upgrade reads of the
+ * previous machines, so a skeleton from the log can stand in for code that a deploy has replaced.
+ */
+
+import {
+  type AnyActorLogic,
+  type AnyStateMachine,
+  type AnyStateNode,
+  createMachine,
+  fromPromise,
+  fromTransition,
+} from 'xstate';
+import { linkDefinitionOf } from '../../../../machines/xstate/replicatedParts.js';
+import {
+  implementationsOf,
+  parseBuiltInEvent,
+  transitionsByEvent,
+} from '../../../../machines/xstate/xstateInternals.js';
+import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
+import {
+  activityKeyOf,
+  activityKeysOf,
+  inlineSitesIn,
+  placedKeyOf,
+} from '../../model/state/codeIdentity.js';
+import { digestOf, formatDigest, type Instance } from '../../model/state/instance.js';
+import type { StoreCounters } from '../../model/state/instanceStore.js';
+import {
+  type ChartSet,
+  type ChartSkeleton,
+  type Reactions,
+  reach,
+  type StoredChart,
+} from '../../model/state/storedCharts.js';
+import { HostedMachine } from '../evaluation/hostedMachine.js';
+import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
+import { instance as linkLogic } from '../messages/instanceLogic.js';
+import { logicKindOf } from '../validation/validateMachine.js';
+import { conversionsOf } from './droppedConversions.js';
+import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
+import { statesIn } from './matchStates.js';
+import { reactionsByMachine, reactionsOf } from './reactions.js';
+
+const setsByRelease = new WeakMap<MachineRelease, ChartSet>();
+const placeholders = new WeakMap<StoredChart, ReadonlyMap<string, HostedMachine>>();
+
+const hashOf = (value: unknown): string => formatDigest(digestOf(JSON.stringify(value), ''));
+
+export function chartSetOf(release: MachineRelease): ChartSet {
+  let set = setsByRelease.get(release);
+  if (set !== undefined) return set;
+  const transitions: unknown[] = [];
+  const charts = [...release.machines].map(([name, { chart }]) =>
+    storedChartOf(name, publicNameOf(release, name), skeletonOf(chart.original, [], transitions)),
+  );
+  const { version } = release;
+  // Release 0.5.0 converts no payloads, so its ids stay valid.
+  const converted = charts.flatMap(({ name }) => {
+    const { conversions = {} } = conversionsOf({ ...release, earlier: undefined }, name);
+    return Object.keys(conversions).map((path) => `${name} ${path}`);
+  });
+  const id = hashOf([version, charts, transitions, ...converted.sort()]);
+  set = { id, version, charts: charts.map((chart) => withDetails(chart, release)) };
+  setsByRelease.set(release, set);
+  return set;
+}
+
+/** Adds what the id of a set does not cover, so that all releases agree on that id. */
+function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
+  const { original } = release.machines.get(chart.name)!.chart;
+  const reactions: Record<string, Reactions> = {};
+  const visit = (machine: AnyStateMachine, { actors }: ChartSkeleton, key: string): void => {
+    reactions[key] = reactionsOf(machine);
+    for (const [src, it] of Object.entries(actors))
+      if (typeof it === 'object')
+        visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
+  };
+  visit(original, chart.skeleton, '');
+  const reaches = JSON.stringify(reactions, (_, it) => (Array.isArray(it) ? it[0] : it));
+  const [layout, handlers] = [`${chart.layout}+${hashOf(reaches)}`, hashHandlers(original.root)];
+  return { ...chart, reactions, layout, handlers, ...conversionsOf(release, chart.name) };
+}
+
+/** Returns the logic of all activities that a worker with this code can run. */
+export function activitiesByKey(releases: Releases): ReadonlyMap<string, AnyActorLogic> {
+  const logics = new Map<string, AnyActorLogic>();
+  for (const release of releases.all()) {
+    for (const chart of chartSetOf(release).charts) {
+      for (const source of activityKeysOf(chart).keys()) {
+        const logic = release.machines.get(chart.name)!.activityLogic(source)!;
+        const key = activityKeyOf(chart, release.version, source)!;
+        logics.set(key, logic).set(placedKeyOf(chart, key, source), logic);
+      }
+    }
+  }
+  return logics;
+}
+
+function hashHandlers(root: AnyStateNode): Record<string, string> {
+  const lines = new Map<string, string[]>();
+  for (const node of statesIn(root)) {
+    for (const [event, list] of transitionsByEvent(node)) {
+      if (parseBuiltInEvent(event) !== undefined) continue;
+      if (!lines.has(event)) lines.set(event, []);
+      const targets = list.map((it) => it.target?.map(({ id }) => id));
+      lines.get(event)!.push(JSON.stringify([node.id, targets]));
+    }
+  }
+  return Object.fromEntries([...lines].map(([event, list]) => [event, hashOf(list.sort())]));
+}
+
+export function storedChartOf(
+  name: string,
+  publicName: string,
+  skeleton: ChartSkeleton,
+): StoredChart {
+  const layoutOf = ({ config, delays, actors, inline, links }: ChartSkeleton): unknown => [
+    config,
+    delays,
+    Object.entries(actors).map(([src, it]) => [src, typeof it === 'object' ? layoutOf(it) : it]),
+    ...(inline ? [inline] : []),
+    ...(links ?? []),
+  ];
+  return { name, publicName, layout: hashOf(layoutOf(skeleton)), skeleton };
+}
+
+/** Also adds a description of each transition to `transitions`. */
+function skeletonOf(
+  machine: AnyStateMachine,
+  ancestors: readonly AnyActorLogic[],
+  transitions: unknown[],
+): ChartSkeleton {
+  const path = [...ancestors, machine];
+  const events = new Set<string>();
+  const configOf = (node: AnyStateNode): object => {
+    const { id, type, config, after, invoke, states, always = [] } = node;
+    for (const [event, list] of [...transitionsByEvent(node), ['', always] as const]) {
+      if (event !== '' && parseBuiltInEvent(event) === undefined) events.add(event);
+      for (const { target } of list) transitions.push([id, event, target?.map((it) => it.id)]);
+    }
+    const children = Object.entries<AnyStateNode>(states);
+    const { initial } = config as { readonly initial?: string | { readonly target: string } };
+    return {
+      id,
+      type,
+      initial: typeof initial === 'object' ? initial.target : initial,
+      after: Object.fromEntries(after.map(({ delay }) => [delay, {}])),
+      invoke: invoke.map((definition) => {
+        const { id: name, src, systemId, onSnapshot } = definition;
+        const use = twinsIn(node, src).includes(definition) && { use: hashOfUse(definition) };
+        return { id: name, src, systemId, onSnapshot: onSnapshot && {}, ...use };
+      }),
+      states: Object.fromEntries(children.map(([key, child]) => [key, configOf(child)])),
+    };
+  };
+  const logics = [...childLogicsOf(machine)];
+  const actors = logics.flatMap(([name, logic]): [string, ChartSkeleton['actors'][string]][] => {
+    if (logic === undefined) return [];
+    if (path.includes(logic)) return [[name, path.indexOf(logic)]];
+    if (isMachine(logic)) return [[name, skeletonOf(logic, path, transitions)]];
+    return [[name, ['reducer', 'link'].includes(logicKindOf(logic)) ? 'reducer' : 'activity']];
+  });
+  const links = logics.flatMap(([name, logic]) => (linkDefinitionOf(logic) ? name : []));
+  const delays = Object.entries(implementationsOf(machine).delays).filter(([, ms]) =>
+    Number.isFinite(ms),
+  );
+  return {
+    config: configOf(machine.root),
+    actors: Object.fromEntries(actors),
+    delays: Object.fromEntries(delays) as Record<string, number>,
+    events: [...events],
+    ...storedSitesOf(machine),
+    ...(links.length > 0 && { links }),
+  };
+}
+
+/**
+ * Returns the machines under which an instance last ran: their code if this server has it, and
+ * otherwise a placeholder that must not run any step.
+ */
+export function previousReleaseOf(
+  instance: Omit<Instance, 'digest'>,
+  { upgradedFrom, release, charts }: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  releases: Releases,
+): MachineRelease {
+  // The state of the instance may be even older than this version.
+  const version = Math.max(instance.release, upgradedFrom || release);
+  if (charts === undefined) return releases.get(version);
+  const code = releases.has(version) ? releases.get(version) : releases.newest;
+  const stored = charts.chartOf(instance);
+  const isActive =
+    charts.hasActiveLayout(instance) && charts.packed.active.id === chartSetOf(code).id;
+  if (code.version === version && (!stored || isActive)) return code;
+  const machines = stored === undefined ? code.machines : placeholderFor(stored);
+  return { ...code, version, machines, migrate: undefined, earlier: undefined };
+}
+
+function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {
+  if (!placeholders.has(chart)) {
+    const { name, skeleton } = chart;
+    const machine = machineOf(chart, skeleton, [], '');
+    const hosted = new HostedMachine({ name, machine, input: () => undefined, traps: false });
+    placeholders.set(chart, new Map([[name, hosted]]));
+  }
+  return placeholders.get(chart)!;
+}
+
+function machineOf(
+  chart: StoredChart,
+  skeleton: ChartSkeleton,
+  ancestors: readonly AnyStateMachine[],
+  key: string,
+): AnyStateMachine {
+  const { config, delays = {}, events = [] } = skeleton;
+  const on = Object.fromEntries(events.map((type) => [type, {}]));
+  // The children are added afterwards, because a machine may invoke itself.
+  const actors: Record<string, AnyActorLogic> = {};
+  const machine = createMachine({ ...config, on }, { actors, delays });
+  sitesByMachine.set(machine, inlineSitesIn(skeleton));
+  // Unchanged machines may differ from the charts of release 0.5.0, so nothing counts as new there.
+  const assumed = chart.handlers === undefined ? reach.exits : reach.mayMove;
+  reactionsByMachine.set(machine, chart.reactions?.[key] ?? assumed);
+  const path = [...ancestors, machine];
+  for (const [name, logic] of Object.entries(skeleton.actors)) {
+    if (skeleton.links?.includes(name)) actors[name] = linkLogic('placeholder');
+    else if (logic === 'reducer') actors[name] = fromTransition((state) => state, undefined);
+    else if (logic === 'activity') actors[name] = fromPromise(async () => {});
+    else
+      actors[name] =
+        typeof logic === 'number' ? path[logic]! : machineOf(chart, logic, path, `${key}/${name}`);
+  }
+  return machine;
+}

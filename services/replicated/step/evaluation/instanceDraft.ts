@@ -1,0 +1,234 @@
+/**
+ * Computes the next state of one instance as a draft: its state, timers and activities, and the
+ * effects to run. The functions are pure, and a step that throws has no effect.
+ * `instanceSteps.ts` stores the drafts.
+ */
+
+import { limits } from '../../model/limits.js';
+import { type PackedState, stringifyState } from '../../model/packing/packedState.js';
+import { Rejection } from '../../model/rejection.js';
+import { type Activity, emptyList, parseAddress, type Timer } from '../../model/state/instance.js';
+import type {
+  ComputedDraft,
+  Delivery,
+  Draft,
+  DraftBase,
+  StepBase,
+  StepResult,
+  TimerCommand,
+} from '../../model/stepResult.js';
+import type { StepContext } from '../../sandbox/stepContext.js';
+import { inactiveInstanceError } from '../failure.js';
+import { type MachineRelease, versionedStateOf } from '../machineVersions.js';
+import { type EncodedResult, type LargeStates } from './largeStates.js';
+import type { StepSemantics } from './stepSemantics.js';
+
+export interface DraftOptions {
+  readonly stepContext: StepContext;
+  readonly semantics: StepSemantics;
+  /** How long an instance is retained after it reaches a final state, in ms of log time. */
+  readonly finalKeptMs: (address: string) => number;
+  /** The highest timer or activity number assigned so far, across all instances. */
+  readonly lastNumber: number;
+  readonly largeStates?: LargeStates | undefined;
+  /** Throws if the group cannot apply what a step has emitted or replied. */
+  readonly assertSupported?: (result: StepResult) => void;
+}
+
+/** Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. */
+export function beginDraft(
+  release: MachineRelease,
+  address: string,
+  input: { readonly value: unknown } | undefined,
+  options: DraftOptions,
+): ComputedDraft {
+  const { machine, key } = parseAddress(address);
+  const runner = options.semantics.runnerOf(release.machines.get(machine)!);
+  const result = runner.begin(key, options.stepContext, input);
+  const base = { address, text: '', timers: [], activities: [], release: release.version };
+  return applyStep(base, result, release, options);
+}
+
+/**
+ * Computes an instance's state after an event, without storing it. If the event comes from a timer
+ * or an activity, the caller must already have removed the timer or activity from `base`. Throws if
+ * the event is rejected.
+ */
+export function stepDraft(
+  release: MachineRelease,
+  base: DraftBase,
+  delivery: Delivery,
+  options: DraftOptions,
+): ComputedDraft {
+  const { stepContext, semantics, largeStates } = options;
+  const { address, text, timers, activities } = base;
+  const { machine, key } = parseAddress(address);
+  const hosted = release.machines.get(machine);
+  // A finished instance may outlive its machine.
+  const runner = (hosted && semantics.runnerOf(hosted))!;
+  const from = (state: PackedState): StepBase => {
+    if (state.status !== 'active') throw inactiveInstanceError(base);
+    return { key, state, timers, activities, recordsWork: semantics.recordsWork };
+  };
+  const isCached = text.length >= semantics.cachedLengthMin && base.release === release.version;
+  let result: EncodedResult;
+  if (isCached && largeStates !== undefined) {
+    result = largeStates.step(address, text, (state) =>
+      runner.deliver(from(state), semantics.copy(delivery), stepContext),
+    );
+  } else {
+    const state = semantics.migrateForStep(release, versionedStateOf(base), stepContext);
+    result = runner.deliver(from(state), semantics.copy(delivery), stepContext);
+  }
+  semantics.assertStorable(result.state);
+  return applyStep(base, result, release, options);
+}
+
+/** Joins two consecutive drafts, so that they are stored as one change. */
+export function joinDrafts(first: Draft, second: Draft): Draft {
+  return {
+    initialState: first.state,
+    ...second,
+    isOnlyCreated: !second.isChanged,
+    isChanged: first.isChanged || second.isChanged,
+    emitted: [...first.emitted, ...second.emitted],
+    effects: [...first.effects, ...second.effects],
+    activityEvents: [...first.activityEvents, ...second.activityEvents],
+  };
+}
+
+/** Builds a draft from an instance and a step's result. Throws if it would exceed a limit. */
+export function applyStep(
+  base: DraftBase,
+  result: EncodedResult,
+  release: MachineRelease,
+  options: DraftOptions,
+): ComputedDraft {
+  const { state, isChanged, handled, emitted, effects, activityEvents } = result;
+  options.assertSupported?.(result);
+  const { timers, activities, lastNumber } = nextWork(base, result, options);
+  return {
+    address: base.address,
+    text: isChanged ? textOf(result, options) : base.text,
+    timers,
+    activities,
+    release: isChanged ? release.version : base.release,
+    state,
+    lastNumber,
+    isChanged,
+    handled,
+    replyJson: result.replyJson,
+    emitted,
+    effects,
+    activityEvents,
+    speculated: undefined,
+  };
+}
+
+function textOf({ state, text }: EncodedResult, { semantics }: DraftOptions): string {
+  return stringifyState(state, text ?? semantics.mark(JSON.stringify(state)));
+}
+
+type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
+
+function nextWork(base: DraftBase, result: StepResult, options: DraftOptions): PendingWork {
+  if (!result.isChanged) {
+    return { timers: base.timers, activities: base.activities, lastNumber: options.lastNumber };
+  }
+  if (result.state.status !== 'active') {
+    const number = options.lastNumber + 1;
+    const dueMs = options.stepContext.at + options.finalKeptMs(base.address);
+    const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
+    return { timers: [removalTimer], activities: emptyList, lastNumber: number };
+  }
+  let { lastNumber } = options;
+  const nextNumber = () => ++lastNumber;
+  const timers = applyTimerCommands(base.timers, result.timers, options, nextNumber);
+  assertCount('timers', timers.length, limits.timersPerInstanceMax);
+  const { keptActivities, started } = result;
+  const activities =
+    started.length === 0
+      ? keptActivities
+      : keptActivities.concat(
+          started.map(
+            (activity): Activity =>
+              Object.assign(
+                {},
+                activity,
+                options.semantics.identify(base.address, nextNumber(), options.stepContext.at),
+                options.semantics.digestOf(activity.input),
+              ),
+          ),
+        );
+  assertCount('activities', activities.length, limits.activitiesPerInstanceMax);
+  return {
+    timers: timers.length === 0 ? emptyList : timers,
+    activities: activities.length === 0 ? emptyList : activities,
+    lastNumber,
+  };
+}
+
+function assertCount(name: string, count: number, max: number): void {
+  if (count > max)
+    throw new Rejection('tooLarge', `an instance has ${count} ${name}; the limit is ${max}`);
+}
+
+function applyTimerCommands(
+  oldTimers: readonly Timer[],
+  commands: readonly TimerCommand[],
+  { stepContext, semantics }: DraftOptions,
+  nextNumber: () => number,
+): readonly Timer[] {
+  let timers = oldTimers;
+  for (const command of commands) {
+    if (command.type === 'cancelAll') {
+      timers = cancelTimersOf(timers, command.actor);
+      continue;
+    }
+    if (command.type === 'cancel') {
+      timers = cancelTimer(timers, command);
+      continue;
+    }
+    const { type: _, id, delayMs, ...fields } = command;
+    timers = semantics.addTimer(timers, {
+      id,
+      dueMs: stepContext.at + delayMs,
+      number: nextNumber(),
+      ...fields,
+      ...semantics.digestOf(fields.event),
+    });
+  }
+  return timers;
+}
+
+type TimerName = Pick<Timer, 'id' | 'actor'>;
+
+function hasSameName(timer: TimerName, other: TimerName): boolean {
+  return timer.id !== undefined && timer.id === other.id && timer.actor === other.actor;
+}
+
+export function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[] {
+  const latest = timers.findLast((timer) => hasSameName(timer, name));
+  return latest === undefined ? timers : removeTimer(timers, latest);
+}
+
+/** Cancels a stopped child's timers. As in XState, a timer whose id was reused is not cancelled. */
+function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer[] {
+  const isReplaced = (timer: Timer) =>
+    timers.some((other) => other.number > timer.number && hasSameName(timer, other));
+  return timers.flatMap((timer) => {
+    if (timer.actor !== actor) return timer;
+    return isReplaced(timer) ? { ...timer, id: undefined, actor: undefined } : [];
+  });
+}
+
+/**
+ * Removes a timer. As in XState, any other timers with the same id become uncancellable: they fire
+ * even if that id is cancelled or their actor ends.
+ */
+export function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
+  const otherTimers = timers.filter((timer) => timer !== removed);
+  return otherTimers.map((timer) =>
+    hasSameName(timer, removed) ? { ...timer, id: undefined, actor: undefined } : timer,
+  );
+}

@@ -1,0 +1,123 @@
+/** What a step may not do, at its start or on an event, under each version of the semantics. */
+
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createActor, createMachine, enqueueActions, fromCallback, fromTransition } from 'xstate';
+import {
+  type LimitOverrides,
+  overrideLimits,
+} from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
+import { times } from '../../../../properties/testSupport/searches/components/draws.js';
+import { newestRules } from '../../model/semanticsVersions.js';
+import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
+import { activity } from '../activity.js';
+import { instance } from '../messages/instanceLogic.js';
+import { HostedMachine } from './hostedMachine.js';
+
+type Action = (args: any, count: number) => unknown;
+
+const reducer = fromTransition((state) => state, 0);
+const [note, stranger] = [{ type: 'note' }, createActor(reducer)];
+const spawning =
+  (src: unknown): Action =>
+  ({ enqueue }, count) =>
+    times(count, (n) => enqueue.spawnChild(src, { id: `c${n}` }));
+let outsideCount = 0;
+
+function nest(depth: number): any {
+  const entry = enqueueActions(
+    ({ enqueue, event }: any) =>
+      event.input > 1 && enqueue.spawnChild('nest', { input: event.input - 1 }),
+  );
+  return createMachine({ entry } as never, { actors: depth > 0 ? { nest: nest(depth - 1) } : {} });
+}
+
+const children = {
+  reducer,
+  nest: nest(6),
+  keeper: fromTransition(
+    (state) => state,
+    ({ input }) => input,
+  ),
+  callback: fromCallback(() => {}),
+  link: instance('m', ({ input }: any) => 'k'.repeat(input)),
+};
+
+const allRules = [1, 2, 4, 5, 7, newestRules];
+/** The versions of the semantics that have systems of actors. */
+const systemRules = allRules.slice(2);
+
+describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
+  /** Returns those of `versions` that reject the action. */
+  function rejecting(versions: number[], action: Action, count = 1): number[] {
+    const actions = enqueueActions((args) => void action(args, count));
+    const entry = moment === 'its start' ? actions : [];
+    const actors = { work: activity(async () => {}), ...(versions === systemRules && children) };
+    const config = { context: {}, entry, on: { act: { actions }, note: {} } };
+    return versions.filter((rules) => {
+      const machine = createMachine(config as never, { actors });
+      const hosted = new HostedMachine({ name: 'm', machine, input: () => 0, traps: true });
+      const release = { ...releaseOf(machine), machines: new Map([['m', hosted]]) };
+      const error = thrownBy(() => {
+        const drafted = new DraftedInstance(release, rules);
+        drafted.send(note);
+        if (moment === 'an event') drafted.send({ type: 'act' });
+      });
+      expect(error).not.toBeInstanceOf(TypeError);
+      return error !== undefined;
+    });
+  }
+
+  it.each<[keyof LimitOverrides, number[], Action]>([
+    [
+      'timersPerInstanceMax',
+      allRules,
+      ({ enqueue }, count) => times(count, () => enqueue.raise(note, { delay: 1 })),
+    ],
+    ['delayMsMax', allRules, ({ enqueue }, delay) => enqueue.raise(note, { delay })],
+    [
+      'bigintDigitsMax',
+      allRules,
+      ({ enqueue }, count) => enqueue.emit({ ...note, n: BigInt('1'.repeat(count)) }),
+    ],
+    ['activitiesPerInstanceMax', systemRules, spawning('work')],
+    ['actorsMax', systemRules, spawning('reducer')],
+    ['depthMax', systemRules, ({ enqueue }, input) => enqueue.spawnChild('nest', { input })],
+    ['keyLengthMax', systemRules, ({ enqueue }, input) => enqueue.spawnChild('link', { input })],
+  ])('may reach %s, but not exceed it', (limit, versions, action) => {
+    onTestFinished(overrideLimits({ [limit]: 3 }));
+    expect([3, 4].map((count) => rejecting(versions, action, count))).toEqual([[], versions]);
+  });
+
+  it.each<[string, number[], Action]>([
+    ['spawn a callback', systemRules, spawning('callback')],
+    ['spawn unknown logic', allRules, spawning(fromTransition((state) => state, 1))],
+    ['run a side effect', allRules, ({ enqueue }) => enqueue(() => {})],
+    ['run a missing action', allRules, ({ enqueue }) => enqueue('missing')],
+    ['emit a numeric type', allRules, ({ enqueue }) => enqueue.emit({ type: 1 })],
+    ['emit an actor', allRules, ({ enqueue, self }) => enqueue.emit({ ...note, self })],
+    ['send to a foreign actor', allRules, ({ enqueue }) => enqueue.sendTo(stranger, note)],
+    ['send to one later', allRules, ({ enqueue }) => enqueue.sendTo(stranger, note, { delay: 1 })],
+    [
+      'store a symbol in a child',
+      systemRules,
+      ({ enqueue }) => enqueue.spawnChild('keeper', { input: Symbol('no data') }),
+    ],
+  ])('may not %s', (_, versions, action) => {
+    expect(rejecting(versions, action)).toEqual(versions);
+  });
+
+  it.each<[string, number[], Action]>([
+    ['call `self.send`', [1, 2], ({ self }) => self.send(note)],
+    ['spawn an activity', [1, 2], spawning('work')],
+    [
+      'spawn in `assign`',
+      [1, 2],
+      ({ enqueue }) => enqueue.assign(({ spawn }: any) => void spawn('work', { id: 'c' })),
+    ],
+    ['call `Math.random`', [1, 2], () => Math.random()],
+    ['read outside state', [1, 2, 4, 5], ({ enqueue }) => enqueue.assign({ n: ++outsideCount })],
+  ])('may %s, except under the semantics %j', (_, versions, action) => {
+    expect(rejecting(allRules, action)).toEqual(versions);
+  });
+});

@@ -1,0 +1,71 @@
+/**
+ * The parts of a step that have changed between versions of the semantics, and their current form.
+ * `legacy/legacySteps.ts` has the earlier forms.
+ */
+
+import { packErrorData, withErrorData } from '../../model/packing/errorData.js';
+import { copyPacked, unpack } from '../../model/packing/pack.js';
+import { withErrors } from '../../model/packing/packExtensions.js';
+import { type PackedState, unpackError } from '../../model/packing/packedState.js';
+import { UnhandledActivityError } from '../../model/rejection.js';
+import {
+  type Activity,
+  largeStateLengthMin,
+  markedLengthMin,
+  payloadDigestOf,
+  type Timer,
+  withLargeMark,
+} from '../../model/state/instance.js';
+import { invocationKeyOf } from '../../model/state/invocationKey.js';
+import type { Delivery } from '../../model/stepResult.js';
+import { enterSandbox } from '../../sandbox/sandbox.js';
+import { migrateState } from '../machineVersions.js';
+import type { HostedMachine } from './hostedMachine.js';
+
+export type MachineRunner = Pick<HostedMachine, 'begin' | 'deliver'>;
+
+type ActivityIdentity = Pick<Activity, 'number' | 'uid'>;
+
+export interface StepSemantics {
+  readonly runnerOf: (machine: HostedMachine) => MachineRunner;
+  /** The sandbox of the delays and invocations that an upgrade computes. */
+  readonly enterSandbox: typeof enterSandbox;
+  /** Migrates a state for a read or an upgrade, and for a step. */
+  readonly migrate: typeof migrateState;
+  readonly migrateForStep: typeof migrateState;
+  /** Whether a state keeps the record of `finishedWork.ts`. */
+  readonly recordsWork: boolean;
+  /** The length from which a state is cached between steps. */
+  readonly cachedLengthMin: number;
+  /** An action may mutate its event, and a step that is interrupted or discarded runs again. */
+  readonly copy: (delivery: Delivery) => Delivery;
+  /** Throws if the state that an event has led to must not be stored. */
+  readonly assertStorable: (state: PackedState) => void;
+  /** Converts a state's JSON to its stored text. */
+  readonly mark: (json: string) => string;
+  readonly digestOf: (payload: Parameters<typeof payloadDigestOf>[0]) => object | undefined;
+  /** Returns the fields that identify a new activity. */
+  readonly identify: (address: string, number: number, logTimeMs: number) => ActivityIdentity;
+  readonly addTimer: (timers: readonly Timer[], timer: Timer) => readonly Timer[];
+}
+
+export const currentSteps: StepSemantics = {
+  runnerOf: (machine) => machine,
+  enterSandbox,
+  migrate: migrateState,
+  migrateForStep: migrateState,
+  recordsWork: true,
+  cachedLengthMin: largeStateLengthMin,
+  copy: copyPacked,
+  assertStorable(state) {
+    if (state.status !== 'error') return;
+    const cause = unpackError(state.error);
+    // The error of an `activity` is a plain object, of which `unpackError` drops the data.
+    withErrorData(cause, packErrorData(unpack(state.error, 'error', withErrors)).dataJson);
+    throw new UnhandledActivityError(cause.message, { cause });
+  },
+  mark: (json) => withLargeMark(json, markedLengthMin),
+  digestOf: payloadDigestOf,
+  identify: (address, number, atMs) => ({ number, uid: invocationKeyOf(address, number, atMs) }),
+  addTimer: (timers, timer) => timers.concat(timer),
+};

@@ -1,0 +1,141 @@
+/** This server's code for the version of the machines that its log uses. */
+
+import type { Packed } from '../model/packing/pack.js';
+import { parseState } from '../model/packing/packedState.js';
+import { Rejection } from '../model/rejection.js';
+import {
+  type Activity,
+  type Checkpoint,
+  type Instance,
+  parseAddress,
+} from '../model/state/instance.js';
+import type { InstanceStore } from '../model/state/instanceStore.js';
+import type { Draft } from '../model/stepResult.js';
+import type { StepContext } from '../sandbox/stepContext.js';
+import { convertsPayloads, PayloadConverter } from './adapting/convertPayloads.js';
+import { ConversionCheck } from './adapting/droppedConversions.js';
+import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceDraft.js';
+import { LargeStates } from './evaluation/largeStates.js';
+import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
+import type { MachineRelease, Releases } from './machineVersions.js';
+import type { MachineStep } from './stepRunner.js';
+
+export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
+  readonly releases: Releases;
+  readonly isSimulated: boolean;
+  readonly store: InstanceStore;
+  readonly logTimeMs: number;
+  readonly isInEntry: boolean;
+  readonly isEvaluating: boolean;
+}
+
+export class MachineCode {
+  protected readonly host: CodeHost;
+  readonly #largeStates = new LargeStates();
+
+  constructor(host: CodeHost) {
+    this.host = host;
+  }
+
+  /** Runs a machine. A server that has the step's logged result does not call this. */
+  readonly compute = (step: MachineStep): Draft => {
+    if (step.isImplicit && this.release().explicitMachines?.has(parseAddress(step.address).machine))
+      throw this.missingError(step.address);
+    const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
+    const options = this.draftOptions(seed, lastNumber);
+    return delivery === undefined
+      ? beginDraft(this.release(), base.address, input, options)
+      : stepDraft(this.release(), base, delivery, options);
+  };
+
+  /** Only earlier semantics start a log at the version of its first command's sender. */
+  release(_senderVersion?: number): MachineRelease {
+    return this.host.releases.codeFor(this.host.store.release);
+  }
+
+  /** Whether a read shows migrated states. No result of an entry may depend on a server's code. */
+  get migratesReads(): boolean {
+    return !this.host.isInEntry && this.release().version === this.host.store.release;
+  }
+
+  /** Whether a step's result may end its batch; see `asLastStep`. */
+  get mayEndBatches(): boolean {
+    return true;
+  }
+
+  get semantics(): StepSemantics {
+    return currentSteps;
+  }
+
+  stepContext(seed: number): StepContext {
+    const { logTimeMs: at, isSimulated, onTransitions } = this.host;
+    return { at, seed, isSimulated, runsOnce: this.runsOnce, onTransitions };
+  }
+
+  draftOptions(seed: number, lastNumber: number): DraftOptions {
+    const { finalKeptMs, semantics } = this;
+    const stepContext = this.stepContext(seed);
+    return {
+      stepContext,
+
+      semantics,
+      finalKeptMs,
+      lastNumber,
+      largeStates: this.#largeStates,
+    };
+  }
+
+  /** Converts what an attempt saves whose claim names an earlier version. Call it in a step. */
+  convertCheckpoint(
+    { address, text }: Instance,
+    { claim, actor }: Activity,
+    value: Packed,
+    seed: number,
+  ): Checkpoint {
+    const [release, from] = [this.release(), claim!.release!];
+    new ConversionCheck(this.host.store.charts, release, address).actor('checkpoint', from);
+    const child = parseState(text).actors?.find(({ number }) => number === actor);
+    return new PayloadConverter(release, address, this.stepContext(seed)).checkpoint(
+      value,
+      from,
+      child,
+    );
+  }
+
+  protected missingError(address: string): Error {
+    const problem = `${address} does not exist, and its machine has create: false`;
+    return new Rejection('missing', `${problem}; call start() first`);
+  }
+
+  protected withCurrentPayload(step: MachineStep): MachineStep {
+    const { base, delivery, input, seed } = step;
+    const [release, from] = [this.release(), (delivery ?? input)?.from];
+    const { charts } = this.host.store;
+    if (from === undefined || from >= release.version) return step;
+    if (charts?.hasConversions) {
+      const check = new ConversionCheck(charts, release, base.address);
+      if (delivery === undefined) check.startInput(from);
+      else check.event(delivery.event, from);
+    }
+    if (!convertsPayloads(release, from)) return step;
+    const converter = new PayloadConverter(release, base.address, this.stepContext(seed));
+    if (delivery === undefined)
+      return {
+        ...step,
+        input: { value: converter.startInput(input!.value, from), from: release.version },
+      };
+    const receiver = () => parseState(base.text).actors?.find((it) => it.number === delivery.to);
+    return {
+      ...step,
+      delivery: { ...delivery, event: converter.event(delivery.event, from, receiver) },
+    };
+  }
+
+  protected get runsOnce(): boolean {
+    return this.host.isEvaluating || !this.host.isInEntry;
+  }
+
+  protected get finalKeptMs(): MachineRelease['finalKeptMs'] {
+    return this.release().finalKeptMs;
+  }
+}

@@ -1,0 +1,105 @@
+/** The action with which an instance sends a message to another instance. */
+import {
+  type ActionArgs,
+  type ActionFunction,
+  type AnyEventObject,
+  type EventObject,
+  emit,
+  type MachineContext,
+  type ParameterizedObject,
+} from 'xstate';
+import { computedEvent } from '../../../../machines/xstate/computedEvent.js';
+import type { Message } from '../../model/state/instance.js';
+
+export const messageType = 'xstate.replicated.message';
+
+/** With a `link`, `machine` is the name under which the receiver is stored. */
+export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
+  readonly type: typeof messageType;
+  readonly machine: string;
+  readonly key: string;
+  readonly event: EventObject;
+  readonly returnUnhandled?: true;
+  /** The numbers of the sending child and of its ancestors below the root, innermost first. */
+  readonly senders?: readonly number[];
+}
+
+export interface MessageOptions {
+  /** Also returns the message if no transition takes it. */
+  readonly returnUnhandled?: boolean | undefined;
+  /** If false, the message returns instead of creating its receiver. */
+  readonly create?: boolean | undefined;
+}
+
+/**
+ * The event that a sender receives if the receiver rejected its message. A sender that sets
+ * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`, and one that may not create its
+ * receiver an `UndeliveredEvent<'missing'>`.
+ */
+export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = never> {
+  readonly type: '@undelivered';
+  /** The machine name of the instance that rejected the message. */
+  readonly machine: string;
+  readonly key: string;
+  readonly event: EventObject;
+  /**
+   * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
+   * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
+   */
+  readonly reason: 'final' | 'failed' | 'threw' | OtherReason;
+  /** If `event` is `@cancelled`, the output with which the child instance had already finished. */
+  readonly output?: unknown;
+}
+
+export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
+
+/**
+ * Creates an action that sends `event` to the instance of `machine` with this key, and begins that
+ * instance if needed. The message is delivered exactly once, and in order with the other messages
+ * between the same two instances. If the receiver rejects it, the sender receives an {@link
+ * UndeliveredEvent}. Each argument may be a function of `{ context, event }`.
+ *
+ * Outside a cluster, the action emits `{ type: 'xstate.replicated.message', machine, key, event }`.
+ *
+ * @example
+ * ```ts
+ * import { createCluster, replicate, sendToInstance } from 'raftchart';
+ * import { createActor, createMachine, waitFor } from 'xstate';
+ *
+ * const order = createMachine({ entry: sendToInstance('stock', 'lamp', { type: 'reserve' }) });
+ * const stock = createMachine({
+ *   initial: 'free',
+ *   states: { free: { on: { reserve: 'reserved' } }, reserved: {} },
+ * });
+ * const machines = replicate({ order, stock });
+ * const cluster = await createCluster({ servers: 1, stateMachine: machines });
+ * await machines.actor(cluster, 'order', '7').start();
+ * const lamp = createActor(machines.actor(cluster, 'stock', 'lamp')).start();
+ * console.log((await waitFor(lamp, (it) => it.matches('reserved'))).value); // reserved
+ * await cluster.stop();
+ * ```
+ */
+export function sendToInstance<
+  C extends MachineContext,
+  Trigger extends EventObject,
+  P extends ParameterizedObject['params'] | undefined,
+  E extends EventObject,
+>(
+  machine: Computed<string, ActionArgs<C, Trigger, E>, P>,
+  key: Computed<string, ActionArgs<C, Trigger, E>, P>,
+  event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
+  { returnUnhandled, create }: MessageOptions = {},
+): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
+  if (create !== undefined && typeof create !== 'boolean')
+    throw new TypeError('sendToInstance: create must be true or false');
+  return emit(
+    computedEvent({
+      type: messageType,
+      machine,
+      key,
+      event,
+      ...(returnUnhandled === true && { returnUnhandled }),
+      ...(create === false && { create }),
+    }),
+  ) as never;
+}
