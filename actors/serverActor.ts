@@ -31,6 +31,7 @@
 
 import type { Unsubscribable } from 'rxjs';
 import { pushAll } from '../machines/basics/arrays.js';
+import type { AppendRequest } from '../machines/rules/following.js';
 import { mayTransfer } from '../machines/rules/transfer.js';
 import { roleOf, type ServerSnapshot } from '../machines/server.js';
 import { decodeConfiguration, serversOf } from '../machines/state/configuration.js';
@@ -77,7 +78,7 @@ import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { AdmittedCommands } from './overload/admittedCommands.js';
-import { ApplyLagThrottle, addApplyLag } from './overload/applyLag.js';
+import { ApplyLagThrottle, measureApplyLagMs } from './overload/applyLag.js';
 import { ReplayHandOver } from './overload/replayHandOver.js';
 import { GroupCommit } from './pending/groupCommit.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
@@ -279,11 +280,7 @@ export class ServerActor {
       store,
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
-      send: (effect) => {
-        if (this.#applyLoop.isBehind || this.#snapshots.isRestoring)
-          addApplyLag(effect.message, this.#context!, this.lastApplied);
-        this.#rpcs.send(effect);
-      },
+      send: (effect) => this.#rpcs.send(effect),
       post: (event) => this.#mailbox.post(event),
       onSync: (ms) => this.#syncLatencies.observed && this.#syncLatencies.next(ms),
       onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
@@ -694,7 +691,7 @@ export class ServerActor {
       rpcs: this.#rpcs,
       time: this.#time,
       context: () => this.#context,
-      post: (event) => this.#mailbox.post(event),
+      post: (event) => this.#mailbox.post(this.#withApplyLag(event)),
       admit: (message) => this.#snapshots.admit(message, this.#applyLoop.isBehind),
       onStoreId: (id, storeId) => {
         store.remember(id, storeId);
@@ -705,6 +702,12 @@ export class ServerActor {
       onError: (error) => this.#time.clock.defer(() => this.#fail(asError(error))),
     });
     pushAll(this.#subscriptions, subscriptions);
+  }
+
+  #withApplyLag(event: ServerEvent): ServerEvent | AppendRequest {
+    const isBehind = this.#applyLoop.isBehind || this.#snapshots.isRestoring;
+    if (!isBehind || event.type !== 'AppendEntriesRequest' || !this.#context) return event;
+    return { ...event, ownApplyLagMs: measureApplyLagMs(this.#context, this.lastApplied) };
   }
 
   #startStatechart(recovered: Recovered, snapshot: Snapshot): void {

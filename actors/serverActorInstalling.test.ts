@@ -346,7 +346,10 @@ describe('the effects of a received snapshot', () => {
     s1.store.openSnapshot = () => {};
     s1.receives(chunk(snapshotOf(base, [7]), 0, 1_000));
     s1.receives(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2 }));
-    expect(s1.sentOf('AppendEntriesResponse')[0]!.conflictTerm).toBeGreaterThan(0);
+    expect(s1.sentOf('AppendEntriesResponse')[0]).toMatchObject({
+      applyLagMs: 200,
+      conflictTerm: 200,
+    });
   });
 
   it('include an event for a change of members that it covers', () => {

@@ -8,7 +8,7 @@ import {
 import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { playApplyLag } from '../../properties/testSupport/searches/embeddedServers/applyLagSearch.js';
-import { ApplyLagThrottle, addApplyLag } from './applyLag.js';
+import { ApplyLagThrottle, measureApplyLagMs } from './applyLag.js';
 
 it.each([
   ['a leader keeps the pace of a slow quorum', 'heavy', [40, 40]],
@@ -28,9 +28,7 @@ it.each([
     base: logBase(5, 1),
     entries: entriesAfter(5, [1, 1, 1]),
   });
-  const response = appended({ term: 1, match: 8 });
-  addApplyLag(response, { ...context, commitIndex: 8 }, lastApplied);
-  expect(response.conflictTerm).toBe(lagMs);
+  expect(measureApplyLagMs({ ...context, commitIndex: 8 }, lastApplied)).toBe(lagMs);
 });
 
 it('only a report of lag begins the throttling, and the loss of leadership ends it', () => {
@@ -40,7 +38,7 @@ it('only a report of lag begins the throttling, and the loss of leadership ends 
   const report = appended({ term: 2, match: 2 });
   for (const event of [heartbeat, report]) throttle.onStep(event, context);
   expect(throttle.backlogMsMax).toBe(Infinity);
-  throttle.onStep({ ...report, conflictTerm: 200 }, context);
+  throttle.onStep({ ...report, applyLagMs: 200 }, context);
   expect(throttle.backlogMsMax).toBeLessThan(Infinity);
   throttle.onStep(heartbeat, { ...context, leadership: undefined });
   expect(throttle.backlogMsMax).toBe(Infinity);

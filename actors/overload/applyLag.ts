@@ -3,7 +3,7 @@
  *
  * A follower acknowledges an entry once it has stored it, so commits do not slow down a leader that
  * applies faster. The followers would become unready, and none could take over soon. So they report
- * their lag in `conflictTerm`, which every release ignores in a successful response.
+ * their lag in each successful response.
  *
  * While no quorum keeps up, the leader spends only a share of its time on new commands. It never
  * stops, so a light load is not delayed by followers that replay a long log or run a long entry.
@@ -13,7 +13,7 @@
 import { transferTarget } from '../../machines/rules/transfer.js';
 import type { ServerContext, ServerEvent } from '../../machines/state/context.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import type { AppendEntriesResponse, Message } from '../../machines/state/messages.js';
+import { type AppendEntriesResponse, applyLagMsOf } from '../../machines/state/messages.js';
 import { isQuorum } from '../../machines/state/quorum.js';
 
 /** A follower is behind if its committed, unapplied entries span this much log time, in ms. */
@@ -30,19 +30,15 @@ const debtMsMax = 200;
 /** A follower that lacks this many committed entries may not get them within a transfer. */
 const missingEntriesMax = 1_000;
 
-/** Completes a response that a follower is about to send while it applies or restores. */
-export function addApplyLag(
-  message: Message,
+/** Returns the log time that a server's committed, unapplied entries span, in ms. */
+export function measureApplyLagMs(
   { log, commitIndex }: ServerContext,
   lastApplied: number,
-): void {
-  if (message.type !== 'AppendEntriesResponse' || !message.success) return;
-  const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
-  const spanMs = first && last ? Math.floor(last.stampMs - first.stampMs) : 0;
+): number {
   // While a snapshot is restored, the log lacks the next entry to apply.
-  const lagMs = lastApplied < log.base.index ? lagMsMax : spanMs;
-  // Observers match a sent message to its effect by identity, so it is not copied.
-  if (lagMs > 0) Object.assign(message, { conflictTerm: lagMs });
+  if (lastApplied < log.base.index) return lagMsMax;
+  const [first, last] = [log.entryAt(lastApplied + 1), log.entryAt(commitIndex)];
+  return first && last ? Math.max(0, Math.floor(last.stampMs - first.stampMs)) : 0;
 }
 
 export class ApplyLagThrottle {
@@ -66,7 +62,8 @@ export class ApplyLagThrottle {
 
   /** The log time that a follower has yet to apply, in ms, as it last told this leader. */
   lagMsOf(id: ServerId): number {
-    return this.#reports.get(id)?.conflictTerm ?? 0;
+    const report = this.#reports.get(id);
+    return report === undefined ? 0 : applyLagMsOf(report);
   }
 
   /** Returns a voter that keeps up, if the statechart would hand over to one that does not. */
@@ -89,13 +86,13 @@ export class ApplyLagThrottle {
     const debtMs = this.#debtMs + workMs - this.#workMs - throttledShare * (atMs - this.#atMs);
     this.#debtMs = Math.min(this.#isThrottled ? debtMsMax : 0, Math.max(-creditMsMax, debtMs));
     [this.#workMs, this.#atMs] = [workMs, atMs];
-    if (!this.#isThrottled && isReport && event.conflictTerm < lagMsMax) return;
+    if (!this.#isThrottled && isReport && applyLagMsOf(event) < lagMsMax) return;
     this.#isThrottled = leadership !== undefined && !isQuorum(configuration.voters, this.#keepsUp);
   }
 
   readonly #keepsUp = (id: ServerId): boolean => {
     const report = this.#reports.get(id);
     if (report === undefined) return id === this.#server.id;
-    return report.conflictTerm < lagMsMax && this.#atMs - report.atMs < reportAgeMsMax;
+    return applyLagMsOf(report) < lagMsMax && this.#atMs - report.atMs < reportAgeMsMax;
   };
 }

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { addApplyLag } from './applyLag.js';
 import { ReplayHandOver } from './replayHandOver.js';
 
 const usual = { lastApplied: 1, isCatchingUp: true, commitIndex: 9, matchIndex: 9, lagMs: 0 };
@@ -13,7 +12,7 @@ function transferTimesMs(changesAt: (ms: number) => Partial<typeof usual>) {
   for (; atMs < 4_000; atMs += 100) {
     const { commitIndex, matchIndex, lagMs } = Object.assign(server, usual, changesAt(atMs));
     handOver.onResponse(
-      { from: 'b', success: true, conflictTerm: lagMs, atMs } as never,
+      { from: 'b', success: true, applyLagMs: lagMs, atMs } as never,
       { commitIndex, leadership: { noOpIndex: 9, progress: { b: { matchIndex } } } } as never,
     );
   }
@@ -32,10 +31,3 @@ it.each([{ lagMs: 1 }, { matchIndex: 8 }, { commitIndex: 8 }, { isCatchingUp: fa
   'a replaying leader stays if it sees %j every 400 ms',
   (changes) => expect(transferTimesMs((ms) => (ms % 400 === 0 ? changes : {}))).toEqual([]),
 );
-
-it('a follower that restores a snapshot reports a lag', () => {
-  const response = { type: 'AppendEntriesResponse', success: true, conflictTerm: 0 };
-  const log = { base: { index: 9 }, entryAt: () => undefined };
-  addApplyLag(response as never, { log, commitIndex: 9 } as never, 1);
-  expect(response.conflictTerm).toBeGreaterThan(0);
-});

@@ -10,7 +10,7 @@
  */
 import type { ServerContext } from '../../machines/state/context.js';
 import type { ServerId } from '../../machines/state/entry.js';
-import type { AppendEntriesResponse } from '../../machines/state/messages.js';
+import { type AppendEntriesResponse, applyLagMsOf } from '../../machines/state/messages.js';
 import { backoffMs, type RetryPolicy } from '../time/retry.js';
 
 export interface ReplayingServer {
@@ -42,8 +42,9 @@ export class ReplayHandOver {
     if (this.#server.lastApplied >= noOpIndex) return void (this.#attemptCount = 0);
     // A leader that waits for a commit is as far as its followers.
     if (commitIndex < noOpIndex || !this.#server.isCatchingUp) return this.#aheadSinceMs.clear();
-    const { from, success, conflictTerm: lagMs, atMs } = response;
-    const isAhead = success && lagMs === 0 && (progress[from]?.matchIndex ?? 0) >= noOpIndex;
+    const { from, success, atMs } = response;
+    const isAhead =
+      success && applyLagMsOf(response) === 0 && (progress[from]?.matchIndex ?? 0) >= noOpIndex;
     if (!isAhead) return void this.#aheadSinceMs.delete(from);
     const sinceMs = this.#aheadSinceMs.get(from) ?? atMs;
     this.#aheadSinceMs.set(from, sinceMs);

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Entry, entryKinds, proposal } from '../../machines/state/entry.js';
 import type { AppendEntriesRequest, Message } from '../../machines/state/messages.js';
+import { withReport } from '../../machines/state/messages.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
 import { WireError } from './wireError.js';
@@ -47,17 +48,19 @@ function withIndexes(entries: readonly Entry[], first: number): Entry[] {
 
 const messages: fc.Arbitrary<Message> = fc.oneof(
   appendEntriesRequest,
-  fc.record({
-    ...envelope,
-    type: fc.constant('AppendEntriesResponse' as const),
-    success: fc.boolean(),
-    matchIndex: number,
-    conflictTerm: number,
-    conflictIndex: number,
-    round: number,
-    sentMs: number,
-    configurationIndex: number,
-  }),
+  fc
+    .record({
+      ...envelope,
+      type: fc.constant('AppendEntriesResponse' as const),
+      success: fc.boolean(),
+      matchIndex: number,
+      conflictTerm: number,
+      conflictIndex: number,
+      round: number,
+      sentMs: number,
+      configurationIndex: number,
+    })
+    .map((it) => (it.success ? withReport(it, it.conflictTerm, it.conflictIndex) : it)),
   fc.record({
     ...envelope,
     type: fc.constant('InstallSnapshotRequest' as const),

@@ -5,6 +5,7 @@
  * of `machines/state/messages.ts`. Fields have fixed lengths, and entries come last. The sender is
  * known from the connection and the receiver sets the arrival time, so neither is encoded.
  */
+
 import type { Entry, ServerId } from '../../machines/state/entry.js';
 import type {
   AppendEntriesRequest,
@@ -14,6 +15,7 @@ import type {
   Message,
   MessageType,
 } from '../../machines/state/messages.js';
+import { withReport } from '../../machines/state/messages.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry, writeEntryHeader } from './entryFormat.js';
 import { asWireError } from './wireError.js';
@@ -235,7 +237,7 @@ function readAppendEntriesResponse(
   const round = reader.u53();
   const sentMs = reader.u53();
   const configurationIndex = reader.u53();
-  return {
+  const response: AppendEntriesResponse = {
     type: 'AppendEntriesResponse',
     from,
     atMs: 0,
@@ -248,6 +250,7 @@ function readAppendEntriesResponse(
     sentMs,
     configurationIndex,
   };
+  return success ? withReport(response, conflictTerm, conflictIndex) : response;
 }
 
 function readInstallSnapshotRequest(

@@ -9,12 +9,14 @@ import {
 } from '../state/context.js';
 import type { Effect, Persist, Send } from '../state/effects.js';
 import type { Entry, ServerId } from '../state/entry.js';
+import { type AppendEntriesResponse, withReport } from '../state/messages.js';
 import { leaseMsMax } from '../state/settings.js';
 import { assertOneLeader, assertSameEntry } from './lostState.js';
 import { persistEntries, sendAfterWrite } from './persistence.js';
 import { followerTimer, longestSilenceMs } from './timeouts.js';
 
-type AppendRequest = EventOf<'AppendEntriesRequest'>;
+/** A server that is behind with applying passes its lag along with the request. */
+export type AppendRequest = EventOf<'AppendEntriesRequest'> & { readonly ownApplyLagMs?: number };
 
 /** The consistency check: whether the log matches at `prevLogIndex` (Figure 2, AppendEntries 2). */
 export function logOk({ log }: ServerContext, event: AppendRequest): boolean {
@@ -178,23 +180,25 @@ function successResponse(
   awaitedWrite = context.voteNumber,
 ): Send {
   const leaseMs = Math.floor(context.settings.electionTimeoutMinMs);
-  return sendAfterWrite(
-    event.from,
-    {
-      type: 'AppendEntriesResponse',
-      from: context.id,
-      atMs: 0,
-      term: context.currentTerm,
-      success: true,
-      matchIndex,
-      conflictTerm: 0,
-      conflictIndex: leaseMs < leaseMsMax ? leaseMs : 0,
-      round: event.round,
-      sentMs: event.sentMs,
-      configurationIndex,
-    },
-    awaitedWrite,
+  const response: AppendEntriesResponse = {
+    type: 'AppendEntriesResponse',
+    from: context.id,
+    atMs: 0,
+    term: context.currentTerm,
+    success: true,
+    matchIndex,
+    conflictTerm: 0,
+    conflictIndex: 0,
+    round: event.round,
+    sentMs: event.sentMs,
+    configurationIndex,
+  };
+  const message = withReport(
+    response,
+    event.ownApplyLagMs ?? 0,
+    leaseMs < leaseMsMax ? leaseMs : 0,
   );
+  return sendAfterWrite(event.from, message, awaitedWrite);
 }
 
 /**

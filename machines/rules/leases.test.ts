@@ -65,7 +65,7 @@ const withLease: Cases = {
       const s1 = start({ settings: { electionTimeoutMinMs } });
       return s1.receives(appendEntries({ term: 2, prevIndex: 0, prevTerm: 0 })).answer;
     });
-    expect(responses).toMatchObject([{ conflictIndex: 199 }, { conflictIndex: 0 }]);
+    expect(responses).toMatchObject([{ leaseMs: 199, conflictIndex: 199 }, { conflictIndex: 0 }]);
   },
 
   'a leader that is no voter holds no lease': (start) => {

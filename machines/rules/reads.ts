@@ -1,4 +1,5 @@
 /** Leader rules for linearizable reads without log entries: ReadIndex and leases (thesis §6.4). */
+
 import {
   type EventOf,
   patchContext,
@@ -7,6 +8,7 @@ import {
 } from '../state/context.js';
 import type { Effect } from '../state/effects.js';
 import { type Leadership, patchLeadership } from '../state/leadership.js';
+import { leaseMsOf } from '../state/messages.js';
 import { quorumValue } from '../state/quorum.js';
 import { leaseMsMax, type Settings } from '../state/settings.js';
 import { heartbeatEffect } from './sending.js';
@@ -58,9 +60,9 @@ export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>
  */
 export function leaseStartOf(
   { settings }: ServerContext,
-  { sentMs, conflictIndex: grantedMs }: EventOf<'AppendEntriesResponse'>,
+  response: EventOf<'AppendEntriesResponse'>,
 ): number {
-  return grantedMs === 0 ? sentMs : sentMs - Math.max(0, ownLeaseMs(settings) - grantedMs);
+  return response.sentMs - Math.max(0, ownLeaseMs(settings) - leaseMsOf(response));
 }
 
 function ownLeaseMs({ electionTimeoutMinMs }: Settings): number {

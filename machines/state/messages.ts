@@ -2,8 +2,10 @@
  * Messages between servers: the RPCs of Figure 2, each split into an independent request and
  * response, as in raft.tla. Fields use the paper's names; additional fields are documented.
  */
+
 import type { Entry, ServerId } from './entry.js';
 import type { LogBase } from './log.js';
+import { leaseMsMax } from './settings.js';
 
 interface Envelope {
   readonly from: ServerId;
@@ -68,19 +70,49 @@ export interface AppendEntriesResponse extends Envelope {
   readonly matchIndex: number;
   /**
    * On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). On
-   * success: the follower's apply lag in ms, which its server adds and the statechart ignores.
+   * success: an alias of `applyLagMs`, or 0.
    */
   readonly conflictTerm: number;
   /**
    * On rejection: the first index of `conflictTerm`, or the follower's last index plus one. On
-   * success: the longest lease that the follower grants, in ms, or 0 if it grants the full 200 ms.
+   * success: an alias of `leaseMs`, or 0.
    */
   readonly conflictIndex: number;
+  /** On success: the log time that the follower has yet to apply, in ms, if there is any. */
+  readonly applyLagMs?: number;
+  /** On success: the longest lease that the follower grants, in ms, if that is below 200. */
+  readonly leaseMs?: number;
   /** The `round` of the request. The request's `sentMs` is echoed in the same way. */
   readonly round: number;
   readonly sentMs: number;
   /** Index of the responder's latest configuration. */
   readonly configurationIndex: number;
+}
+
+/**
+ * Adds a follower's lag and lease to a successful response. 0 leaves one out. Wire format 1, and a
+ * transport that was written for it, carry only the aliases. So the two functions below read those
+ * if the named field is missing.
+ */
+export function withReport(
+  response: AppendEntriesResponse,
+  applyLagMs: number,
+  leaseMs: number,
+): AppendEntriesResponse {
+  if (applyLagMs === 0 && leaseMs === 0) return response;
+  return {
+    ...response,
+    ...(applyLagMs > 0 && { applyLagMs, conflictTerm: applyLagMs }),
+    ...(leaseMs > 0 && { leaseMs, conflictIndex: leaseMs }),
+  };
+}
+
+export function applyLagMsOf(success: AppendEntriesResponse): number {
+  return success.applyLagMs ?? success.conflictTerm;
+}
+
+export function leaseMsOf(success: AppendEntriesResponse): number {
+  return success.leaseMs ?? (success.conflictIndex || leaseMsMax);
 }
 
 /** One chunk of a snapshot, for a follower that needs compacted entries (§7, Figure 13). */

@@ -63,9 +63,8 @@ function fieldsText(m: Message): string {
         m.entries.map(entryText).join('')
       );
     case 'AppendEntriesResponse':
-      // A successful response gets the apply lag as `conflictTerm` after the statechart's step.
       return (
-        `${m.success} ${m.matchIndex} ${m.success ? 0 : m.conflictTerm} ${m.conflictIndex} ` +
+        `${m.success} ${m.matchIndex} ${m.conflictTerm} ${m.conflictIndex} ` +
         `${m.round} ${m.sentMs} ${m.configurationIndex}`
       );
     case 'InstallSnapshotRequest':
