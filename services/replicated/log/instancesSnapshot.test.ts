@@ -167,7 +167,7 @@ describe('a damaged snapshot', () => {
     ['of another machine', text.replaceAll('order/', 'lamp/'), 'instances of lamp, which this'],
     [
       'of a newer format',
-      text.replace('"formatVersion":1', '"formatVersion":4'),
+      text.replace('"formatVersion":1', '"formatVersion":5'),
       'a newer release',
     ],
     ['with an invalid id', text.replace('"dueMs"', '"id":1,"dueMs"'), 'is not a valid instance'],
@@ -322,4 +322,13 @@ it('idle states of any length share a chunk', () => {
     return Buffer.concat([...writeInstancesSnapshot(store.freeze())]).toString();
   });
   expect(chunks[0]).toBe(chunks[1]);
+});
+
+it.each([7, 8, 11])('a snapshot keeps the version of the machines beside rules %i', (rules) => {
+  const store = new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules });
+  const onRestored = vi.fn();
+  const reader = new InstancesSnapshotReader(undefined, onRestored);
+  for (const chunk of writeInstancesSnapshot(store.freeze())) reader.push(chunk);
+  reader.finish();
+  expect(onRestored.mock.lastCall![0].counters).toMatchObject({ release: 1, rules });
 });

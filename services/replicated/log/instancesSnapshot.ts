@@ -3,9 +3,10 @@
  * bytes, apart from the error messages of failed instances. A snapshot is written in chunks of
  * about 64 KiB, and consists of UTF-8 lines:
  *
- * - a header: `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,
- *   "release":…,"size":…}`, where `release` also encodes the rules (`semanticsVersions.ts`)
- *   Feature level 6 has format version 2, which adds the field `charts`, and level 7 has 3.
+ * - a header: `{"format":"raftchart instances","formatVersion":4,"version":…,"lastNumber":…,
+ *   "release":…,"rules":…,"size":…,"charts":…}`. Feature levels 6, 7 and 8 have the formats 2, 3
+ *   and 4. Format 1 lacks `charts`. Below format 4, `release` also encodes the rules
+ *   (`semanticsVersions.ts`).
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
  * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
  *   object with that one field
@@ -110,10 +111,11 @@ class ChunkBuilder {
 function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance> {
   const { table, version, lastNumber } = store;
   const { size } = table;
-  const release = encodeRelease(store);
-  const formatVersion = formatVersionOf(store.rules);
+  const { release, rules } = store;
+  const formatVersion = formatVersionOf(rules);
+  const versions = formatVersion < 4 ? { release: encodeRelease(store) } : { release, rules };
   const charts = store.charts?.packed;
-  const header = { format, formatVersion, version, lastNumber, release, size, charts };
+  const header = { format, formatVersion, version, lastNumber, ...versions, size, charts };
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
   yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
   yield* table.instances();
@@ -126,6 +128,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
 
 /** Each version of the semantics has a format of its own, so that an earlier release refuses it. */
 function formatVersionOf(rules: number): number {
+  if (supports(rules, 'inboxes')) return 4;
   if (supports(rules, 'rejectionReasons')) return 3;
   return supports(rules, 'loggedResults') ? 2 : 1;
 }
@@ -159,7 +162,7 @@ function linePrefix(instance: Instance): string {
   return `${header.slice(0, -1)},${JSON.stringify(instance.reason)}]`;
 }
 
-interface SnapshotHeader extends Omit<StoreCounters, 'rules' | 'charts'> {
+interface SnapshotHeader extends Omit<StoreCounters, 'charts'> {
   readonly charts?: PackedCharts;
   readonly format: unknown;
   readonly formatVersion: unknown;
@@ -250,18 +253,19 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #readHeader(line: string): void {
     const header = parseObject(line) as SnapshotHeader;
     if (header.format !== format) throw new UnreadableSnapshot('it is not a snapshot of instances');
-    if (![1, 2, 3].includes(header.formatVersion as number)) {
-      const versions = `${String(header.formatVersion)}, and this release reads 1 to 3`;
+    if (![1, 2, 3, 4].includes(header.formatVersion as number)) {
+      const versions = `${String(header.formatVersion)}, and this release reads 1 to 4`;
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
-    const { version, lastNumber, release, size } = header;
+    const { version, lastNumber, size } = header;
+    const { release, rules } = header.formatVersion === 4 ? header : decodeRelease(header.release);
     const optionalValues = optionalCounters.map((name) => header[name] ?? 0);
-    if (![version, lastNumber, release, size, ...optionalValues].every(isCount)) {
+    if (![version, lastNumber, header.release, rules, size, ...optionalValues].every(isCount)) {
       throw new UnreadableSnapshot('its header has an invalid count');
     }
     this.#header = header;
     const charts = header.charts && new StoredCharts(header.charts);
-    this.#store = new InstanceStore({ ...header, ...decodeRelease(release), charts });
+    this.#store = new InstanceStore({ ...header, release, rules, charts });
     // A restored instance is idle at once, so that its string dies young.
     this.#store.idle.lengthMax = 0;
     this.#store.indexFields(this.#releases?.newest.indexes);

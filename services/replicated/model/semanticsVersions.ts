@@ -22,8 +22,9 @@
  *    cancellation reaches the parent as `@undelivered`. An activity gets its idempotency key when
  *    it is invoked, and not with its first claim. A state records its finished work.
  *
- * Commands and snapshots encode the rules in the version number of the machines, above any valid
- * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
+ * The command `upgrade` and snapshots below format 4 encode the rules in the version number of the
+ * machines, above any valid version. A server of the first release therefore stops with
+ * RAFT_VERSION and asks for newer code. That number is a safe integer only up to rules 9.
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
