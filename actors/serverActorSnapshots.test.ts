@@ -152,7 +152,9 @@ describe('a stopped server', () => {
 });
 
 describe('a server with a budget for its log', () => {
-  const stateMachine = stateMachineOf({ logBudget: () => ({ entries: 10, bytes: 4_000 }) });
+  const stateMachine = stateMachineOf({
+    reports: { logBudget: () => ({ entries: 10, bytes: 4_000 }) },
+  });
   const kilobyte = Array.from({ length: 1_000 }, () => 0);
 
   /** Sends the next `count` entries as committed ones. */

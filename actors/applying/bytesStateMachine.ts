@@ -4,8 +4,8 @@ import { DecodedCommands } from './logAhead.js';
 import type { Slicing } from './slicing.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
-export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uint8Array, unknown> {
-  readonly slicing?: Slicing<Uint8Array, unknown> | undefined;
+export interface BytesStateMachine<R = unknown> extends StateMachine<Uint8Array, R, Uint8Array, R> {
+  readonly slicing?: Slicing<Uint8Array, R> | undefined;
   /**
    * Whether a command was meant for another cluster. Such a command is applied without its session,
    * because the same session id may belong to another client here.
@@ -23,7 +23,7 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
   /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
   watch?(
     query: Uint8Array,
-    answer: (answer: unknown) => void,
+    answer: (answer: R) => void,
     fail?: (error: Error) => void,
     isKeptOpen?: boolean,
   ): () => void;
@@ -69,14 +69,8 @@ export function toBytesStateMachine<C, R, Q, A>(
       describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
     }),
     ...(machine.isUrgent && { isUrgent: (bytes) => machine.isUrgent!(decode(bytes)) }),
-    ...(machine.loggedFeatureLevel && {
-      loggedFeatureLevel: (level) => machine.loggedFeatureLevel!(level),
-    }),
+    reports: machine.reports,
     ...(machine.failures && { failures: () => machine.failures!() }),
-    ...(machine.versions && { versions: (index) => machine.versions!(index) }),
-    ...(machine.snapshotNeed && { snapshotNeed: (index) => machine.snapshotNeed!(index) }),
-    ...(machine.replayCostFactor && { replayCostFactor: () => machine.replayCostFactor!() }),
-    ...(machine.logBudget && { logBudget: () => machine.logBudget!() }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.whenWarned && { whenWarned: (listener) => machine.whenWarned!(listener) }),
     ...(machine.elected && { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),

@@ -100,24 +100,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * lets it overtake the commands that wait.
    */
   isUrgent?(command: C): boolean;
-  /**
-   * @internal Returns the feature level whose rules the applied log has adopted. The level that all
-   * members have counts as adopted if it adds nothing to this log.
-   */
-  loggedFeatureLevel?(commonLevel: number): number;
   /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
-  /** @internal Returns the versions of the code, if the newest snapshot ends at this index. */
-  versions?(snapshotIndex: number): VersionStatus;
-  /**
-   * @internal Overrides the schedule of automatic snapshots. One is `due` if it would end the need
-   * for old code, and `unsafe` if the state has not been verified yet.
-   */
-  snapshotNeed?(snapshotIndex: number): 'due' | 'unsafe' | undefined;
-  /** @internal The cost of replaying a byte of log, relative to restoring one. Default: 1. */
-  replayCostFactor?(): number;
-  /** @internal Returns how much log fits into the memory. It lowers the settings for snapshots. */
-  logBudget?(): LogBudget | undefined;
   /**
    * Registers a listener for failed instances. Called once, before the first apply. The state
    * machine calls `listener` for each instance that fails, and may do so during an apply. The
@@ -132,6 +116,31 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * leadership or stops.
    */
   lead?(leaderContext: LeaderContext<C>): LeaderCleanup;
+  /** @internal */
+  readonly reports?: StateReports | undefined;
+}
+
+/**
+ * @internal What the built-in state machines tell their server. None of it involves commands, so a
+ * wrapper passes the object on unchanged.
+ */
+export interface StateReports {
+  /**
+   * Returns the feature level whose rules the applied log has adopted. The level that all
+   * members have counts as adopted if it adds nothing to this log.
+   */
+  loggedFeatureLevel?(commonLevel: number): number;
+  /** Returns the versions of the code, if the newest snapshot ends at this index. */
+  versions?(snapshotIndex: number): VersionStatus;
+  /**
+   * Overrides the schedule of automatic snapshots. One is `due` if it would end the need
+   * for old code, and `unsafe` if the state has not been verified yet.
+   */
+  snapshotNeed?(snapshotIndex: number): 'due' | 'unsafe' | undefined;
+  /** The cost of replaying a byte of log, relative to restoring one. Default: 1. */
+  replayCostFactor?(): number;
+  /** Returns how much log fits into the memory. It lowers the settings for snapshots. */
+  logBudget?(): LogBudget | undefined;
 }
 
 /** Returns the entry kind for a command. Releases that would misapply it reject that kind. */

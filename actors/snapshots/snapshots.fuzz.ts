@@ -63,13 +63,15 @@ export function playSnapshots(dice: Dice): void {
     });
   const stateMachine: BytesStateMachine = {
     apply: () => index++,
-    logBudget: () => ({
-      entries: 1e6,
-      bytes: 1e6,
-      ...dice.pick([{ entries: budget }, { bytes: budget * entryBytes }]),
-    }),
-    replayCostFactor: () => 9,
-    snapshotNeed: (covered) => (isUnsafe ? 'unsafe' : covered < wanted ? 'due' : undefined),
+    reports: {
+      logBudget: () => ({
+        entries: 1e6,
+        bytes: 1e6,
+        ...dice.pick([{ entries: budget }, { bytes: budget * entryBytes }]),
+      }),
+      replayCostFactor: () => 9,
+      snapshotNeed: (covered) => (isUnsafe ? 'unsafe' : covered < wanted ? 'due' : undefined),
+    },
     snapshot() {
       holds('one snapshot is taken at a time', ++viewCount > 0 && !snapshots.isBusy && !isStopped);
       const [state, fails] = [stateAt(index), io.faultOf('snapshot')];

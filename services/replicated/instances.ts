@@ -12,6 +12,7 @@
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
 import { mapProposals } from '../../actors/applying/leaderContext.js';
 import type { EntryGate, LogAhead } from '../../actors/applying/logAhead.js';
+import type { StateReports } from '../../actors/applying/stateMachine.js';
 import {
   type AppliedEntry,
   CannotApply,
@@ -129,6 +130,7 @@ const hiddenLogReason =
 
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
+  readonly reports: StateReports = this;
   readonly #options: InstancesOptions;
   readonly #replica: Replica;
   readonly #context: EntryContext;

@@ -15,31 +15,17 @@
  * Within a step, the hooks run in the order of their list (`./groupServer.ts`). The first one that
  * returns a value ends the request. A rejected command still advances the store's time.
  */
+import type { BytesStateMachine } from '../../../actors/applying/bytesStateMachine.js';
 import type { LeaderCleanup, LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../actors/applying/logAhead.js';
-import type { SlicedEntry, Slicing } from '../../../actors/applying/slicing.js';
-import type { AppliedEntry, StateMachine } from '../../../actors/applying/stateMachine.js';
+import type { SlicedEntry } from '../../../actors/applying/slicing.js';
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { type RemoveStamp, stampMismatch } from '../../sharding/admin/identityStamp.js';
 import type { ShardCodec } from '../../sharding/shards/shardCodec.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCodec } from '../protocol/slotCodec.js';
 
-export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
-  readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
-  /** Whether a command is stamped for another group, so that it must not count in a session. */
-  isMisdirected?(command: Uint8Array): boolean;
-  withLimits?(command: Uint8Array): Uint8Array | undefined;
-  shouldDelay?(command: Uint8Array): boolean;
-  scriptIdOf?(command: Uint8Array): number | undefined;
-  /** `isKeptOpen` says that the watch needs no timeout, because its connection has heartbeats. */
-  watch?(
-    query: Uint8Array,
-    answer: (answer: Reply) => void,
-    fail?: (error: Error) => void,
-    isKeptOpen?: boolean,
-  ): () => void;
-  workSteps?(): number;
-}
+export type GroupStateMachine = BytesStateMachine<Reply>;
 
 /** What one feature of a server adds to the store. Requests arrive without their stamps. */
 export interface GroupHooks {

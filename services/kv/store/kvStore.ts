@@ -166,10 +166,12 @@ export function shardableKvStateMachine(
     forgetExecution: () => void (keyspace.execution = undefined),
     whenKeysChange: (listener) => void (keyspace.latest.onChange = listener),
     isAhead: () => keyspace.isAhead,
-    loggedFeatureLevel(commonLevel) {
-      const { hasLevel6, groupState } = keyspace.latest;
-      if (hasLevel6) return Math.max(capabilities.level6Store, commonLevel);
-      return groupState.hasLimits ? capabilities.boundedEntries : 0;
+    reports: {
+      loggedFeatureLevel(commonLevel) {
+        const { hasLevel6, groupState } = keyspace.latest;
+        if (hasLevel6) return Math.max(capabilities.level6Store, commonLevel);
+        return groupState.hasLimits ? capabilities.boundedEntries : 0;
+      },
     },
     contentBytes: () => keyspace.latest.contentBytes,
     whenScriptBegins: (listener) => void (keyspace.onScript = listener),

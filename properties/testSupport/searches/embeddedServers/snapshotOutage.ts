@@ -14,8 +14,12 @@ export async function playSnapshotOutage(cluster: EmbeddedCluster): Promise<void
   const [hasBudget, entries] = [dice.oneIn(2), dice.between(1, 3)];
   snapshotFaults.setOutage(true);
   for (const { stateMachine } of actors)
-    if (hasBudget) stateMachine.logBudget = () => ({ entries, bytes: Infinity });
-    else stateMachine.snapshotNeed = (index) => (index <= lastIndex ? 'due' : undefined);
+    if (hasBudget)
+      Object.assign(stateMachine, { reports: { logBudget: () => ({ entries, bytes: Infinity }) } });
+    else
+      Object.assign(stateMachine, {
+        reports: { snapshotNeed: (index) => (index <= lastIndex ? 'due' : undefined) },
+      });
   for (let n = 1; n <= 2 * entries + 1; n++) {
     const { leader } = cluster;
     if (leader && !internalsOf(leader).actor.diskFullReason) leader.propose({ id: -n });
