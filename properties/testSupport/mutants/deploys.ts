@@ -199,6 +199,6 @@ export const deployMutants: readonly Mutant[] = [
     'interrupted-leaders-alternate',
     'Servers with interruptions hand over to each other.',
     [handOver],
-    ['step/interruptions.ts', 'it?.wantsToLead &&', 'it &&'],
+    ['step/interruptions.ts', ').willing', ').able'],
   ),
 ].map((it) => ({ ...it, searchSpace: 'cluster' }));

@@ -6,7 +6,9 @@
  * Invariant: the successor has no reason to hand back, since it has no interruption and has the
  * active charts. Without such a server, the leader keeps working.
  */
+
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import { rankSuccessors } from '../../../actors/successors.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs, type RetryPolicy } from '../../../actors/time/retry.js';
 import type { VersionsByServer } from '../../../actors/versionStatus.js';
@@ -73,14 +75,12 @@ export class Interruptions {
     const start = (): void => pollAfter(0);
     const choose = (servers: VersionsByServer): void => {
       const charts = activeCharts() ?? '';
-      const fit = [...servers].filter(
-        ([, it]) => it?.wantsToLead && it.chartSets?.includes(charts),
-      );
+      const fit = rankSuccessors(servers, (it) => it?.chartSets?.includes(charts) === true).willing;
       if (fit.length === 0 || !this.#leaders.has(start))
         return pollAfter(backoffMs(retryPolicy, 0));
       // The timeout must be committed first, or the successor would run the same step.
       leaderContext.propose({ kind: 'flush' }, (isApplied) => {
-        if (isApplied && this.#leaders.has(start)) handOver(fit[attemptCount % fit.length]![0]);
+        if (isApplied && this.#leaders.has(start)) handOver(fit[attemptCount % fit.length]!);
         pollAfter(backoffMs(retryPolicy, attemptCount++));
       });
     };

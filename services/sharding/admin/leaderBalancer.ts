@@ -5,9 +5,11 @@
  * The balancer acts only after a server returns, or after an election that no transfer caused. It
  * therefore does not undo an operator's transfer.
  */
+
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Observable } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
+import { rankSuccessors } from '../../../actors/successors.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { VersionsByServer } from '../../../actors/versionStatus.js';
 import type { ServerId } from '../../../machines/state/entry.js';
@@ -77,15 +79,14 @@ export class LeaderBalancer {
     const group = ledGroups[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
-    // A server that has interrupted a step, or has other charts, would hand the leadership back.
     this.scheduleBalancing();
     const own = group.status().versions!.chartSets ?? [];
     group.pollVersions((servers) => {
-      const canLead = (id: ServerId): boolean => {
-        const { wantsToLead, chartSets } = servers.get(id) ?? {};
-        return wantsToLead !== false && chartSets?.some((it) => own.includes(it)) !== false;
-      };
-      this.#transferToOneOf([...available].filter(canLead));
+      const { willing } = rankSuccessors(
+        new Map([...available].map((id) => [id, servers.get(id)])),
+        (versions) => versions?.chartSets?.some((it) => own.includes(it)) !== false,
+      );
+      this.#transferToOneOf(willing);
     });
   }
 

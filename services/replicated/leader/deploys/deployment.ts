@@ -21,6 +21,7 @@
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../../actors/applying/logAhead.js';
 import { supports } from '../../../../actors/capabilities.js';
+import { rankSuccessors } from '../../../../actors/successors.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type {
   ServerVersions,
@@ -222,9 +223,12 @@ export class Deployment {
     const activation = this.#activationOf(set, set.version);
     const fits = fit?.fits === true;
     if (hasMajority && fits) return fit.isCurrent ? activation : 'wait';
-    const holders = members.filter(([, versions]) => versions && this.#hasActiveCode(versions));
+    const holders = rankSuccessors(
+      search.servers,
+      (it) => it !== undefined && this.#hasActiveCode(it),
+    ).able;
     const holder = holders[search.handOverCount % holders.length];
-    if (holder !== undefined && log.handOver(holder[0])) search.handOverCount++;
+    if (holder !== undefined && log.handOver(holder)) search.handOverCount++;
     const isInformed = isMajority(() => true);
     const isHolding = log.clock.monotonicMs() < search.sinceMs + holdMsMax;
     if (isHolding && (holder !== undefined || !isInformed)) return 'wait';
