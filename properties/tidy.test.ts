@@ -208,6 +208,21 @@ describe('imports', () => {
     expect(violations).toEqual([]);
   });
 
+  it('go one way between the layers of replicated actors', () => {
+    const layers = 'sandbox model step reads log leader client . admin recipes web server'.split(
+      ' ',
+    );
+    const layerOf = (path: string) => {
+      const match = /^services\/replicated\/(?:(\w+)\/)?/u.exec(path);
+      return match === null ? -1 : layers.indexOf(match[1] ?? '.');
+    };
+    const violations = shipped
+      .filter(({ path }) => path.startsWith('services/replicated/'))
+      .flatMap((file) => localImports(file).map((target) => [file.path, target] as const))
+      .filter(([path, target]) => layerOf(path) < Math.max(0, layerOf(target)));
+    expect(violations).toEqual([]);
+  });
+
   it('go one way between folders, at every depth', () => {
     const graph = new Map<string, Set<string>>();
     for (const file of shipped) {

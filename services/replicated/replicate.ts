@@ -9,18 +9,12 @@
  *
  * The path of an event, through `instances.ts`, which is the Raft state machine:
  * 1. `client/`: the actor logic, which sends events in shared entries and follows changes.
- * 2. `speculation/`: the leader runs the entry on a view of the state. In `evaluation/`, XState
+ * 2. `leader/speculation/`: the leader runs the entry on a view of the state. In `step/`, XState
  *    computes each step, with the log time and the time limit of `sandbox/`.
- * 3. `results/`: the leader logs the result in a seal, and every server waits for that seal.
- * 4. `applying/`: every server stores the result in `state/`. `packing/` encodes values as JSON.
- * 5. `changes/` notifies watchers, `messages/` delivers messages to other instances, and
- *    `activities/` runs side effects, which the leader claims for itself or a worker.
- *
- * Beside that path:
- * - `validation/`: the checks of a machine. `upgrades/`: deploys and versions.
- * - `listing/`: lists and counts. `admin/`: descriptions, histories, pauses and diagnostics.
- * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
- * - `legacy/`: what only the entries of earlier releases need (`semanticsVersions.ts`).
+ * 3. `log/results/`: the leader logs the result in a seal, and every server waits for that seal.
+ * 4. `log/applying/`: every server stores the result in `model/state/`, and delivers messages.
+ * 5. `reads/changes/` notifies watchers, and `leader/activities/` runs side effects, which the
+ *    leader claims for itself or a worker.
  *
  * Invariants:
  * - The state is a deterministic function of the log, whatever code a server has.
