@@ -45,7 +45,10 @@ it('refuses to share a state machine between servers', async () => {
 
 it('stops all servers if one cannot start', async () => {
   const versions = vi.fn().mockImplementationOnce(() => expect.unreachable('broken'));
-  const stateMachine = (id: string) => ({ ...counter(id), ...(id === 's2' && { versions }) });
+  const stateMachine = (id: string) => ({
+    ...counter(id),
+    ...(id === 's2' && { stateReports: { versions } }),
+  });
   await expect(start(2, { stateMachine })).rejects.toThrow('broken');
   vi.advanceTimersByTime(1_000);
   expect(vi.getTimerCount()).toBe(0);

@@ -208,7 +208,7 @@ export class ServerActor {
       holdLevel: options.holdLevel,
       transport,
       peerIds: () => this.#context && this.#peerIds(),
-      loggedLevel: (commonLevel) => stateMachine.reports?.loggedFeatureLevel?.(commonLevel),
+      loggedLevel: (commonLevel) => stateMachine.stateReports?.loggedFeatureLevel?.(commonLevel),
       // A poll opens a new stream to each peer.
       announce: () => this.#context && this.pollVersions(() => {}),
     });
@@ -400,12 +400,12 @@ export class ServerActor {
       release: ownRelease,
       featureLevel: this.featureLevels.status(),
       ...(stateMachine.failures === undefined ? {} : { failures: stateMachine.failures() }),
-      ...(stateMachine.reports?.versions === undefined ? {} : { versions: this.#versions()! }),
+      ...(stateMachine.stateReports?.versions === undefined ? {} : { versions: this.#versions()! }),
     };
   }
 
   #versions(): VersionStatus | undefined {
-    return this.#options.stateMachine.reports?.versions?.(this.#snapshots.newestIndex);
+    return this.#options.stateMachine.stateReports?.versions?.(this.#snapshots.newestIndex);
   }
 
   #polledVersions(): VersionStatus | undefined {
@@ -620,7 +620,7 @@ export class ServerActor {
   }
 
   get isReplicationBehind(): boolean {
-    const budget = this.stateMachine.reports?.logBudget?.();
+    const budget = this.stateMachine.stateReports?.logBudget?.();
     return this.#admission.isReplicationBehind(this.#context!, this.#time.clock, budget?.bytes);
   }
 

@@ -61,7 +61,9 @@ describe('a restarted server', () => {
       const before = new ActorHarness().asServing();
       before.actor.takeSnapshot();
       before.clock.settle();
-      const stateMachine = stateMachineOf({ reports: { versions: () => ({ active }) as never } });
+      const stateMachine = stateMachineOf({
+        stateReports: { versions: () => ({ active }) as never },
+      });
       expect(restart(before, { stateMachine }).status).toMatchObject({
         baseIndex,
         snapshotIndex: 2,

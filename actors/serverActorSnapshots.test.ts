@@ -153,7 +153,7 @@ describe('a stopped server', () => {
 
 describe('a server with a budget for its log', () => {
   const stateMachine = stateMachineOf({
-    reports: { logBudget: () => ({ entries: 10, bytes: 4_000 }) },
+    stateReports: { logBudget: () => ({ entries: 10, bytes: 4_000 }) },
   });
   const kilobyte = Array.from({ length: 1_000 }, () => 0);
 

@@ -69,7 +69,7 @@ export function toBytesStateMachine<C, R, Q, A>(
       describeCommand: (bytes) => machine.describeCommand!(codec.decode(bytes) as C),
     }),
     ...(machine.isUrgent && { isUrgent: (bytes) => machine.isUrgent!(decode(bytes)) }),
-    reports: machine.reports,
+    stateReports: machine.stateReports,
     ...(machine.failures && { failures: () => machine.failures!() }),
     ...(machine.whenFailed && { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.whenWarned && { whenWarned: (listener) => machine.whenWarned!(listener) }),

@@ -117,7 +117,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
    */
   lead?(leaderContext: LeaderContext<C>): LeaderCleanup;
   /** @internal */
-  readonly reports?: StateReports | undefined;
+  readonly stateReports?: StateReports | undefined;
 }
 
 /**

@@ -63,7 +63,7 @@ export function playSnapshots(dice: Dice): void {
     });
   const stateMachine: BytesStateMachine = {
     apply: () => index++,
-    reports: {
+    stateReports: {
       logBudget: () => ({
         entries: 1e6,
         bytes: 1e6,

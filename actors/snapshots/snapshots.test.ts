@@ -16,7 +16,7 @@ describe('a snapshot is taken', () => {
   it('in large parts while small entries use up their budget', () => {
     const { clock, apply, store, stateMachine } = startSnapshots();
     Object.assign(stateMachine, {
-      reports: { logBudget: () => ({ entries: 10, bytes: Infinity }) },
+      stateReports: { logBudget: () => ({ entries: 10, bytes: Infinity }) },
       snapshot: () => [command(1_000_000)],
     });
     const [calm, hurried] = [10, 20].map((count) => {
@@ -60,7 +60,7 @@ describe('a snapshot is taken', () => {
     { entries: Infinity, bytes: 10_000 },
   ])('once the log fills the budget %o', (budget) => {
     const { clock, stateMachine, apply, taken } = startSnapshots();
-    Object.assign(stateMachine, { reports: { logBudget: () => budget } });
+    Object.assign(stateMachine, { stateReports: { logBudget: () => budget } });
     apply(...commands(12, 1_000 - 128));
     clock.settle();
     expect(taken()).toEqual([10]);
@@ -219,7 +219,9 @@ describe('a starting server', () => {
 describe('a follower that has received a snapshot', () => {
   it('takes no entries beyond the budget until it has restored it', () => {
     const { clock, stateMachine, snapshots, put } = startSnapshots();
-    Object.assign(stateMachine, { reports: { logBudget: () => ({ entries: 100, bytes: 20 }) } });
+    Object.assign(stateMachine, {
+      stateReports: { logBudget: () => ({ entries: 100, bytes: 20 }) },
+    });
     const admit = (count: number): boolean => {
       const entries = commands(count, 10).map((bytes) => ({ bytes }));
       return snapshots.admit({ type: 'AppendEntriesRequest', entries } as never);
@@ -390,7 +392,7 @@ describe('a leader whose newest snapshot is at entry 2', () => {
         const { send, damage, clock, stateMachine, snapshots, happened } = startLeader();
         damage();
         if (cause === 'a replacement') send(2);
-        else Object.assign(stateMachine, { reports: { snapshotNeed: () => 'due' } });
+        else Object.assign(stateMachine, { stateReports: { snapshotNeed: () => 'due' } });
         snapshots.takeIfDue();
         stateMachine.snapshot = () => {
           throw new Error('broken');

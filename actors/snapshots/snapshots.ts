@@ -204,14 +204,14 @@ export class Snapshots {
     if (this.#isStopped) return;
     if (this.#isRequested) return this.take();
     const { applier, settings, clock, stateMachine } = this.#options;
-    const need = stateMachine.reports?.snapshotNeed?.(this.#snapshotIndex);
+    const need = stateMachine.stateReports?.snapshotNeed?.(this.#snapshotIndex);
     // Only further entries can make a snapshot safe.
     if (need === 'unsafe') return this.#setLogFull(false);
     const { entries, bytes } = applier.appliedSinceSnapshot;
-    const bytesMin = this.#snapshotBytes / (stateMachine.reports?.replayCostFactor?.() ?? 1);
+    const bytesMin = this.#snapshotBytes / (stateMachine.stateReports?.replayCostFactor?.() ?? 1);
     const stepsMax = Math.max(snapshotAfterSteps, stepsPerSnapshotByte * this.#snapshotBytes);
     const isReplayLong = applier.workSteps - this.#workStepsAtStart >= stepsMax;
-    const budget = stateMachine.reports?.logBudget?.() ?? unlimited;
+    const budget = stateMachine.stateReports?.logBudget?.() ?? unlimited;
     const isDue =
       need === 'due' ||
       this.purge.needsSnapshot(this.#snapshotIndex, applier.lastApplied) ||
@@ -238,9 +238,9 @@ export class Snapshots {
     const logBytes = applier.appliedSinceSnapshot.bytes - this.#appliedSizeAtStart.bytes;
     const entries = applier.appliedSinceSnapshot.entries - this.#appliedSizeAtStart.entries;
     // Small entries use up their share of the heap long before their bytes matter.
-    const usedShare = entries / (stateMachine.reports?.logBudget?.() ?? unlimited).entries;
+    const usedShare = entries / (stateMachine.stateReports?.logBudget?.() ?? unlimited).entries;
     return Math.max(
-      snapshotBytesPerLogByte * (stateMachine.reports?.replayCostFactor?.() ?? 1) * logBytes,
+      snapshotBytesPerLogByte * (stateMachine.stateReports?.replayCostFactor?.() ?? 1) * logBytes,
       usedShare * this.#snapshotBytes,
     );
   }
@@ -263,12 +263,13 @@ export class Snapshots {
     // A server that joins without the old code must get this snapshot, and not the entries.
     // Nor may it get purged entries.
     const dropsEntries =
-      this.purge.isPending || stateMachine.reports?.snapshotNeed?.(this.#snapshotIndex) === 'due';
+      this.purge.isPending ||
+      stateMachine.stateReports?.snapshotNeed?.(this.#snapshotIndex) === 'due';
     this.#snapshotBytes = bytes;
     this.#onNewSnapshot(snapshot.base);
     applier.onSnapshotStored(this.#appliedSizeAtStart);
     const atMs = clock.monotonicMs();
-    const budget = stateMachine.reports?.logBudget?.();
+    const budget = stateMachine.stateReports?.logBudget?.();
     post({
       type: 'snapshotTaken',
       snapshot,
@@ -378,7 +379,7 @@ export class Snapshots {
       received.entries = received.bytes = 0;
       return true;
     }
-    const { entries, bytes } = this.#options.stateMachine.reports?.logBudget?.() ?? unlimited;
+    const { entries, bytes } = this.#options.stateMachine.stateReports?.logBudget?.() ?? unlimited;
     if (received.entries >= entries || received.bytes >= bytes) return message.entries.length === 0;
     received.entries += message.entries.length;
     for (const entry of message.entries) received.bytes += entry.bytes.length;

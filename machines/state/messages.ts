@@ -5,7 +5,6 @@
 
 import type { Entry, ServerId } from './entry.js';
 import type { LogBase } from './log.js';
-import { leaseMsMax } from './settings.js';
 
 interface Envelope {
   readonly from: ServerId;
@@ -112,7 +111,7 @@ export function applyLagMsOf(success: AppendEntriesResponse): number {
 }
 
 export function leaseMsOf(success: AppendEntriesResponse): number {
-  return success.leaseMs ?? (success.conflictIndex || leaseMsMax);
+  return success.leaseMs ?? (success.conflictIndex || Number.POSITIVE_INFINITY);
 }
 
 /** One chunk of a snapshot, for a follower that needs compacted entries (§7, Figure 13). */

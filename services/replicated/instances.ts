@@ -130,7 +130,7 @@ const hiddenLogReason =
 
 export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
-  readonly reports: StateReports = this;
+  readonly stateReports: StateReports = this;
   readonly #options: InstancesOptions;
   readonly #replica: Replica;
   readonly #context: EntryContext;

@@ -198,7 +198,7 @@ export const clientMutants: readonly Mutant[] = [
     id: 'apply-lag-ignored',
     bug: 'A leader keeps its speed although no majority can apply as fast.',
     breaks: ['A Majority Keeps Up'],
-    text: replaceIn('actors/overload/applyLag.ts', 'if (lagMs > 0)', 'if (false)'),
+    text: replaceIn('machines/rules/following.ts', 'event.ownApplyLagMs ?? 0', '0'),
     searchSpace: 'sessions',
   },
   {

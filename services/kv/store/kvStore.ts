@@ -166,7 +166,7 @@ export function shardableKvStateMachine(
     forgetExecution: () => void (keyspace.execution = undefined),
     whenKeysChange: (listener) => void (keyspace.latest.onChange = listener),
     isAhead: () => keyspace.isAhead,
-    reports: {
+    stateReports: {
       loggedFeatureLevel(commonLevel) {
         const { hasLevel6, groupState } = keyspace.latest;
         if (hasLevel6) return Math.max(capabilities.level6Store, commonLevel);

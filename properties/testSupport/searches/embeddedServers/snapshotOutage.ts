@@ -15,10 +15,12 @@ export async function playSnapshotOutage(cluster: EmbeddedCluster): Promise<void
   snapshotFaults.setOutage(true);
   for (const { stateMachine } of actors)
     if (hasBudget)
-      Object.assign(stateMachine, { reports: { logBudget: () => ({ entries, bytes: Infinity }) } });
+      Object.assign(stateMachine, {
+        stateReports: { logBudget: () => ({ entries, bytes: Infinity }) },
+      });
     else
       Object.assign(stateMachine, {
-        reports: { snapshotNeed: (index) => (index <= lastIndex ? 'due' : undefined) },
+        stateReports: { snapshotNeed: (index: number) => (index <= lastIndex ? 'due' : undefined) },
       });
   for (let n = 1; n <= 2 * entries + 1; n++) {
     const { leader } = cluster;

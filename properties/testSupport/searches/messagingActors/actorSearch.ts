@@ -220,7 +220,7 @@ function withFinishedUpgrades(
     ...boundMembers(machine),
     apply(command, entry) {
       const { release } = command as { readonly release: number };
-      const isAhead = isDelivery(command) && release > machine.reports!.versions!(0).active;
+      const isAhead = isDelivery(command) && release > machine.stateReports!.versions!(0).active;
       if (isAhead && ++waitCount % 8 === 0) send(toStored({ kind: 'upgrade', release }));
       return machine.apply(command, entry);
     },
