@@ -6,7 +6,7 @@
  * off until every server of the group has its level, so that all replicas apply the same rules
  * during a rolling upgrade. Code names the capability that it needs, and never compares a level
  * with a number. Levels are stored and sent, so a released row never changes.
- * `docs/3-reference/compatibility.md` describes what users see at each level.
+ * `docs/internals/feature-levels.md` describes each level.
  */
 import { membershipFeatureLevel } from '../machines/state/membershipChange.js';
 

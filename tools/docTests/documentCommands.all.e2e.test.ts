@@ -18,7 +18,7 @@ import { ShellPage } from './shellPage.fixture.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const ports = [7001, 7101, 7300, 7301, 7401];
 
-/** The expected output of some commands. All others only have to exit with 0. */
+/** The expected output of some commands that lack a comment `# prints:`. */
 const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'redis-cli -p 7001 SET greeting hello': /^OK\n$/u,
   'redis-cli -p 7002 GET greeting': /^hello\n$/u,
@@ -26,10 +26,6 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'raftchart get greeting': /^hello\n$/u,
   'npx raftchart get greeting': /^hello\n$/u,
   'npx raftchart get greeting --connect 127.0.0.1:7003': /^hello\n$/u,
-  'redis-cli -p 7002 BLMOVE uploads resizing LEFT RIGHT 5': /^photo\.jpg\n$/u,
-  [`redis-cli -p 7001 EVAL "return redis.call('INCRBY', KEYS[1], ARGV[1])" 1 stock 5`]: /^5\n$/u,
-  'redis-cli -p 7002 MGET ann zoe': /^50\n70\n$/u,
-  'cat revenue/mr-out-0': /^ann 42\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
   'npx raftchart actors show order 8 --http 127.0.0.1:7202': /\bopen\b/u,
   'npx raftchart actors check ./ordersWithFee.ts --http 127.0.0.1:7201': outputOn(
@@ -54,11 +50,20 @@ function outputOn(name: string): RegExp {
   return new RegExp(escaped.replaceAll(/\n|…/gu, '[^]*'), 'u');
 }
 
+/** Returns the words after `# prints:` for each command of a block that has such a comment. */
+function documentedOutputs(text: string): readonly (string | undefined)[] {
+  const lines = text.replaceAll('\\\n', '').split('\n');
+  return lines
+    .filter((line) => commandsOf(line).length > 0)
+    .map((line) => line.split('# prints: ')[1]);
+}
+
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {
   'node examples/ownRaft/check.js --bug figure8': outputOn('README.md'),
   'node --test login.test.js':
     /ended with 1: [^]*after wrong → right → logOut → wrong → right: isIn is false/u,
+  "npx raftchart lint 'src/**/*.ts'": outputOn('docs/2-guides/testing/lint.md'),
   'npx raftchart check stale.jsonl --model kv':
     /ended with 1: violated: Key "x": .* of client 1 from 3 to 4 ms returned null/u,
 };
@@ -96,8 +101,26 @@ describe('commands that are checked only', () => {
 
 const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
 const pages = new Set(runnableBlocks.map(({ page }) => page));
+
+/** Guides that run in this order on one cluster, which replaces their own `raftchart start`. */
+const sharedClusters = new Map(
+  Object.entries({
+    'raftchart start --http 127.0.0.1:7201': [
+      'store/redis',
+      'store/data-types',
+      'store/scripts',
+      'store/import',
+      'operations/backup',
+      'operations/monitoring',
+      'operations/troubleshooting',
+    ],
+    'npx raftchart start --groups 3': ['store/transactions', 'store/sharding'],
+  }).map(([start, guides]) => [start, guides.map((guide) => `docs/2-guides/${guide}.md`)]),
+);
+for (const guide of [...sharedClusters.values()].flat()) pages.delete(guide);
+
 // Only Linux has the addresses 127.0.1.N by default.
-for (const name of triesAll ? pages : ['README.md'])
+for (const name of triesAll ? [...pages, ...sharedClusters.keys()] : ['README.md'])
   describe.runIf(process.platform === 'linux')(name, needs('redis-cli'), () => {
     let page: ShellPage | undefined;
 
@@ -105,18 +128,27 @@ for (const name of triesAll ? pages : ['README.md'])
       for (const port of ports) expect(await isFree(port), `port ${port} is free`).toBe(true);
       page = new ShellPage(name);
       if (name === 'README.md') page.checkOut();
+      if (sharedClusters.has(name)) await page.type(name);
     });
     afterAll(() => page?.leave());
 
-    for (const { location: place, text } of runnableBlocks.filter((block) => block.page === name)) {
-      commandsOf(text).forEach((line) => {
+    const ownBlocks = (sharedClusters.get(name) ?? [name]).flatMap((own) =>
+      runnableBlocks.filter((block) => block.page === own),
+    );
+    for (const { location: place, text } of ownBlocks) {
+      commandsOf(text).forEach((line, i) => {
+        if (sharedClusters.has(name) && name.includes(line.replace(/^npx /u, ''))) return;
         it(`${place}: ${line}`, async () => {
           const reader = page!;
           const expectedError = expectedErrors[line];
           if (expectedError !== undefined)
             return expect(reader.type(line)).rejects.toThrow(expectedError);
-          const runAndCheck = async () =>
-            expect(await reader.type(line)).toMatch(expectedOutputs[line] ?? /^/u);
+          const runAndCheck = async () => {
+            const output = await reader.type(line);
+            const documented = documentedOutputs(text)[i];
+            if (documented === undefined) expect(output).toMatch(expectedOutputs[line] ?? /^/u);
+            else expect(output.trim().replaceAll('\n', ' ')).toBe(documented);
+          };
           return queriesCluster.test(line) ? eventually(runAndCheck) : runAndCheck();
         });
       });

@@ -18,11 +18,14 @@ function rowsOf(path: string): string[][] {
 
 const checks = rowsOf('internals/guarantee-checks.md');
 
-it('the table has one row for each guarantee', () => {
-  const [promises] = page('3-reference/guarantees.md').split('## Outside the simulator');
+it('each of the ten main guarantees has exactly one row', () => {
+  const [promises] = page('3-reference/guarantees.md').split('## What is missing');
   const plain = promises!.replaceAll('\n  ', ' ').replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, '$1');
   const guarantees = plain.match(/^- .*/gmu)!.map((item) => /\*\*(.*?)\.?\*\*/u.exec(item)?.[1]);
-  expect(checks.map(([guarantee]) => guarantee)).toEqual(guarantees);
+  expect(guarantees).toHaveLength(10);
+  const checked = checks.map(([guarantee]) => guarantee);
+  expect(checked).toEqual(expect.arrayContaining(guarantees));
+  expect(checked).toEqual([...new Set(checked)]);
 });
 
 it('the mutant of each row names the invariant of that row', () => {

@@ -26,7 +26,7 @@
  *   no path to a prototype or a constructor.
  *
  * Limits: there are no coroutines, environments (`setfenv`), bytecode, weak tables or finalizers.
- * The manual (`docs/2-guides/store/scripts.md`) lists all differences from Redis.
+ * The manual (`docs/3-reference/store.md`) lists all differences from Redis.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
 import { errorReply, type Reply, replyType } from '../../host/protocol/reply.js';

@@ -1,6 +1,6 @@
 /**
  * Finds Redis clients that were dropped, refused or kept waiting without a cause. An unknown
- * outcome closes the connection, and `docs/2-guides/store/redis.md` lists its causes.
+ * outcome closes the connection, and `docs/3-reference/store.md` lists its causes.
  */
 import type { Incident, Period } from '../../../../sim/timeline.js';
 import type { KvOperation } from '../../../kv/kvClients.js';

@@ -45,7 +45,7 @@ import { clusterName, inMemory } from '../../virtualNode/networks.js';
 const ids = ['s1', 's2', 's3'];
 const loadMs = 9_000;
 const endMs = 240_000;
-/** The work ahead of an urgent command, at the cost of the latest commands (guarantees.md). */
+/** The work ahead of an urgent command, at the cost of the latest ones (guarantee-checks.md). */
 const windowMsMax = 400;
 
 /** Commands of operators, workers, activities and messages. None of them adds to a ledger. */
