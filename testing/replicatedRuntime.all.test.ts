@@ -82,7 +82,7 @@ describe('the logic of an instance', () => {
     actor.stop();
     await expect(logic.start({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'RAFT_VERSION' });
     const waiting = logic.start();
-    log.adoptNewestRules();
+    log.adoptNewestSemantics();
     expect((await waiting).created).toBe(false);
   });
 
@@ -116,7 +116,7 @@ describe('the logic of an instance', () => {
     const refused = logic.execute({ type: 'go' }, { timeoutMs: 0 });
     await expect(refused).rejects.toThrow('or has not connected yet');
     const waiting = logic.execute({ type: 'go' });
-    log.adoptNewestRules();
+    log.adoptNewestSemantics();
     expect((await waiting).snapshot.context).toHaveProperty('atMs');
   });
 

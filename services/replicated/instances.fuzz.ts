@@ -48,7 +48,7 @@ const themes = [
   ['note tell fail burn work', 'attempt attempt attempt attempt retry repair'],
 ];
 const keys = ['a', 'b'];
-const allRules = [1, 2, 4, 5, 6, 7];
+const semanticsLevels = [1, 2, 4, 5, 6, 7];
 
 /** Returns a function that draws commands, most of which fit the present state. */
 function commandSource(
@@ -72,7 +72,7 @@ function commandSource(
     const isNesting = ['later', 'tell', 'insist', 'visit'].includes(type);
     const isExcluded =
       (type === 'hire' && !hasLinks) || (type === '*' && depth > 0) || (isNesting && depth > 2);
-    if (server.store.rules < (rulesMin ?? 1) || isExcluded) return order(depth);
+    if (server.store.semanticsLevel < (rulesMin ?? 1) || isExcluded) return order(depth);
     const ms =
       { burn: dice.pick([25, log.hasSeals ? 160 : 501, 501]), later: dice.pick([0, 1, 2, 4, 9]) }[
         type
@@ -113,7 +113,7 @@ function commandSource(
     return sent.at(-1)!;
   };
   const progress = (): object => {
-    if (server.store.rules < 7 || dice.oneIn(3)) return { kind: 'event', value: order(1) };
+    if (server.store.semanticsLevel < 7 || dice.oneIn(3)) return { kind: 'event', value: order(1) };
     return {
       kind: 'progress',
       ...rarely({ event: order(1) }, 2),
@@ -163,7 +163,7 @@ function commandSource(
   };
   const inbound: object[] = [];
   const deliver = (): object => {
-    if (server.store.rules < 4) return single();
+    if (server.store.semanticsLevel < 4) return single();
     inbound.push({
       from: `m/${remoteKey}`,
       to: `m/${dice.pick(keys)}`,
@@ -357,7 +357,10 @@ function checkReplay(
       !isContradicted && (hasDiffered || server.appliedIndex === log.commitIndex),
       'a replay ends wrongly',
     );
-  if (Reflect.get(error, 'code') !== 'RAFT_DIVERGED' || !(hasDiffered || server.store.rules === 5))
+  if (
+    Reflect.get(error, 'code') !== 'RAFT_DIVERGED' ||
+    !(hasDiffered || server.store.semanticsLevel === 5)
+  )
     throw error;
 }
 
@@ -369,7 +372,7 @@ function timeOut(ms: number): void {
 function playLog(dice: Dice, hasSeals: boolean): void {
   const [log, firstRules] = [
     new SharedLog(),
-    dice.pick([...allRules, ...(hasSeals ? [5, 5] : [7, 7, 7, 7])]),
+    dice.pick([...semanticsLevels, ...(hasSeals ? [5, 5] : [7, 7, 7, 7])]),
   ];
   log.hasSeals = hasSeals;
   const hasLinks = firstRules === 7;
@@ -411,7 +414,7 @@ function playLog(dice: Dice, hasSeals: boolean): void {
     log.nowMs += dice.oneIn(60) ? 61_000 : dice.between(0, 2);
     const command = nextCommand();
     log.append(command, command && dice.oneIn(15) ? 'dropped' : 'command');
-    if (dice.oneIn(hasSeals ? 20 : 60)) adopt(dice.pick(allRules));
+    if (dice.oneIn(hasSeals ? 20 : 60)) adopt(dice.pick(semanticsLevels));
     if (dice.oneIn(hasSeals ? 2 : 5)) continue;
     log.settle(dice, servers, true);
     if (dice.oneIn(25)) servers[1]?.instances.restore(servers[0].instances.snapshot());

@@ -3,7 +3,7 @@ import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstat
 import { EntryGates } from './leader/entryGates.js';
 import { attachSearch } from './leader/searchHooks.js';
 import { limits } from './model/limits.js';
-import { newestRules } from './model/semanticsVersions.js';
+import { newestSemantics } from './model/semanticsVersions.js';
 import { createMessage } from './model/state/outbox.js';
 import { replicate } from './replicate.js';
 import { now, random } from './sandbox/stepContext.js';
@@ -230,7 +230,7 @@ function readAhead({ instances, clock }: Log) {
   return instances.lookAhead({
     clock,
     commitIndex: () => 5_000,
-    lowestKnownLevel: () => newestRules,
+    lowestKnownLevel: () => newestSemantics,
     entryAt: (index: number) => (index <= 100 ? { index, term: 1, stampMs: 0 } : undefined),
     callsAt: () => ({ commands: [] }),
     decisionAt: () => undefined,
@@ -305,7 +305,7 @@ describe('during a deploy', () => {
 
 describe('with full memory', () => {
   function start(): Log {
-    const log = new Log(counter).adoptNewestRules();
+    const log = new Log(counter).adoptNewestSemantics();
     log.send(add);
     return log;
   }
@@ -369,7 +369,7 @@ describe('after a move', () => {
   });
 
   it('the leader delivers the messages of its new shards without a further entry', () => {
-    const log = new Log(counter).adoptNewestRules().becomeLeader();
+    const log = new Log(counter).adoptNewestSemantics().becomeLeader();
     log.instances[attachSearch]().store.outbox.add(createMessage('m/a', 'm/k', add), 0);
     log.instances.whenServing(() => true);
     expect(log.commit().state()?.context).toMatchObject({ n: 1 });
@@ -382,7 +382,7 @@ describe('a server', () => {
     readAhead(log);
     expect(log.instances.versions(0).needsOldCode).toBeUndefined();
     log.apply(log.instances.elected(1)!);
-    expect(log.instances.loggedFeatureLevel()).toBe(newestRules);
+    expect(log.instances.loggedFeatureLevel()).toBe(newestSemantics);
   });
 
   it('whose replay contradicts a digest stops before the first sealed entry', () => {
@@ -390,13 +390,13 @@ describe('a server', () => {
     log.instances.replay();
     log.send(add);
     log.apply({ duty: 'check', index: 1, digest: '0'.repeat(16) });
-    const admit = readAhead(log.adoptNewestRules());
+    const admit = readAhead(log.adoptNewestSemantics());
     expect(() => admit(4)).toThrow('another state after entry 1');
   });
 
   it('reports no failure again in a replay', () => {
     const machine = createMachine({ after: { 1: { actions: assign(() => JSON.parse('{')) } } });
-    const [log, onFailure] = [new Log(machine).adoptNewestRules(), vi.fn()];
+    const [log, onFailure] = [new Log(machine).adoptNewestSemantics(), vi.fn()];
     log.instances.whenFailed(onFailure);
     log.instances.replay();
     log.send(add);
@@ -407,7 +407,7 @@ describe('a server', () => {
   it('runs no action after it has stepped down', () => {
     let count = 0;
     const machine = createMachine({ on: { add: { actions: () => void count++ } } });
-    const log = new Log(machine, { effects: 'leader' }).adoptNewestRules().becomeLeader();
+    const log = new Log(machine, { effects: 'leader' }).adoptNewestSemantics().becomeLeader();
     for (let n = 0; n < 2; n++) {
       log.send(add);
       log.commit().stepDown();
@@ -417,7 +417,7 @@ describe('a server', () => {
 
   it('that drains waits for its attempts, starts no others, and does not want to lead', () => {
     const { log, runs } = createActivityLog();
-    log.adoptNewestRules().becomeLeader().send({ type: 'pay' });
+    log.adoptNewestSemantics().becomeLeader().send({ type: 'pay' });
     expect(log.commit().instances.drain()).toBe(false);
     log.send({ type: 'pay' }, 0, 'other');
     runs[0]!.done({ output: 'paid' });

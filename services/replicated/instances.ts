@@ -65,7 +65,7 @@ import {
 } from './log/sharding/shardTransfer.js';
 import { withBufferPaths } from './model/packing/bufferPaths.js';
 import { UnhandledActivityError } from './model/rejection.js';
-import { newestRules, rulesUpgradeCommand } from './model/semanticsVersions.js';
+import { newestSemantics, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { isClientCall, type Stored, toStored } from './model/state/commandCodec.js';
 import { describeInstanceCommand } from './model/state/describeCommand.js';
 import { idStatistics } from './model/state/ids/idExpiry.js';
@@ -450,7 +450,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   loggedFeatureLevel(): number {
-    return this.#context.store.rules;
+    return this.#context.store.semanticsLevel;
   }
 
   snapshotNeed(snapshotIndex: number): 'due' | 'unsafe' | undefined {
@@ -495,19 +495,19 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   // ---- leadership
 
-  get #rulesMax(): number {
-    return this.#gates === undefined ? capabilities.boundedSteps : newestRules;
+  get #semanticsLevelMax(): number {
+    return this.#gates === undefined ? capabilities.boundedSteps : newestSemantics;
   }
 
   elected(level: number): Stored<SystemCommand> | undefined {
     const { store } = this.#context;
     // A new group does not wait for its last server, or its first events would need deterministic
     // machines.
-    const isNew = store.rules === 1 && store.release === 0;
+    const isNew = store.semanticsLevel === 1 && store.release === 0;
     const knownLevel = this.#log?.lowestKnownLevel();
     const startsAhead = isNew && supports(knownLevel, 'loggedResults');
-    const rules = startsAhead ? knownLevel! : Math.min(level, this.#rulesMax);
-    const command = rulesUpgradeCommand(store, rules);
+    const semanticsLevel = startsAhead ? knownLevel! : Math.min(level, this.#semanticsLevelMax);
+    const command = semanticsUpgradeCommand(store, semanticsLevel);
     return command && toStored(command);
   }
 
@@ -532,7 +532,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         }),
       route: this.#route,
       groupOf: this.#groupOf,
-      rulesMax: this.#rulesMax,
+      semanticsLevelMax: this.#semanticsLevelMax,
       idKeptMs: this.#options.idKeptMs,
       getMemory: () => this.memory,
       interrupter: this.#options.interrupter,

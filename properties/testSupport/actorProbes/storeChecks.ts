@@ -225,7 +225,7 @@ const groupFields = new Set(['number', 'version', 'digest', 'layout', 'claim']);
 /** Moves a copy of all shards into an empty store, in three ranges, and then drops them there. */
 export function checkMove(store: InstanceStore, dice: Dice): string | undefined {
   const [twin, shards] = [new InstanceStore(), { first: 0, last: shardCount - 1 }];
-  twin.rules = store.rules;
+  twin.semanticsLevel = store.semanticsLevel;
   const bytesMax = 1 + store.bytes / dice.between(1, 6);
   // The middle range is one shard with data, so that a wrong bound loses or repeats something.
   const used = instancesOf(store).map(({ address }) => shardOfAddress(address));

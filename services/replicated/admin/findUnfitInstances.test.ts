@@ -120,7 +120,7 @@ it('gives up after three migrations that time out', async () => {
 
 /** Returns an admin whose groups each have one instance, and these fields in their dumps. */
 async function groupsWith(...groups: object[]) {
-  const log = new InstancesLog(order).adoptNewestRules();
+  const log = new InstancesLog(order).adoptNewestSemantics();
   log.send({ type: 'look' });
   const dump = await actorAdmin({
     query: async (query: never) => log.instances.query(query),

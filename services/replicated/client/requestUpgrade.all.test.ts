@@ -26,7 +26,7 @@ const migrating = replicate(
 
 /** A log with 3,000 instances, every third of them in the state `packing`. */
 function logOf(machines: typeof stricter): InstancesLog {
-  const log = new InstancesLog(machines('s1') as unknown as Instances).adoptNewestRules();
+  const log = new InstancesLog(machines('s1') as unknown as Instances).adoptNewestSemantics();
   for (let n = 0; n < 3_000; n++) send(log, n, n % 3 === 0 ? 'pack' : 'send');
   return log;
 }
@@ -66,7 +66,7 @@ it('succeeds if those instances are migrated', async () => {
 });
 
 it('is rejected if an instance enters a removed state after the check', async () => {
-  const log = new InstancesLog(stricter('s1') as unknown as Instances).adoptNewestRules();
+  const log = new InstancesLog(stricter('s1') as unknown as Instances).adoptNewestSemantics();
   send(log, 1, 'look');
   const upgrading = upgrade(connectionTo(log, () => send(log, 1, 'pack')) as never, 2);
   await expect(upgrading).rejects.toMatchObject({
@@ -76,7 +76,7 @@ it('is rejected if an instance enters a removed state after the check', async ()
 });
 
 it('is rejected while the leader lacks the new version', async () => {
-  const log = new InstancesLog(before('s1') as unknown as Instances).adoptNewestRules();
+  const log = new InstancesLog(before('s1') as unknown as Instances).adoptNewestSemantics();
   send(log, 1, 'look');
   await expect(upgrade(connectionTo(log) as never, 2)).rejects.toThrow(
     'the leader has version 1 of the machines: deploy version 2 to all servers first',
@@ -97,7 +97,7 @@ describe('running timers and invocations', () => {
     const before = replicate({ order: first });
     const machines = replicate({ order: second }, { version: 2, before, ...options });
     const create = () => machines('s1') as unknown as Instances;
-    const log = new InstancesLog(create()).adoptNewestRules();
+    const log = new InstancesLog(create()).adoptNewestSemantics();
     for (let n = 0; n < count; n++) send(log, n, 'look');
     return { log, create };
   }

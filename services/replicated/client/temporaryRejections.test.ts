@@ -66,7 +66,7 @@ describe('an event with an id', () => {
   });
 
   it('is not applied again when the rest of its command is, also after a move', () => {
-    const log = new InstancesLog(counter).adoptNewestRules();
+    const log = new InstancesLog(counter).adoptNewestSemantics();
     const events = [add, { type: 'tell' }];
     const usualLimits = { ...messageLimits };
     onTestFinished(() => void Object.assign(messageLimits, usualLimits));

@@ -50,7 +50,7 @@ describe('a leader', () => {
 
   it('reports where a machine threw as its instance began', () => {
     const readPlan = ({ input }: any) => ({ cents: input.plan.cents });
-    const log = new InstancesLog(createMachine({ context: readPlan })).adoptNewestRules();
+    const log = new InstancesLog(createMachine({ context: readPlan })).adoptNewestSemantics();
     const warnings: RaftEvent[] = [];
     log.becomeLeader().instances.whenWarned((warning) => warnings.push(warning));
     const start = { duty: 'send', machine: 'm', key: 'k', events: [], start: { input: {} } };

@@ -18,7 +18,7 @@ const step = { address: 'm/k', event: command.event, seed: 1, base: undefined, l
 /** Returns the gates of a server whose log has one command, followed by `decisions`. */
 function setUp(rules: number, decisions: object[] = [], compute = (): unknown => 'evaluated') {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
-  store.rules = rules;
+  store.semanticsLevel = rules;
   const releases = new Releases([releaseOf(createMachine({}))]);
   const log = {
     clock,

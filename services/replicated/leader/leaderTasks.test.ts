@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { Replica } from '../log/replica.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import { createMessage } from '../model/state/outbox.js';
 import { Releases } from '../step/machineVersions.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
@@ -15,7 +15,7 @@ import {
 import { Diagnostics } from './diagnostics.js';
 import { LeaderTasks } from './leaderTasks.js';
 
-function lead(rules = newestRules) {
+function lead(rules = newestSemantics) {
   const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
   const store = Object.assign(emptyStore(rules), { charts: chartsWith() });
   replica.install(store);
@@ -33,7 +33,7 @@ function lead(rules = newestRules) {
     diagnostics: Object.assign(new Diagnostics(), { onWarning }),
     workerFeed: { workers: new Map() },
     deployment: { lacksCode: false, lead: () => () => {} },
-    rulesMax: newestRules,
+    semanticsLevelMax: newestSemantics,
     idKeptMs: 1_000,
     getMemory: () => undefined,
   } as never);
@@ -64,9 +64,9 @@ it('an idle leader schedules nothing, and one with messages looks at them once i
 });
 
 it('a leader proposes newer semantics soon after the level rises, and then rarely', () => {
-  const { tasks, clock, pending, level } = lead(newestRules - 1);
+  const { tasks, clock, pending, level } = lead(newestSemantics - 1);
   clock.advance(10);
-  level.mockReturnValue(newestRules);
+  level.mockReturnValue(newestSemantics);
   expect([0, 20, 249, 1].map((ms) => (clock.advance(ms), pending.length))).toEqual([0, 1, 1, 2]);
   tasks.stop();
   expect(clock.timers).toBe(0);

@@ -1,7 +1,7 @@
 /** What a server does for its instances while it leads: side effects, messages and upgrades. */
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import type { Replica } from '../log/replica.js';
-import { adoptNewestRules } from '../model/semanticsVersions.js';
+import { adoptNewestSemantics } from '../model/semanticsVersions.js';
 import { IdExpiry, type IdExpiryOptions } from '../model/state/ids/idExpiry.js';
 import type { Delivery, Draft, LeaderAction } from '../model/stepResult.js';
 import type { SystemCommand } from '../model/systemCommand.js';
@@ -32,7 +32,7 @@ export interface LeaderOptions
   readonly route: RouteCommand | undefined;
   readonly groupOf?: GroupOf | undefined;
   /** The newest semantics that this state machine can use. */
-  readonly rulesMax: number;
+  readonly semanticsLevelMax: number;
   readonly isDraining: () => boolean;
   readonly onActionError: ActionErrorListener | undefined;
 }
@@ -102,7 +102,7 @@ export class LeaderTasks {
       getStore,
       onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
     });
-    this.#stopAdopting = adoptNewestRules(leaderContext, getStore, options.rulesMax);
+    this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
   }
 
@@ -119,7 +119,7 @@ export class LeaderTasks {
   onHeartbeat(heartbeat: Heartbeat): void {
     const { replica, diagnostics } = this.#options;
     const [{ store, releases }, { worker }] = [replica.context, heartbeat];
-    const active = `${store.rules} ${store.release} ${store.charts?.hash}`;
+    const active = `${store.semanticsLevel} ${store.release} ${store.charts?.hash}`;
     this.runner.workers.onHeartbeat(heartbeat);
     if (heartbeat.hasLeft || this.#comparedWorkers.get(worker) === active) return;
     if (this.#comparedWorkers.size >= workerLimits.workersMax) this.#comparedWorkers.clear();

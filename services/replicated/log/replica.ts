@@ -1,6 +1,6 @@
 /** One copy of the instances, real or speculative. It chooses the semantics for each entry. */
 import { supports } from '../../../actors/capabilities.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';
 import type { ViewsOptions } from '../reads/instanceViews.js';
 import { MachineCode } from '../step/machineCode.js';
@@ -55,8 +55,8 @@ export class Replica {
     this.context.install(store);
   }
 
-  #implementationFor({ rules }: InstanceStore): Implementation {
-    if (rules >= newestRules) return this.#current;
-    return supports(rules, 'rejectionReasons') ? this.#level7 : this.#legacy;
+  #implementationFor({ semanticsLevel }: InstanceStore): Implementation {
+    if (semanticsLevel >= newestSemantics) return this.#current;
+    return supports(semanticsLevel, 'rejectionReasons') ? this.#level7 : this.#legacy;
   }
 }

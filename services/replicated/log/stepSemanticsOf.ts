@@ -3,10 +3,10 @@ import { supports } from '../../../actors/capabilities.js';
 import { currentSteps, type StepSemantics } from '../step/evaluation/stepSemantics.js';
 import { legacySteps, level7Steps } from './legacy/legacySteps.js';
 
-const legacyByRules: StepSemantics[] = [];
+const legacyByLevel: StepSemantics[] = [];
 
-export function stepSemanticsOf(rules: number): StepSemantics {
-  if (supports(rules, 'invocationKeys')) return currentSteps;
-  if (supports(rules, 'loggedResults')) return level7Steps;
-  return (legacyByRules[rules] ??= legacySteps(rules));
+export function stepSemanticsOf(semanticsLevel: number): StepSemantics {
+  if (supports(semanticsLevel, 'invocationKeys')) return currentSteps;
+  if (supports(semanticsLevel, 'loggedResults')) return level7Steps;
+  return (legacyByLevel[semanticsLevel] ??= legacySteps(semanticsLevel));
 }

@@ -1,7 +1,7 @@
 /**
- * Rules: versions of this package's step semantics. Servers of two releases may share a cluster and
- * must compute the same state, so the log records which rules apply. The leader moves the log to
- * newer rules once every server supports them.
+ * Semantics levels, stored as `rules`: versions of this package's step semantics. Servers of two
+ * releases may share a cluster and must compute the same state, so the log records which rules
+ * apply. The leader moves the log to newer rules once every server supports them.
  *
  * 1. The first release. If a machine throws on an event from a timer or an activity, the event is
  *    dropped. A machine that ends in an error is removed like a final one. A delayed `raise`
@@ -34,25 +34,25 @@ import type { InstanceStore } from './state/instanceStore.js';
 import type { SystemCommand } from './systemCommand.js';
 
 /** The first version of the step semantics in which an instance is a system of actors. */
-export const actorSystemRules: number = capabilities.actorSystems;
+export const actorSystemSemantics: number = capabilities.actorSystems;
 
-export const newestRules: number = capabilities.inboxes;
+export const newestSemantics: number = capabilities.inboxes;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
-const allRules = [
+const semanticsLevels = [
   capabilities.basics,
   capabilities.failedInstances,
-  actorSystemRules,
+  actorSystemSemantics,
   capabilities.boundedSteps,
   capabilities.loggedResults,
   capabilities.rejectionReasons,
-  newestRules,
+  newestSemantics,
 ];
 
 /** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;
 
-export interface ReleaseAndRules {
+export interface StoredVersions {
   /** The version of the machines that the log uses; 0 if the log has not recorded one yet. */
   readonly release: number;
   readonly rules: number;
@@ -62,22 +62,22 @@ export interface ReleaseAndRules {
  * Encodes the version of the machines and the version of the step semantics (`rules`) in one
  * number. If `rules` is 1, the result equals the version of the machines.
  */
-export function encodeRelease({ release, rules }: ReleaseAndRules): number {
+export function encodeRelease({ release, rules }: StoredVersions): number {
   return (rules - 1) * versionsMax + release;
 }
 
-export function decodeRelease(encoded: number): ReleaseAndRules {
+export function decodeRelease(encoded: number): StoredVersions {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
 /** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
-export function rulesUpgradeCommand(
-  { rules }: InstanceStore,
+export function semanticsUpgradeCommand(
+  { semanticsLevel }: InstanceStore,
   featureLevel: number,
 ): SystemCommand | undefined {
-  const allowedRules = allRules.findLast((version) => version <= featureLevel) ?? 1;
-  if (rules >= allowedRules) return undefined;
-  return { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedRules }) };
+  const allowedLevel = semanticsLevels.findLast((version) => version <= featureLevel) ?? 1;
+  if (semanticsLevel >= allowedLevel) return undefined;
+  return { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedLevel }) };
 }
 
 /**
@@ -85,17 +85,18 @@ export function rulesUpgradeCommand(
  * once that level allows them. Polling is needed because a server may connect after the election,
  * or restart with newer code. Returns a function that stops the polling.
  */
-export function adoptNewestRules(
+export function adoptNewestSemantics(
   leaderContext: LeaderContext<SystemCommand>,
   getInstanceStore: () => InstanceStore,
-  rulesMax: number,
+  semanticsLevelMax: number,
 ): () => void {
   let cancel = () => {};
   const schedulePoll = (pollCount: number) => {
-    if (leaderContext.level === undefined || getInstanceStore().rules >= rulesMax) return;
+    if (leaderContext.level === undefined || getInstanceStore().semanticsLevel >= semanticsLevelMax)
+      return;
     cancel = leaderContext.clock.schedule(backoffMs('featureLevel', pollCount), () => {
-      const level = Math.min(rulesMax, leaderContext.level!());
-      const command = rulesUpgradeCommand(getInstanceStore(), level);
+      const level = Math.min(semanticsLevelMax, leaderContext.level!());
+      const command = semanticsUpgradeCommand(getInstanceStore(), level);
       if (command !== undefined) leaderContext.propose(command);
       // A proposal gets the longest interval to take effect.
       schedulePoll(command === undefined ? pollCount + 1 : Number.POSITIVE_INFINITY);

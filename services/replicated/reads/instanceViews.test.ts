@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { SimulatedInterrupter } from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
 import { Replica } from '../log/replica.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import { Releases } from '../step/machineVersions.js';
 import { releaseOf } from '../testSupport/drafts.fixture.js';
 import { chartsWith, emptyStore, put } from '../testSupport/stores.fixture.js';
@@ -11,7 +11,7 @@ const machine = createMachine({ initial: 'a', states: { a: {} } });
 const migrating = releaseOf(machine, 2, (old) => ({ ...old, context: 'migrated' }));
 
 /** The log is at version 2, and its instance still at version 1. */
-function setUp(code = migrating, rules = newestRules) {
+function setUp(code = migrating, rules = newestSemantics) {
   const [store, interrupter] = [emptyStore(rules), new SimulatedInterrupter()];
   const replica = new Replica({ releases: new Releases([code]), interrupter });
   replica.install(emptyStore());

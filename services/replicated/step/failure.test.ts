@@ -44,7 +44,7 @@ const fixed = orderMachine((output) => (output as { id: string } | undefined)?.i
 describe('an instance whose machine throws on the outcome of an activity', () => {
   const failedInstance = () => {
     const { log, runs } = createActivityLog(buggy);
-    log.adoptNewestRules().becomeLeader();
+    log.adoptNewestSemantics().becomeLeader();
     log.send({ type: 'pay' });
     log.commit();
     runs[0]!.done({ output: undefined });
@@ -123,7 +123,7 @@ describe('an instance whose activity fails without onError', () => {
 
   it('is retained, and runs the activity again on retry', () => {
     const { log, runs } = createActivityLog(buggy, { finalKeptMs: 100 });
-    log.adoptNewestRules();
+    log.adoptNewestSemantics();
     failActivity(log, runs);
     log.instances.tick(1e9);
     expect(log.state()).toMatchObject({
@@ -142,7 +142,7 @@ describe('an instance whose activity fails without onError', () => {
   it('is also retained if it failed before the log moved to rules 2', () => {
     const { log, runs } = createActivityLog(buggy, { finalKeptMs: 100 });
     failActivity(log, runs);
-    log.adoptNewestRules();
+    log.adoptNewestSemantics();
     log.instances.tick(1e9);
     expect(log.state()).toMatchObject({
       status: 'error',

@@ -4,7 +4,7 @@ import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
 import { pack } from '../model/packing/pack.js';
 import { withErrors } from '../model/packing/packExtensions.js';
 import { parseState, resolveSnapshot } from '../model/packing/packedState.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import type { Activity, Timer } from '../model/state/instance.js';
 import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
 import { activityDelivery, type Delivery } from '../model/stepResult.js';
@@ -37,7 +37,7 @@ export class DraftedInstance {
   #lastNumber = 0;
   #stepCount = 0;
 
-  constructor(release: MachineRelease, rules = newestRules) {
+  constructor(release: MachineRelease, rules = newestSemantics) {
     this.release = release;
     this.rules = rules;
     this.store(beginDraft(release, 'm/k', undefined, this.options()));

@@ -5,7 +5,7 @@ import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import { Instances } from '../instances.js';
 import type { OfferedAttempt } from '../leader/activities/activityRun.js';
 import { attachSearch } from '../leader/searchHooks.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import { type Stored } from '../model/state/commandCodec.js';
 import type { InstanceResult } from '../model/state/instanceCommand.js';
 import type { SystemCommand } from '../model/systemCommand.js';
@@ -49,8 +49,8 @@ export class InstancesLog {
   }
 
   /** Moves the log to the newest rules that work without reading ahead in a log. */
-  adoptNewestRules(): this {
-    this.apply(this.instances.elected(newestRules)!);
+  adoptNewestSemantics(): this {
+    this.apply(this.instances.elected(newestSemantics)!);
     return this;
   }
 

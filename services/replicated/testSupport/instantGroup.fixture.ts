@@ -19,7 +19,7 @@ import {
   type WorkerPort,
 } from '../leader/activities/groupWorker.js';
 import { attachSearch } from '../leader/searchHooks.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import { storedKindOf } from '../model/state/commandCodec.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import { definitionOf, interrupterOption, type Replicated } from '../replicate.js';
@@ -109,7 +109,7 @@ export class InstantGroup {
       if (this.losesProposal()) clock.defer(() => done?.(false));
       else this.append(command, () => done?.(true));
     };
-    this.append(instances.elected(newestRules), () => {
+    this.append(instances.elected(newestSemantics), () => {
       const context = { term, isTransferred, clock, propose, pollVersions: this.#pollVersions };
       if (term === this.#term) this.#stepDown = instances.lead(context);
     });
@@ -193,7 +193,7 @@ export class InstantGroup {
       commitIndex: () => entries.length,
       term: () => this.#term,
       hasPeers: () => false,
-      lowestKnownLevel: () => newestRules,
+      lowestKnownLevel: () => newestSemantics,
       pollVersions: this.#pollVersions,
       handOver: (to) => {
         clock.defer(() => isLeader() && this.elect(to, true));

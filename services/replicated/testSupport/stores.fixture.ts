@@ -2,7 +2,7 @@
 
 import { ManualClock } from '../../../properties/testSupport/manualClock.js';
 import type { PendingActivity } from '../log/applying/activityClaims.js';
-import { newestRules } from '../model/semanticsVersions.js';
+import { newestSemantics } from '../model/semanticsVersions.js';
 import type { Instance } from '../model/state/instance.js';
 import { InstanceStore } from '../model/state/instanceStore.js';
 import { shardOfAddress } from '../model/state/shardMapping.js';
@@ -14,7 +14,7 @@ export function stateJson(context: unknown = {}, value: unknown = 'a'): string {
   return JSON.stringify({ status: 'active', value, context });
 }
 
-export function emptyStore(rules: number = newestRules): InstanceStore {
+export function emptyStore(rules: number = newestSemantics): InstanceStore {
   return new InstanceStore({ version: 0, lastNumber: 0, release: 1, rules });
 }
 

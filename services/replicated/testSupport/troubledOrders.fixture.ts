@@ -87,11 +87,11 @@ export class TroubledOrders {
   };
   readonly admin = actorAdmin(this.connection);
 
-  constructor(options: object = {}, hasNewestRules = true) {
+  constructor(options: object = {}, hasNewestSemantics = true) {
     this.log = new InstancesLog(orderMachines(options)() as unknown as Instances);
     this.log.onAttempt((call, done) => this.attempts.push({ call, done }));
     this.log.instances.whenWarned((warning) => this.warnings.push(warning));
-    if (hasNewestRules) this.log.adoptNewestRules();
+    if (hasNewestSemantics) this.log.adoptNewestSemantics();
     this.log.becomeLeader();
   }
 

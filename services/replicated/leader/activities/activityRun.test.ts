@@ -5,7 +5,7 @@ import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { abortMessages } from '../../model/abortReason.js';
 import { pack } from '../../model/packing/pack.js';
 import { sessionIdOf } from '../../model/packing/packedState.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import { logStrayRejections, runDetached } from '../../sandbox/nodeActivityScope.js';
 import { activity, activityDefinitionOf } from '../../step/activity.js';
@@ -13,7 +13,7 @@ import { emptyStore, putActivity, scriptedLeader } from '../../testSupport/store
 import { ActivityRun, describeThrown, type OfferedAttempt } from './activityRun.js';
 
 /** Starts an attempt whose proposals never commit. */
-function start(logic: AnyActorLogic | undefined, rules = newestRules) {
+function start(logic: AnyActorLogic | undefined, rules = newestSemantics) {
   const clock = new ManualClock();
   const proposed: SystemCommand[] = [];
   const refusals: (() => void)[] = [];
@@ -23,7 +23,7 @@ function start(logic: AnyActorLogic | undefined, rules = newestRules) {
   const run = new ActivityRun(
     {
       clock,
-      getRules: () => rules,
+      getSemanticsLevel: () => rules,
       findActivity: () => undefined,
       propose: (command, done) => {
         proposed.push(command);
@@ -105,14 +105,14 @@ it.each([
 });
 
 describe('a run', () => {
-  function begin(logic: AnyActorLogic, fields: object = {}, rules: number = newestRules) {
+  function begin(logic: AnyActorLogic, fields: object = {}, rules: number = newestSemantics) {
     const [leader, attempts, onAttemptEnded] = [scriptedLeader(), [] as OfferedAttempt[], vi.fn()];
     const claim = { term: 1, token: 7, reports: 0 };
     const claimed = putActivity(emptyStore(), 1, { claim, ...fields });
     const run = new ActivityRun(
       {
         ...leader.leaderContext,
-        getRules: () => rules,
+        getSemanticsLevel: () => rules,
         findActivity: () => claimed.activity,
         onAttemptEnded,
         intercept: (attempt) => attempts.push(attempt) > 0 && !!activityDefinitionOf(logic),

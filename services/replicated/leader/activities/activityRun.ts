@@ -58,7 +58,7 @@ export interface RunOptions {
   readonly onAttemptEnded: (attempt: EndedAttempt) => void;
   readonly clock: Clock;
   /** Returns the log's version of the step semantics. */
-  readonly getRules: () => number;
+  readonly getSemanticsLevel: () => number;
   /** Returns the latest known record of an activity, unless it has ended. */
   readonly findActivity: (number: number) => Activity | undefined;
   /** Proposes an outcome or a report, and calls `onSettled` once it is applied or lost. */
@@ -323,7 +323,7 @@ export class ActivityRun {
   }
 
   #packProgress(progress: Progress): ProgressReport {
-    if (!supports(this.#options.getRules(), 'activityProgress')) {
+    if (!supports(this.#options.getSemanticsLevel(), 'activityProgress')) {
       const remedy = 'first upgrade raftchart on every server';
       throw new Error(`sendBack and saveCheckpoint need feature level 7: ${remedy}`);
     }
@@ -341,7 +341,7 @@ export class ActivityRun {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, source, attempt = 1, failures = 0 } = this.#pending.activity;
-    const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
+    const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
     const delayMs =
       'error' in outcome && !isFinal
         ? retryDelayMs(
@@ -375,7 +375,7 @@ export class ActivityRun {
 
   #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
     if ('error' in outcome) {
-      const hasActorSystems = supports(this.#options.getRules(), 'actorSystems');
+      const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
       return {
         error:
           hasActorSystems || this.#isPlainLogic

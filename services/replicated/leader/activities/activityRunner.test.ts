@@ -34,7 +34,7 @@ import { Lane } from './lane.js';
 function setUp() {
   const logic = activity(async () => {}, { concurrency: 1 });
   const { log } = createActivityLog();
-  log.adoptNewestRules();
+  log.adoptNewestSemantics();
   const [{ store }, clock] = [log.instances[attachSearch](), new ManualClock()];
   const [propose, signals] = [vi.fn(), [] as AbortSignal[]];
   const runner = new ActivityRunner({

@@ -104,7 +104,7 @@ export class ActivityRunner {
       ...options,
       propose,
       clock: options.leaderContext.clock,
-      getRules: () => options.getStore().rules,
+      getSemanticsLevel: () => options.getStore().semanticsLevel,
       findActivity: (number) => findPendingActivity(options.getStore(), number)?.activity,
     };
     this.#throttle = new MemoryThrottle({

@@ -56,7 +56,7 @@ export class GroupWorker {
   #heartbeat: Heartbeat;
   #version = 0;
   /** The group's semantics, as far as its claims show them. */
-  #rules: number = capabilities.loggedResults;
+  #semanticsLevel: number = capabilities.loggedResults;
   #cancelHeartbeat: Cancel | undefined;
   #cancelWatch: Cancel | undefined;
   #onDrained: (() => void) | undefined;
@@ -93,7 +93,7 @@ export class GroupWorker {
     };
     this.#runOptions = {
       ...options,
-      getRules: () => this.#rules,
+      getSemanticsLevel: () => this.#semanticsLevel,
       findActivity: (number) => this.#attempts.get(number)?.activity,
       propose: (command, done) =>
         command.kind === 'settle' ? outcomes.propose(command, done) : propose(command, done),
@@ -149,7 +149,7 @@ export class GroupWorker {
       this.#cancelWatch?.();
       this.#abortAll('its group was reset');
       this.#version = result.version;
-      this.#rules = capabilities.loggedResults;
+      this.#semanticsLevel = capabilities.loggedResults;
       this.#watchClaims();
     });
   }
@@ -187,7 +187,7 @@ export class GroupWorker {
         continue;
       }
       abort(activity.number);
-      if (activity.claim!.isOffer) this.#rules = capabilities.workerOffers;
+      if (activity.claim!.isOffer) this.#semanticsLevel = capabilities.workerOffers;
       const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
       this.#attempts.set(activity.number, attempt);
       if (!activity.claim!.isOffer) this.#run(attempt, activity);

@@ -11,7 +11,7 @@ function createLog(src: AnyActorLogic, hasOnError = true) {
   const onError = { actions: assign({ code: ({ event }: any) => event.error.code }) };
   const machine = createMachine({ invoke: { src, ...(hasOnError && { onError }) } } as never);
   const { log, runs } = createActivityLog(machine, { effects: 'leader' });
-  log.adoptNewestRules().send({ type: 'begin' });
+  log.adoptNewestSemantics().send({ type: 'begin' });
   let term = 0;
   /** Lets `count` leaders in a row run the activity for `ms`, and then lose their leadership. */
   const loseLeaders = (count: number, ms = 0) => {

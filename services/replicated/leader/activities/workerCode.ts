@@ -24,7 +24,9 @@ export interface NeededCode {
 }
 
 export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): NeededCode {
-  const key = supports(store.rules, 'codeIdentity') ? keyOfActivity(store, invoked) : undefined;
+  const key = supports(store.semanticsLevel, 'codeIdentity')
+    ? keyOfActivity(store, invoked)
+    : undefined;
   return {
     machine: parseAddress(invoked.instance.address).machine,
     name: logicNameOf(invoked.activity.source),
@@ -58,10 +60,10 @@ export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean
 
 /** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */
 export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): string[] {
-  const { release, charts, rules } = store;
+  const { release, charts, semanticsLevel } = store;
   const lackedIn = (chart: StoredChart): string[] =>
     [...activityKeysOf(chart).keys()].flatMap((source) => {
-      const key = supports(rules, 'codeIdentity')
+      const key = supports(semanticsLevel, 'codeIdentity')
         ? activityKeyOf(chart, release, source)
         : undefined;
       const placedKey = key && placedKeyOf(chart, key, source);

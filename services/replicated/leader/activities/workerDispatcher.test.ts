@@ -44,7 +44,7 @@ function lead({ instances }: ReturnType<typeof createActivityLog>['log'], leaseM
 
 it.each([800, 600_000])('a leader that has restored a snapshot keeps a lease of %i ms', (ms) => {
   const [first, second] = [createActivityLog().log, createActivityLog().log];
-  first.adoptNewestRules().send({ type: 'pay' });
+  first.adoptNewestSemantics().send({ type: 'pay' });
   lead(first, ms).heartbeat('silent');
   second.instances.restore([...first.instances.snapshot()]);
   const { clock, heartbeat, holders } = lead(second, ms);
@@ -58,7 +58,7 @@ it.each([800, 600_000])('a leader that has restored a snapshot keeps a lease of 
 /** Returns a dispatcher for two activities, whose proposals are all lost. */
 function leadInVain(interruptions = 0) {
   const { log } = createActivityLog();
-  log.adoptNewestRules();
+  log.adoptNewestSemantics();
   const [{ store }, clock] = [log.instances[attachSearch](), new ManualClock()];
   const proposals: string[][] = [];
   const propose = ({ assignments }: any, done?: (isApplied: boolean) => void) => {

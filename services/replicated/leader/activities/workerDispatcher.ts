@@ -329,7 +329,7 @@ export class WorkerDispatcher {
     this.#lastTurns.set(kind, ++this.#turnCount);
     if (isSuspect(losses)) best.suspects = 'none';
     const [{ worker, leaseMs, takesOffers }, { key }] = [best.heartbeat, needed];
-    const isOffer = takesOffers === true && supports(store.rules, 'workerOffers');
+    const isOffer = takesOffers === true && supports(store.semanticsLevel, 'workerOffers');
     const optional = { ...(key && { key }), ...(isOffer && { isOffer }) };
     return { ...replacementOf(pending.activity), worker, leaseMs, wasLost, ...optional };
   }

@@ -3,7 +3,7 @@ import { createMachine } from 'xstate';
 import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { upgrade } from '../../client/requestUpgrade.js';
 import { LegacyUpgrader } from '../../log/legacy/legacyUpgrader.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { activityEventTypes } from '../../model/stepResult.js';
@@ -22,7 +22,7 @@ import { VersionUse } from './versionUse.js';
 function setUp(release: number, peer: object | undefined, hasUnfit = false) {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
   const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ id: 'old' }))), true);
-  Object.assign(store, { release, rules: newestRules, charts });
+  Object.assign(store, { release, semanticsLevel: newestSemantics, charts });
   const releases = new Releases([releaseOf(createMachine({ id: 'new' }))]);
   const servers = new Map([
     ['s1', { deployed: 1 }],
@@ -114,7 +114,7 @@ describe('the leader of an automatic upgrade to version 2', () => {
   function lead(release: number, peer: object, code = [second, releaseOf(machine)]) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
     const [propose, tryInstance] = [vi.fn(), vi.fn(() => false)];
-    Object.assign(store, { release, rules: 5 });
+    Object.assign(store, { release, semanticsLevel: 5 });
     const text = '{"status":"active","value":{},"context":{}}';
     for (let n = 0; n < 300; n++)
       store.change({ address: `m/${n}`, text, timers: [], activities: [], release, lastNumber: 0 });
@@ -321,7 +321,7 @@ it('a log without stored charts refuses a version that converts payloads', () =>
     { ...releaseOf(machine, 2), payloads: new Map([['m', {}]]) },
     releaseOf(machine),
   ]);
-  const store = Object.assign(new InstanceStore(), { release: 1, rules: 5 });
+  const store = Object.assign(new InstanceStore(), { release: 1, semanticsLevel: 5 });
   const upgrader = new LegacyUpgrader({ releases, getStore: () => store } as never);
   expect(() => upgrader.check({ upgrade: 2, page: 0 })).toThrow('needs feature level 7');
 });
@@ -380,7 +380,7 @@ describe('a server with other charts', () => {
   function startServer(code: object = {}) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
     const activate = (id: string) => (store.charts = StoredCharts.first(setOf(id), true));
-    Object.assign(store, { release: 1, rules: newestRules, charts: activate('old') });
+    Object.assign(store, { release: 1, semanticsLevel: newestSemantics, charts: activate('old') });
     const text = '{"status":"active","value":{},"context":{}}';
     const change = () =>
       store.change({ address: 'm/a', text, timers: [], activities: [], release: 1, lastNumber: 0 });
@@ -468,7 +468,7 @@ describe('a server with other charts', () => {
   });
 
   it.each([
-    ['needs feature level 7', { rules: 6 }],
+    ['needs feature level 7', { semanticsLevel: 6 }],
     ['deploy version 3', { release: 3 }],
   ])('checks nothing if it says "%s"', (remedy, fields) => {
     const { store, statusAfter, onUnfit, tryInstance } = startServer({
@@ -513,7 +513,7 @@ describe('a server with other charts', () => {
 
   it('needs no feature level for the conversions of the active version', () => {
     const { store, statusAfter } = startServer({ version: 2, payloads: new Map([['m', {}]]) });
-    Object.assign(store, { rules: 6, release: 2 });
+    Object.assign(store, { semanticsLevel: 6, release: 2 });
     expect(statusAfter(250).notReady).toBeUndefined();
   });
 

@@ -209,7 +209,7 @@ export class Deployment {
     const { log, releases, assumedCharts } = this.#host;
     const store = this.#host.getStore();
     if (hasCodeFor(store, releases)) return undefined;
-    const set = recordedAt(store.rules, chartSetOf(releases.codeFor(store.release)));
+    const set = recordedAt(store.semanticsLevel, chartSetOf(releases.codeFor(store.release)));
     if (store.release === 0) return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
     if (store.charts === undefined) return this.#activationOf(assumedCharts ?? set, store.release);
     const search = this.#pollMembers();
@@ -265,8 +265,8 @@ export class Deployment {
   }
 
   get #levelProblem(): string | undefined {
-    const { rules, release } = this.#host.getStore();
-    const isEarly = this.#code.version > release && !supports(rules, 'codeIdentity');
+    const { semanticsLevel, release } = this.#host.getStore();
+    const isEarly = this.#code.version > release && !supports(semanticsLevel, 'codeIdentity');
     return isEarly ? payloadLevelProblem(this.#code) : undefined;
   }
 

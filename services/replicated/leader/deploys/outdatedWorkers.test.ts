@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import type { Heartbeat } from '../../model/workerProtocol.js';
 import { definitionOf, replicate } from '../../replicate.js';
@@ -34,7 +34,7 @@ function compare(ids: readonly string[], isDevelopment: boolean): string | undef
   const charts = StoredCharts.first(chartSetOf(servers.newest), true);
   return describeOutdated(
     heartbeat as Heartbeat,
-    { release: 1, rules: newestRules, charts } as never,
+    { release: 1, semanticsLevel: newestSemantics, charts } as never,
     servers,
   );
 }
@@ -67,7 +67,7 @@ it.each([
     };
     const store = {
       release: 1,
-      rules: newestRules,
+      semanticsLevel: newestSemantics,
       charts: StoredCharts.first(chartSetOf(releases.newest), true),
     };
     expect(describeOutdated(heartbeat as never, store as never, releases)).toBe(reason);

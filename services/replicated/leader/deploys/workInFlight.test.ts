@@ -3,7 +3,7 @@ import { assign, createMachine, spawnChild } from 'xstate';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { Instances } from '../../instances.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { definitionOf, type Replicated, replicate } from '../../replicate.js';
@@ -267,7 +267,7 @@ describe('a message from another group', () => {
     const set = chartSetOf(definitionOf(editions[name]).releases.newest);
     const charts = StoredCharts.first(set, true);
     const { store } = log.instances[attachSearch]();
-    Object.assign(store, { rules: newestRules, release: set.version, charts });
+    Object.assign(store, { semanticsLevel: newestSemantics, release: set.version, charts });
     log.instances.whenServing((shard) => shard === shardOfAddress(address));
     return { log, outbox: store.outbox, id: set.id };
   }

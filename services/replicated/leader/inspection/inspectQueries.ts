@@ -107,7 +107,7 @@ function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: num
     }
     page = next;
   }
-  const { release, upgradedFrom, rules, lastNumber } = store;
+  const { release, upgradedFrom, semanticsLevel: rules, lastNumber } = store;
   const charts = store.charts && { charts: store.charts.packed };
   const room = page === undefined && getRoom();
   const cursor = page === undefined ? {} : { cursor: String(page) };

@@ -220,7 +220,8 @@ export class Evaluator implements StepRunner {
     record.turnCheckCount++;
     this.#joinTurn(record, speculation.command);
     const isOver =
-      supports(speculation.store.rules, 'turns') && this.turns.isOver(work, record.entry.index);
+      supports(speculation.store.semanticsLevel, 'turns') &&
+      this.turns.isOver(work, record.entry.index);
     if (isOver) (record.turnEnds ??= []).push(number);
     return isOver;
   }

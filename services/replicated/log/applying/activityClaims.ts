@@ -166,7 +166,7 @@ export function chartOfActivity({ charts }: InstanceStore, { instance }: Invoked
 export function isClaimOutdated(store: InstanceStore, pending: PendingActivity): boolean {
   const { instance, activity } = pending;
   if (activity.claim!.release !== undefined) return true;
-  if (store.upgradedFrom === 0 || !supports(store.rules, 'codeIdentity')) return false;
+  if (store.upgradedFrom === 0 || !supports(store.semanticsLevel, 'codeIdentity')) return false;
   return instance.release < store.release || store.charts?.hasActiveLayout(instance) === false;
 }
 

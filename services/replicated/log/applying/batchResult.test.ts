@@ -10,7 +10,7 @@ const note = createMachine({
 });
 
 it.each([1, 2])('a batch at version %i is encoded as JSON.stringify encodes it', (version) => {
-  const log = new InstancesLog(note, { version }).adoptNewestRules();
+  const log = new InstancesLog(note, { version }).adoptNewestSemantics();
   const write = (text: string) => ({ type: 'write', text });
   const events = [write('"\n'), { type: 'other' }, { type: '*' }, write('x'.repeat(20_000))];
   const commands = events.map((event) => ({ machine: 'm', key: 'k', event, release: version }));

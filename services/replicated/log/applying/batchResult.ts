@@ -25,7 +25,10 @@ export class BatchResultBuilder {
   }
 
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
-  addChange({ text, handled, replyJson }: Draft, { version, release }: StoreCounters): void {
+  addChange(
+    { text, handled, replyJson }: Draft,
+    { version, release }: Pick<StoreCounters, 'version' | 'release'>,
+  ): void {
     const view = `,"version":${version}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
     this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(release)}`);
   }
@@ -43,7 +46,7 @@ export class BatchResultBuilder {
 /** Like `addChange`, outside a batch. The result can only be encoded as JSON. */
 export function changeResultOf(
   { text, handled, replyJson }: Draft,
-  { version, release }: StoreCounters,
+  { version, release }: Pick<StoreCounters, 'version' | 'release'>,
   index: number,
   at: number,
 ): InstanceResult {

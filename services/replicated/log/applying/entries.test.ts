@@ -7,7 +7,7 @@ import type { LimitOverrides } from '../../../../properties/testSupport/actorPro
 import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { limits } from '../../model/limits.js';
 import { Rejection } from '../../model/rejection.js';
-import { encodeRelease, newestRules } from '../../model/semanticsVersions.js';
+import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
 import { firesAtMs } from '../../model/state/instance.js';
 import { workOf } from '../../model/state/instanceStore.js';
 import { createMessage, lengthOf, messageLimits, watermarksOf } from '../../model/state/outbox.js';
@@ -66,7 +66,7 @@ const tell = (to: string, event: string | object = 'note') => ({
 const lower = (overrides: LimitOverrides): void => onTestFinished(overrideLimits(overrides));
 const trace = `00-${'1'.repeat(32)}-${'2'.repeat(16)}-01`;
 
-function setUp(rules: number = newestRules) {
+function setUp(rules: number = newestSemantics) {
   const replica = new Replica({ releases });
   const { context } = replica;
   const store = Object.assign(context.store, {
@@ -542,14 +542,14 @@ it('versions never fall, and unknown rules stop the server', () => {
   const upgrade = (release: number, rules: number) =>
     apply({ duty: 'upgrade', release: encodeRelease({ release, rules }) }).reason;
   store.release = 2;
-  expect([upgrade(1, 1), upgrade(2, 1), upgrade(0, 2), store.rules, store.upgradedFrom]).toEqual([
-    'invalid',
-    undefined,
-    undefined,
-    newestRules,
-    0,
-  ]);
-  expect(() => upgrade(0, newestRules + 1)).toThrow(CannotApply);
+  expect([
+    upgrade(1, 1),
+    upgrade(2, 1),
+    upgrade(0, 2),
+    store.semanticsLevel,
+    store.upgradedFrom,
+  ]).toEqual(['invalid', undefined, undefined, newestSemantics, 0]);
+  expect(() => upgrade(0, newestSemantics + 1)).toThrow(CannotApply);
 });
 
 it.each(['work', 'end'])(
@@ -715,8 +715,8 @@ describe('a message', () => {
 
 it.each([
   [6, undefined, 'note note note change'],
-  [newestRules, undefined, 'note change'],
-  [newestRules, new Error('no'), 'note @undelivered'],
+  [newestSemantics, undefined, 'note change'],
+  [newestSemantics, new Error('no'), 'note @undelivered'],
 ])(
   'under rules %i, a bounce that waits twice and then throws %s shows watchers "%s"',
   (rules, error, seen) => {
@@ -1087,7 +1087,7 @@ describe('the bookkeeping', () => {
     ['takes one from an inbox at feature level 7', 1, { failure }, 0, true],
     ['takes one for a running parent', 1, {}, undefined, true],
   ])('with full memory %s', (_, excess, fields, heldSinceMs, isDelivered) => {
-    const { store, errors, parts } = setUp(heldSinceMs === undefined ? newestRules : 7);
+    const { store, errors, parts } = setUp(heldSinceMs === undefined ? newestSemantics : 7);
     put(store, 'm/k', fields);
     store.setServed(allShardsBut('m/far'));
     errors.set(inboxEvent.type, new Backpressure('full'));

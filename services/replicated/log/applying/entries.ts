@@ -14,7 +14,11 @@ import { withBareTags } from '../../model/packing/barePaths.js';
 import { withBuffers } from '../../model/packing/bufferPaths.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
-import { decodeRelease, newestRules, type ReleaseAndRules } from '../../model/semanticsVersions.js';
+import {
+  decodeRelease,
+  newestSemantics,
+  type StoredVersions,
+} from '../../model/semanticsVersions.js';
 import { addressOf } from '../../model/state/instance.js';
 import type { InstanceCommand, RequestOptions } from '../../model/state/instanceCommand.js';
 import { watermarksOf } from '../../model/state/outbox.js';
@@ -82,7 +86,10 @@ export class Entries {
   protected parse(request: unknown): SystemCommand | undefined {
     const command = parseSystemCommand(request);
     // Releases before 0.7.0 do not know this command, and must get the same result.
-    if (command?.kind === 'catchUp' && !supports(this.parts.context.store.rules, 'inboxes'))
+    if (
+      command?.kind === 'catchUp' &&
+      !supports(this.parts.context.store.semanticsLevel, 'inboxes')
+    )
       throw invalidCommandError(request);
     return command;
   }
@@ -101,14 +108,14 @@ export class Entries {
     messages.beginEntry();
   }
 
-  protected adoptRules(rules: number): void {
+  protected adoptSemantics(rules: number): void {
     const { store } = this.parts.context;
-    if (rules > newestRules) {
-      const reason = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
+    if (rules > newestSemantics) {
+      const reason = `the log uses rules ${rules}, and this release supports up to ${newestSemantics}`;
       const remedy = 'start it with a newer release of raftchart';
       throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
-    store.rules = Math.max(rules, store.rules);
+    store.semanticsLevel = Math.max(rules, store.semanticsLevel);
   }
 
   #finish(): void {
@@ -153,7 +160,7 @@ export class Entries {
         store.release ||= context.catalog(command.release ?? 1).version;
         const received = messages.accept(command.messages, command);
         if (received.length === command.messages.length) return undefined;
-        const isDivisible = command.isDivisible === true && supports(store.rules, 'turns');
+        const isDivisible = command.isDivisible === true && supports(store.semanticsLevel, 'turns');
         if (command.kind === 'deliverExtended' || (isDivisible && received.length > 0))
           return { received: watermarksOf(received) };
         // The sending group then resends them all, and those that were applied are skipped.
@@ -189,8 +196,8 @@ export class Entries {
   }
 
   /** The command names either the semantics or a version of the machines. */
-  #upgrade({ release: version, rules }: ReleaseAndRules, since: number | undefined): void {
-    if (rules > 1) return this.adoptRules(rules);
+  #upgrade({ release: version, rules }: StoredVersions, since: number | undefined): void {
+    if (rules > 1) return this.adoptSemantics(rules);
     const { context, upgrader } = this.parts;
     const { store } = context;
     if (version < store.release) {

@@ -24,7 +24,7 @@ const large = createMachine({
 });
 const keys = Array.from({ length: 8 }, (_, n) => `k${n}`);
 const event = { type: 'count' };
-const createLog = () => new InstancesLog(large, { traps: false }).adoptNewestRules();
+const createLog = () => new InstancesLog(large, { traps: false }).adoptNewestSemantics();
 
 describe('an entry stops at its budget', () => {
   it('among the timers that are due', () => {
@@ -138,7 +138,7 @@ describe('many activities of one instance', () => {
 
   it('have inputs that a later step does not serialize', () => {
     const { log, runs } = createActivityLog(fanOut, { traps: false });
-    log.adoptNewestRules().becomeLeader().send({ type: 'send' });
+    log.adoptNewestSemantics().becomeLeader().send({ type: 'send' });
     log.commit();
     runs[0]!.done({ output: 1 });
     const stringify = vi.spyOn(JSON, 'stringify');

@@ -7,7 +7,7 @@ import {
   overrideLimits,
 } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { attachSearch } from '../../leader/searchHooks.js';
-import { encodeRelease, newestRules } from '../../model/semanticsVersions.js';
+import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';
 import { firesAtMs } from '../../model/state/instance.js';
 import { activity } from '../../step/activity.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
@@ -47,7 +47,7 @@ const machine = createMachine({
 
 function setUp() {
   const log = new InstancesLog(machine, { effects: 'leader' });
-  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) });
+  log.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestSemantics }) });
   return {
     log,
     notes: (key = 'k'): unknown => (log.state(key)?.context as any)?.notes,
@@ -225,7 +225,7 @@ it.each([
   expect(log.state()).toBeUndefined();
 });
 
-it.each([2, newestRules])(
+it.each([2, newestSemantics])(
   'under rules %i, a step that emits no event object has no effect',
   (rules) => {
     const actions = [note, emit(() => ({}) as never)];
@@ -250,7 +250,7 @@ function logAt(rules: number, config: object): InstancesLog {
 it.each([
   [2, { duty: 'send', ...address, events: [{ type: 'go' }] }, 'earlier release'],
   [2, { duty: 'results', index: 1, entries: [] }, 'earlier release'],
-  [newestRules, { duty: 'results', index: 1, entries: [] }, 'a wrapper hides it'],
+  [newestSemantics, { duty: 'results', index: 1, entries: [] }, 'a wrapper hides it'],
 ])('without access to its log, a machine under rules %i refuses %j', (rules, command, message) => {
   expect(() => logAt(rules, {}).apply(command)).toThrow(message);
 });
@@ -271,7 +271,7 @@ it('a message to an instance that ends as it begins is returned', () => {
     },
   };
   const context = ({ input }: any) => ({ key: input.key });
-  const log = logAt(newestRules, {
+  const log = logAt(newestSemantics, {
     context,
     initial: 'open',
     states: { open, ended: { type: 'final' } },
@@ -288,7 +288,7 @@ it('under rules 4, a full outbox rejects even a message for its own group', () =
 });
 
 it('a repair checks the context again, and reports a rejected event', () => {
-  const log = logAt(newestRules, { context: { owner: 'ann' } });
+  const log = logAt(newestSemantics, { context: { owner: 'ann' } });
   log.send({ type: 'look' });
   const repair = (fields: object) => log.apply({ duty: 'repair', ...address, ...fields });
   expect(repair({ operation: 'send', event: {} })).toMatchObject({ outcome: 'rejected' });
@@ -306,7 +306,7 @@ it('all methods of a date format use log time and UTC in a step', () => {
     const { timeZone } = format.resolvedOptions();
     return { notes: [...parts.map(({ value }) => value), format.formatRange(0, 0), timeZone] };
   });
-  const log = logAt(newestRules, { on: { go: { actions } } });
+  const log = logAt(newestSemantics, { on: { go: { actions } } });
   log.send({ type: 'go' });
   expect(log.state()!.context).toEqual({ notes: ['1970', '1969', '1970', 'UTC'] });
 });
@@ -335,7 +335,7 @@ it('assignments end with the budget of their entry', () => {
 });
 
 it('a timer that waits under backpressure does not move a distant timer', () => {
-  const log = logAt(newestRules, { after: { 10: { actions: [arm, arm] }, 9000: {} } });
+  const log = logAt(newestSemantics, { after: { 10: { actions: [arm, arm] }, 9000: {} } });
   log.send({ type: 'look' });
   lower({ timersMax: 0 });
   log.instances.tick(10);
@@ -347,7 +347,7 @@ it('a timer that waits under backpressure does not move a distant timer', () => 
 it('the digest covers a short timer beside one with a long event', () => {
   const digests = ['a', 'a', 'b'].map((type) => {
     const entry = [type, 'x'.repeat(300)].map((name) => raise({ type: name }, { delay: 10 }));
-    const log = logAt(newestRules, { entry });
+    const log = logAt(newestSemantics, { entry });
     log.send({ type: 'look' });
     return log.instances[attachSearch]().store.digest;
   });

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { Releases } from '../../step/machineVersions.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { Replica } from '../replica.js';
@@ -14,12 +14,12 @@ const bounce = {
 
 function setUp(rules: number) {
   const replica = new Replica({ releases: new Releases([releaseOf(createMachine({}))]) });
-  replica.context.store.rules = rules;
+  replica.context.store.semanticsLevel = rules;
   return replica.chooseSemantics().parts;
 }
 
 it('a bounce that is returned goes to its receiver again, unchanged', () => {
-  const { messages, outgoing } = setUp(newestRules);
+  const { messages, outgoing } = setUp(newestSemantics);
   outgoing.returnToSender(bounce, 'final');
   const deliver = vi.spyOn(messages, 'deliver').mockReturnValue(true);
   messages.finishEntry();
@@ -27,7 +27,7 @@ it('a bounce that is returned goes to its receiver again, unchanged', () => {
 });
 
 it('an entry does not deliver the messages of an unfinished entry', () => {
-  const { messages, outgoing } = setUp(newestRules);
+  const { messages, outgoing } = setUp(newestSemantics);
   const deliver = vi.spyOn(messages, 'deliver');
   outgoing.returnToSender(bounce, 'final');
   messages.beginEntry();
@@ -35,7 +35,7 @@ it('an entry does not deliver the messages of an unfinished entry', () => {
   expect(deliver).not.toHaveBeenCalled();
 });
 
-it.each([4, newestRules])('under rules %i, a bounce does not create its receiver', (rules) => {
+it.each([4, newestSemantics])('under rules %i, a bounce does not create its receiver', (rules) => {
   const { messages, context } = setUp(rules);
   expect([messages.deliver(bounce), context.store.instanceCount]).toEqual([true, 0]);
 });

@@ -133,10 +133,10 @@ export class Upgrader {
    * `since` is incompatible.
    */
   begin(version: number, since: number | undefined): void {
-    const { lastNumber, rules } = this.host.getStore();
+    const { lastNumber, semanticsLevel } = this.host.getStore();
     const step = { address: '', event: upgradeEvent, seed: 0, base: undefined, lastNumber };
     const set = this.host.runStep(step, () =>
-      recordedAt(rules, chartSetOf(this.targetOf(version))),
+      recordedAt(semanticsLevel, chartSetOf(this.targetOf(version))),
     );
     if (since !== undefined) this.recheck(this.host.releases.codeFor(version), version, since);
     this.activate({ set, release: version, adapts: true });

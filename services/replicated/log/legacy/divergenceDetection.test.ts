@@ -37,7 +37,7 @@ describe('state digests', () => {
   it('are proposed at once when the log switches to level 5, and go on without seals', () => {
     const leader = new InstancesLog(counter).becomeLeader();
     leader.send(add);
-    leader.adoptNewestRules().clock.advance(1);
+    leader.adoptNewestSemantics().clock.advance(1);
     expect(leader.proposed).toMatchObject([{ duty: 'check', digest: leader.instances.digest() }]);
     leader.commit().send(add);
     leader.clock.advance(60_000);
@@ -162,7 +162,7 @@ it.each([false, true])(
 );
 
 it('a log that has had no instance needs no digest at its switch to level 5', () => {
-  const leader = new InstancesLog(counter).becomeLeader().adoptNewestRules();
+  const leader = new InstancesLog(counter).becomeLeader().adoptNewestSemantics();
   leader.clock.advance(1);
   expect(leader.proposed).toEqual([]);
 });

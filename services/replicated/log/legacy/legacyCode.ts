@@ -15,7 +15,7 @@ import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
 export class Level7Code extends MachineCode {
   override get semantics(): StepSemantics {
-    return stepSemanticsOf(this.host.store.rules);
+    return stepSemanticsOf(this.host.store.semanticsLevel);
   }
 }
 
@@ -27,7 +27,7 @@ export class LegacyCode extends Level7Code {
   }
 
   override get mayEndBatches(): boolean {
-    return supports(this.host.store.rules, 'shortBatches');
+    return supports(this.host.store.semanticsLevel, 'shortBatches');
   }
 
   override get migratesReads(): boolean {
@@ -53,7 +53,7 @@ export class LegacyCode extends Level7Code {
 
   protected override get finalKeptMs(): MachineRelease['finalKeptMs'] {
     const { store, releases } = this.host;
-    return supports(store.rules, 'versionedOptions')
+    return supports(store.semanticsLevel, 'versionedOptions')
       ? super.finalKeptMs
       : releases.newest.finalKeptMs;
   }

@@ -15,6 +15,6 @@ const withBaseClasses: Encoding = {
   adapt: withoutBuffers,
 };
 
-export function legacyEncodingOf(rules: number): Encoding {
-  return supports(rules, 'exactClasses') ? withPrototypes : withBaseClasses;
+export function legacyEncodingOf(semanticsLevel: number): Encoding {
+  return supports(semanticsLevel, 'exactClasses') ? withPrototypes : withBaseClasses;
 }

@@ -42,10 +42,13 @@ const capabilityByKind: Partial<Record<SystemCommand['kind'], Capability>> = {
  * Whether a server of an earlier release may await a seal for a command that it does not know. The
  * leader must then seal and reject that command, even if it belongs to another group.
  */
-export function isSealedAsUnknown({ rules, isBounded }: InstanceStore, command: unknown): boolean {
-  if (supports(rules, 'rejectionReasons') || !isBounded) return false;
+export function isSealedAsUnknown(
+  { semanticsLevel, isBounded }: InstanceStore,
+  command: unknown,
+): boolean {
+  if (supports(semanticsLevel, 'rejectionReasons') || !isBounded) return false;
   const capability = capabilityByKind[storedKindOf(command) as SystemCommand['kind']];
-  return capability !== undefined && !supports(rules, capability);
+  return capability !== undefined && !supports(semanticsLevel, capability);
 }
 
 export class LegacyEntries extends Entries {
@@ -92,21 +95,21 @@ export class LegacyEntries extends Entries {
 
   protected override begin(): void {
     super.begin();
-    setEncoding(legacyEncodingOf(this.parts.context.store.rules));
+    setEncoding(legacyEncodingOf(this.parts.context.store.semanticsLevel));
     const { store } = this.parts.context;
     if (!store.isBounded) store.workMax = Number.POSITIVE_INFINITY;
   }
 
-  protected override adoptRules(rules: number): void {
+  protected override adoptSemantics(semanticsLevel: number): void {
     const { store } = this.parts.context;
     const wasBounded = store.isBounded;
-    super.adoptRules(rules);
+    super.adoptSemantics(semanticsLevel);
     if (wasBounded || !store.isBounded) return;
     store.workMax = limits.workPerEntryMax;
     if (store.version > 0) this.#digests?.requireDigest();
   }
 
   #supports(capability: Capability): boolean {
-    return supports(this.parts.context.store.rules, capability);
+    return supports(this.parts.context.store.semanticsLevel, capability);
   }
 }

@@ -53,7 +53,7 @@ class LegacyOutgoingMessages extends level7Semantics.OutgoingMessages {
   }
 
   protected override withReturnFields(message: Message, fields: ReturnFields): Message {
-    const isReliable = supports(this.context.store.rules, 'reliableBounces');
+    const isReliable = supports(this.context.store.semanticsLevel, 'reliableBounces');
     return isReliable ? super.withReturnFields(message, fields) : message;
   }
 }
@@ -64,13 +64,14 @@ class LegacyInbox extends level7Semantics.Inbox {
 
 class LegacyWriter extends level7Semantics.InstanceWriter {
   override fail(instance: Instance, cause: FailureCause): Instance {
-    const canFail = supports(this.context.store.rules, 'failedInstances');
+    const canFail = supports(this.context.store.semanticsLevel, 'failedInstances');
     const { from: _, ...delivery } = cause.delivery;
     return canFail ? super.fail(instance, { ...cause, delivery }) : this.update(instance);
   }
 
   override record(address: string, cause: HistoryCause, step?: RecordedStep): void {
-    if (supports(this.context.store.rules, 'actorRepairs')) super.record(address, cause, step);
+    if (supports(this.context.store.semanticsLevel, 'actorRepairs'))
+      super.record(address, cause, step);
   }
 }
 
@@ -102,7 +103,8 @@ class LegacyTimers extends level7Semantics.Timers {
   }
 
   protected override expire(instance: Instance): void {
-    if (supports(this.parts.context.store.rules, 'failedInstances')) super.expire(instance);
+    if (supports(this.parts.context.store.semanticsLevel, 'failedInstances'))
+      super.expire(instance);
     else this.parts.writer.forget(instance);
   }
 }
@@ -145,8 +147,8 @@ class LegacyEvents extends level7Semantics.ClientEvents {
   }
 
   protected override isFinal({ error }: Rejected): boolean {
-    const { rules } = this.parts.context.store;
-    return !supports(rules, 'finalOutcomes') || !isTemporary(reasonOfText(error));
+    const { semanticsLevel } = this.parts.context.store;
+    return !supports(semanticsLevel, 'finalOutcomes') || !isTemporary(reasonOfText(error));
   }
 
   protected override batchedSendOf(
@@ -202,7 +204,7 @@ class LegacyDelivery extends level7Semantics.MessageDelivery {
   }
 
   get #isReliable(): boolean {
-    return supports(this.parts.context.store.rules, 'reliableBounces');
+    return supports(this.parts.context.store.semanticsLevel, 'reliableBounces');
   }
 }
 
@@ -244,14 +246,15 @@ class LegacyActivities extends level7Semantics.ActivityCommands {
     outcome: SettleCommand,
   ): void {
     const { store } = this.parts.context;
-    if (supports(store.rules, 'actorRepairs')) super.retryAt(notBeforeMs, pending, outcome);
+    if (supports(store.semanticsLevel, 'actorRepairs'))
+      super.retryAt(notBeforeMs, pending, outcome);
     else scheduleRetry(store, pending, notBeforeMs, undefined);
   }
 }
 
 class LegacyRepairs extends level7Semantics.Repairs {
   override applyCall(command: OperatorCommand, index: number): Partial<InstanceView> {
-    if (!supports(this.parts.context.store.rules, 'failedInstances'))
+    if (!supports(this.parts.context.store.semanticsLevel, 'failedInstances'))
       throw new Error(`${command.kind}: ${earlierReleaseReason}`);
     return super.applyCall(command, index);
   }

@@ -3,7 +3,7 @@
 import type { EventObject } from 'xstate';
 import { supports } from '../../../../actors/capabilities.js';
 import { copyJson, pack, unpack } from '../../model/packing/pack.js';
-import { actorSystemRules } from '../../model/semanticsVersions.js';
+import { actorSystemSemantics } from '../../model/semanticsVersions.js';
 import { largeStateLengthMin, withLargeMark } from '../../model/state/instance.js';
 import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
@@ -36,42 +36,42 @@ export const level7Steps: StepSemantics = {
   identify: (_, number) => ({ number }),
 };
 
-export function legacySteps(rules: number): StepSemantics {
+export function legacySteps(semanticsLevel: number): StepSemantics {
   const runners = new WeakMap<HostedMachine, MachineRunner>();
   const steps: { -readonly [Part in keyof UpgradeSemantics]: UpgradeSemantics[Part] } = {
     ...level7Steps,
     matcher: legacyMatcher,
     runnerOf(machine) {
-      if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, rules));
+      if (!runners.has(machine)) runners.set(machine, new LegacyRunner(machine, semanticsLevel));
       return runners.get(machine)!;
     },
     enterSandbox: enterUtc,
-    migrate: migratorOf(Math.max(rules, actorSystemRules)),
-    migrateForStep: migratorOf(rules),
+    migrate: migratorOf(Math.max(semanticsLevel, actorSystemSemantics)),
+    migrateForStep: migratorOf(semanticsLevel),
     mark: (json) => withLargeMark(json, largeStateLengthMin),
   };
-  if (!supports(rules, 'largeStates')) {
+  if (!supports(semanticsLevel, 'largeStates')) {
     steps.cachedLengthMin = Number.POSITIVE_INFINITY;
     steps.mark = (json) => json;
   }
-  if (!supports(rules, 'boundedSteps')) {
+  if (!supports(semanticsLevel, 'boundedSteps')) {
     steps.copy = (delivery) => delivery;
     steps.digestOf = () => undefined;
   }
-  if (!supports(rules, 'failedInstances')) {
+  if (!supports(semanticsLevel, 'failedInstances')) {
     steps.assertStorable = () => {};
     steps.addTimer = (timers, timer) => cancelTimer(timers, timer).concat(timer);
   }
   return steps;
 }
 
-function migratorOf(rules: number): StepSemantics['migrate'] {
+function migratorOf(semanticsLevel: number): StepSemantics['migrate'] {
   return (release, versioned, context) => {
     const { address } = versioned;
     let { state, from } = versioned;
     for (const link of migrationsFrom(release, from)) {
-      if (link !== release && !supports(rules, 'chainedMigrations')) continue;
-      const isSystem = rules >= actorSystemRules || state.lastActor !== undefined;
+      if (link !== release && !supports(semanticsLevel, 'chainedMigrations')) continue;
+      const isSystem = semanticsLevel >= actorSystemSemantics || state.lastActor !== undefined;
       const extension = isSystem ? withPlaceholders : undefined;
       const migrate = prepareMigration(link, { address, state, from }, extension);
       state = runStep({ context, traps: link.traps, isSystem }, `migrate ${address}`, migrate);
@@ -110,9 +110,10 @@ class LegacyRunner implements MachineRunner {
   readonly #isSystem: boolean;
   #stepper: SingleActorStepper | undefined;
 
-  constructor(machine: HostedMachine, rules: number) {
+  constructor(machine: HostedMachine, semanticsLevel: number) {
     this.#machine = machine;
-    this.#isSystem = rules >= actorSystemRules || needsActorSystem(machine.chart.original);
+    this.#isSystem =
+      semanticsLevel >= actorSystemSemantics || needsActorSystem(machine.chart.original);
   }
 
   begin(key: string, context: StepContext, input?: { readonly value: unknown }): StepResult {

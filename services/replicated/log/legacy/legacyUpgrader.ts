@@ -13,11 +13,11 @@ import { olderServerReason } from './singleActorStepper.js';
 
 export class LegacyUpgrader extends Upgrader {
   override check(query: UpgradeQuery): UpgradeCheckResult {
-    const { release, rules } = this.host.getStore();
+    const { release, semanticsLevel } = this.host.getStore();
     const isMigration = release > 0 && query.upgrade > release;
     const problem = isMigration && payloadLevelProblem(this.targetOf(query.upgrade));
     if (problem) throw new Error(problem);
-    if (supports(rules, 'versionedOptions') || !isMigration) return super.check(query);
+    if (supports(semanticsLevel, 'versionedOptions') || !isMigration) return super.check(query);
     const { machines } = this.targetOf(query.upgrade);
     for (const name of this.host.releases.codeFor(release).machines.keys()) {
       if (!machines.has(name))
@@ -30,7 +30,7 @@ export class LegacyUpgrader extends Upgrader {
     const store = this.host.getStore();
     if (store.logsResults) return super.begin(version, since);
     // Release 0.1.0 has no check.
-    if (since !== undefined && supports(store.rules, 'failedInstances'))
+    if (since !== undefined && supports(store.semanticsLevel, 'failedInstances'))
       this.recheck(this.host.releases.get(version), version, since);
     if (store.hasActorSystems) store.upgradedFrom ||= store.release;
     store.release = version;

@@ -7,7 +7,7 @@ import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
 import { attachSearch, type Searchable } from '../../leader/searchHooks.js';
 import { limits } from '../../model/limits.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { toStored } from '../../model/state/commandCodec.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
@@ -119,7 +119,7 @@ it('a first event from a client with a newer version is applied', async () => {
 function sealedFollower(commitIndex: () => number) {
   const follower = replicate({ machine: createMachine({}) })('s2');
   const { store } = (follower as unknown as Searchable)[attachSearch]();
-  store.rules = newestRules;
+  store.semanticsLevel = newestSemantics;
   const entryAt = (index: number) => (index <= 3 ? { index, term: 1, stampMs: 0 } : undefined);
   const calls = { commands: [{ machine: 'machine', key: 'k', event: { type: 'go' } }] };
   const entries = [[entryKeyOf(store, entryAt(2)!, calls), []]];

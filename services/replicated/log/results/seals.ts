@@ -57,7 +57,7 @@ export function mayStep(
     if (isDecision({ kind })) return false;
     if (store.hasDueTimer(stampMs) || store.upgradedFrom > 0) return true;
     // Another group may send it while a server of release 0.5.0 still awaits its seal.
-    if (kind === 'linkWait') return !supports(store.rules, 'instanceLinks');
+    if (kind === 'linkWait') return !supports(store.semanticsLevel, 'instanceLinks');
     return command !== undefined && !kindsWithoutSteps.has(kind);
   });
 }

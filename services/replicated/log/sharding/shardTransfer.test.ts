@@ -5,7 +5,7 @@ import { IncomingMoves } from '../../../sharding/shards/moves/incomingMoves.js';
 import { ShardMover } from '../../../sharding/shards/moves/shardMover.js';
 import type { Instances } from '../../instances.js';
 import { attachSearch } from '../../leader/searchHooks.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { createMessage } from '../../model/state/outbox.js';
 import { StoredCharts } from '../../model/state/storedCharts.js';
 import { replicate } from '../../replicate.js';
@@ -41,7 +41,7 @@ it('a group that gets its first charts with a shard adapts its own instances', (
     return log.instances;
   });
   const [from, to] = [source![attachSearch]().store, target![attachSearch]().store];
-  from.rules = to.rules = newestRules;
+  from.semanticsLevel = to.semanticsLevel = newestSemantics;
   from.charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({}))), true);
   expect([to.charts, to.upgradedFrom]).toEqual([undefined, 0]);
   importShards(to, source!.give({ first: 0, last: 0 }, undefined, 1_000).piece, 5);
@@ -52,9 +52,9 @@ it.each([
   [6, { order: 'end', isTaken: false }],
   [7, { order: 'decide' }],
 ])('a move of packed ids to a group with rules %i goes on with %j', async (rules, expected) => {
-  const [source, target] = [newestRules, rules].map((own) => {
+  const [source, target] = [newestSemantics, rules].map((own) => {
     const log = new InstancesLog(createMachine({}));
-    log.instances[attachSearch]().store.rules = own;
+    log.instances[attachSearch]().store.semanticsLevel = own;
     return log;
   });
   const receipt = { address: 'm/k', id: 'a', at: 0, index: 1, outcomes: [] };

@@ -77,7 +77,15 @@ export function exportShards(
   request: { readonly shards: Shards; readonly from: Uint8Array | undefined; bytesMax: number },
 ): ShardPiece {
   const { shards, from, bytesMax } = request;
-  const { version, lastNumber, release, rules, upgradedFrom, tokenOffset, outbox } = store;
+  const {
+    version,
+    lastNumber,
+    release,
+    semanticsLevel: rules,
+    upgradedFrom,
+    tokenOffset,
+    outbox,
+  } = store;
   const counters = {
     shards: { first: shards.first, last: shards.last },
     version,
@@ -159,7 +167,8 @@ function sectionsOf(
 function hasNewerData(store: InstanceStore, { first, last }: Shards): boolean {
   if (store.receipts.bytesOfShards(first, last) > 0) return true;
   // The charts tell of parents, whose states would be costly to read.
-  if (supports(store.rules, 'instanceLinks') && store.charts?.hasLinks === true) return true;
+  if (supports(store.semanticsLevel, 'instanceLinks') && store.charts?.hasLinks === true)
+    return true;
   for (let shard = first; shard <= last; shard++) {
     for (const instance of store.table.instancesOfShard(shard)) {
       const { parent, pause, failure } = instance;
@@ -283,7 +292,7 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
   store.raiseCounters({ ...source, version: Math.max(store.version, source.version) + 1 });
   store.outbox.lastNumber = Math.max(store.outbox.lastNumber, source.lastMessage);
   store.tokenOffset = Math.max(store.tokenOffset, source.token - index);
-  store.rules = Math.max(store.rules, source.rules);
+  store.semanticsLevel = Math.max(store.semanticsLevel, source.rules);
   // The two groups use different machine versions only while an upgrade is rolling through the
   // groups. The newer version wins, and older instances are adapted as in any upgrade.
   const release = Math.max(store.release, source.release);

@@ -259,7 +259,7 @@ function checkArrival(dice: Dice, source: InstanceStore): void {
     'a token or a version falls',
   );
   check(
-    target.outbox.lastNumber >= source.outbox.lastNumber && target.rules >= 5,
+    target.outbox.lastNumber >= source.outbox.lastNumber && target.semanticsLevel >= 5,
     'a counter falls',
   );
   const bytesUntil = (last: number): number => measureShards(source, { first: 0, last }).bytes;

@@ -347,7 +347,7 @@ export class InstanceStore {
   /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
   /** The version of the step semantics; see `semanticsVersions.ts`. */
-  rules: number;
+  semanticsLevel: number;
   /** The structure of the charts. Undefined until the first step at feature level 6. */
   charts: StoredCharts | undefined;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
@@ -377,7 +377,7 @@ export class InstanceStore {
     this.#version = version;
     this.#lastNumber = lastNumber;
     this.release = release;
-    this.rules = rules;
+    this.semanticsLevel = rules;
     this.charts = counters.charts;
   }
 
@@ -397,17 +397,17 @@ export class InstanceStore {
 
   /** Whether the log may use the commands and fields of feature level 4. */
   get hasActorSystems(): boolean {
-    return this.rules >= 4;
+    return this.semanticsLevel >= 4;
   }
 
   /** Whether the log uses version 5 of the step semantics, which bounds the cost of an entry. */
   get isBounded(): boolean {
-    return supports(this.rules, 'boundedSteps');
+    return supports(this.semanticsLevel, 'boundedSteps');
   }
 
   /** Whether only the leader runs the machines, and the log holds the results of their steps. */
   get logsResults(): boolean {
-    return supports(this.rules, 'loggedResults');
+    return supports(this.semanticsLevel, 'loggedResults');
   }
 
   /** Whether the current log entry must leave its remaining optional steps to later entries. */
@@ -598,7 +598,7 @@ export class InstanceStore {
       version: this.#version,
       lastNumber: this.#lastNumber,
       release: this.release,
-      rules: this.rules,
+      rules: this.semanticsLevel,
       charts: this.charts,
       upgradedFrom: this.upgradedFrom,
       tokenOffset: this.tokenOffset,

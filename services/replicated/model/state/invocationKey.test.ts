@@ -47,7 +47,7 @@ it('keys sort by time and then by number, after those of earlier releases', () =
 
 it('below feature level 8, the first claim makes the key', async () => {
   const jobs = await serve();
-  storeOf(jobs).rules = 7;
+  storeOf(jobs).semanticsLevel = 7;
   await jobs.start('a', 'b');
   expect(jobs.last.id).toMatch(/^[0-9a-f]{16}-1-[0-9a-z]+$/u);
   expect((await jobs.admin('describe', 'b')).activities[0]).not.toHaveProperty('idempotencyKey');

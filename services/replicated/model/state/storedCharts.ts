@@ -105,8 +105,8 @@ const earlierChartsMax = 16;
 export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
 
 /** Returns the charts as a group records them under this version of the semantics. */
-export function recordedAt(rules: number, set: ChartSet): ChartSet {
-  if (supports(rules, 'reactions')) return set;
+export function recordedAt(semanticsLevel: number, set: ChartSet): ChartSet {
+  if (supports(semanticsLevel, 'reactions')) return set;
   const charts = set.charts.map((chart) => {
     const { reactions: _, ...rest } = chart;
     return { ...rest, layout: baseLayoutOf(chart.layout) };

@@ -28,7 +28,7 @@ const chat = createMachine({
 const query = { machine: 'm', key: 'k', watch: true } as const;
 
 function watched() {
-  const log = new InstancesLog(chat).adoptNewestRules();
+  const log = new InstancesLog(chat).adoptNewestSemantics();
   const reader = new PatchReader();
   let after: number | undefined;
   const send = (...types: string[]) => types.map((type) => log.send({ type }));
@@ -66,7 +66,7 @@ it('patches continue through split surrogates, a pause, a failure and a new life
 });
 
 it('a server with another text at the same version sends it whole', () => {
-  const other = new InstancesLog(chat).adoptNewestRules();
+  const other = new InstancesLog(chat).adoptNewestSemantics();
   for (const type of ['x', 'y', 'z']) other.send({ type });
   expect(watched().poll(other)).toEqual(['whole', 'short']);
 });

@@ -44,7 +44,7 @@ describe('a filter on the context', () => {
     });
     const property = fc.asyncProperty(fc.array(change, { minLength: 20 }), async (changes) => {
       const logs = [{ indexes }, { indexes }, {}].map((it) => new InstancesLog(order, it));
-      const log = logs[0]!.adoptNewestRules();
+      const log = logs[0]!.adoptNewestSemantics();
       for (const { key, ...event } of changes) {
         if (event.type === 'forget') log.apply({ duty: 'forget', machine: 'm', key });
         else log.send(event, 0, key);
@@ -62,7 +62,7 @@ describe('a filter on the context', () => {
   });
 
   it('reads only the instances of its result', slow, async () => {
-    const log = new InstancesLog(order, { indexes }).adoptNewestRules();
+    const log = new InstancesLog(order, { indexes }).adoptNewestSemantics();
     for (let n = 0; n < 200; n++) {
       log.send({ type: 'set', customer: n % 2 } as never, 0, `k${n}`);
       if (n % 2 === 1 && n > 5) log.send({ type: 'pay' }, 0, `k${n}`);
@@ -78,7 +78,7 @@ describe('a filter on the context', () => {
   });
 
   it('selects the instances of a repair, and never more because a value got lost', async () => {
-    const connection = connectionTo(new InstancesLog(order, { indexes }).adoptNewestRules());
+    const connection = connectionTo(new InstancesLog(order, { indexes }).adoptNewestSemantics());
     const admin = actorAdmin(connection);
     const start = (key: string) => admin.start({ machine: 'm', key, input: { customer: key } });
     const outcomes = [await start('ann'), await start('bob'), await start('ann')];

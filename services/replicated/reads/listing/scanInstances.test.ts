@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { definitionOf, replicate } from '../../replicate.js';
 import { InstanceViews } from '../instanceViews.js';
@@ -9,7 +9,7 @@ import { type ScanQuery, scanInstances } from './scanInstances.js';
 /** Stores the instances `m/0`, `m/1` and so on, with these contexts and states of this length. */
 function setUp(contexts: readonly object[], options: object = {}, length = 0) {
   const views = new InstanceViews(definitionOf(replicate({ m: createMachine({}) }, options)));
-  const store = Object.assign(views.store, { release: 1, rules: newestRules });
+  const store = Object.assign(views.store, { release: 1, semanticsLevel: newestSemantics });
   for (const [n, context] of contexts.entries()) {
     const text = JSON.stringify({ status: 'active', value: {}, context }).padEnd(length);
     store.change({

@@ -11,7 +11,7 @@ import { check, checkEqual } from '../../../../properties/testSupport/runs/progr
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { toStored } from '../../model/state/commandCodec.js';
 import { type Instance } from '../../model/state/instance.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
@@ -210,7 +210,7 @@ function checkAdaptation(
   const stepContext = { at: deploy.nowMs, seed: 0, runsOnce: true };
   const options = {
     stepContext,
-    semantics: stepSemanticsOf(newestRules),
+    semantics: stepSemanticsOf(newestSemantics),
     lastNumber,
     finalKeptMs: () => 0,
   };

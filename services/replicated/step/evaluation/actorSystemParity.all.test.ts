@@ -1,7 +1,7 @@
 /** A differential test: random charts behave in an instance as they do under `createActor`. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import type { ComputedDraft } from '../../model/stepResult.js';
 import { DraftedInstance } from '../../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily } from '../../testSupport/randomCharts.fixture.js';
@@ -16,7 +16,7 @@ it('random charts with children behave as under createActor', async () => {
   const [dice, seen] = [new Dice(1), new Set<string>()];
   for (let run = 0; run < 110; run++) {
     const family = dice.sample(chartFamily);
-    const drafts = await compareWithXState(dice, (it) => buildMachine(family, it), newestRules);
+    const drafts = await compareWithXState(dice, (it) => buildMachine(family, it), newestSemantics);
     for (const feature of drafts.flatMap(featuresOf)) seen.add(feature);
   }
   for (const [, kind] of report.mock.calls) seen.add(`a report: ${kind}`);

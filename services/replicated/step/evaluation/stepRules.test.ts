@@ -8,7 +8,7 @@ import {
 } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
 import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
 import { times } from '../../../../properties/testSupport/searches/components/draws.js';
-import { newestRules } from '../../model/semanticsVersions.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';
 import { instance } from '../messages/instanceLogic.js';
@@ -43,9 +43,9 @@ const children = {
   link: instance('m', ({ input }: any) => 'k'.repeat(input)),
 };
 
-const allRules = [1, 2, 4, 5, 7, newestRules];
+const semanticsLevels = [1, 2, 4, 5, 7, newestSemantics];
 /** The versions of the semantics that have systems of actors. */
-const systemRules = allRules.slice(2);
+const systemRules = semanticsLevels.slice(2);
 
 describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
   /** Returns those of `versions` that reject the action. */
@@ -71,13 +71,13 @@ describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
   it.each<[keyof LimitOverrides, number[], Action]>([
     [
       'timersPerInstanceMax',
-      allRules,
+      semanticsLevels,
       ({ enqueue }, count) => times(count, () => enqueue.raise(note, { delay: 1 })),
     ],
-    ['delayMsMax', allRules, ({ enqueue }, delay) => enqueue.raise(note, { delay })],
+    ['delayMsMax', semanticsLevels, ({ enqueue }, delay) => enqueue.raise(note, { delay })],
     [
       'bigintDigitsMax',
-      allRules,
+      semanticsLevels,
       ({ enqueue }, count) => enqueue.emit({ ...note, n: BigInt('1'.repeat(count)) }),
     ],
     ['activitiesPerInstanceMax', systemRules, spawning('work')],
@@ -91,13 +91,17 @@ describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
 
   it.each<[string, number[], Action]>([
     ['spawn a callback', systemRules, spawning('callback')],
-    ['spawn unknown logic', allRules, spawning(fromTransition((state) => state, 1))],
-    ['run a side effect', allRules, ({ enqueue }) => enqueue(() => {})],
-    ['run a missing action', allRules, ({ enqueue }) => enqueue('missing')],
-    ['emit a numeric type', allRules, ({ enqueue }) => enqueue.emit({ type: 1 })],
-    ['emit an actor', allRules, ({ enqueue, self }) => enqueue.emit({ ...note, self })],
-    ['send to a foreign actor', allRules, ({ enqueue }) => enqueue.sendTo(stranger, note)],
-    ['send to one later', allRules, ({ enqueue }) => enqueue.sendTo(stranger, note, { delay: 1 })],
+    ['spawn unknown logic', semanticsLevels, spawning(fromTransition((state) => state, 1))],
+    ['run a side effect', semanticsLevels, ({ enqueue }) => enqueue(() => {})],
+    ['run a missing action', semanticsLevels, ({ enqueue }) => enqueue('missing')],
+    ['emit a numeric type', semanticsLevels, ({ enqueue }) => enqueue.emit({ type: 1 })],
+    ['emit an actor', semanticsLevels, ({ enqueue, self }) => enqueue.emit({ ...note, self })],
+    ['send to a foreign actor', semanticsLevels, ({ enqueue }) => enqueue.sendTo(stranger, note)],
+    [
+      'send to one later',
+      semanticsLevels,
+      ({ enqueue }) => enqueue.sendTo(stranger, note, { delay: 1 }),
+    ],
     [
       'store a symbol in a child',
       systemRules,
@@ -118,6 +122,6 @@ describe.each(['its start', 'an event'])('on %s, an instance', (moment) => {
     ['call `Math.random`', [1, 2], () => Math.random()],
     ['read outside state', [1, 2, 4, 5], ({ enqueue }) => enqueue.assign({ n: ++outsideCount })],
   ])('may %s, except under the semantics %j', (_, versions, action) => {
-    expect(rejecting(allRules, action)).toEqual(versions);
+    expect(rejecting(semanticsLevels, action)).toEqual(versions);
   });
 });

@@ -43,7 +43,7 @@ const bells = setup({
 const rung = (log: InstancesLog) => (log.state()!.context as { rung: string[] }).rung;
 
 it('two timers with the same id both fire', () => {
-  const log = new InstancesLog(bells).adoptNewestRules();
+  const log = new InstancesLog(bells).adoptNewestSemantics();
   log.send({ type: 'twice' });
   log.instances.tick(1_000);
   expect(rung(log)).toEqual(['one', 'other']);
@@ -63,7 +63,7 @@ it('timers fire and are cancelled as in a plain XState actor', slow, () => {
     fc.record({ type: fc.constant('wait'), ms: fc.integer({ min: 1, max: 30 }) }),
   );
   const property = fc.property(fc.array(operation, { maxLength: 20 }), (operations) => {
-    const log = new InstancesLog(bells, { traps: false }).adoptNewestRules();
+    const log = new InstancesLog(bells, { traps: false }).adoptNewestSemantics();
     const clock = new SimulatedClock();
     const actor = createActor(bells, { clock }).start();
     let at = 0;

@@ -40,7 +40,7 @@ const machine = createMachine({
 /** Returns a log whose outbox is full of messages for a shard in an unreachable group. */
 function createFullLog() {
   const { log, runs } = createActivityLog(machine, { traps: false });
-  log.adoptNewestRules().instances.whenServing((shard) => shard !== shardOf('m', 'far'));
+  log.adoptNewestSemantics().instances.whenServing((shard) => shard !== shardOf('m', 'far'));
   const fill = () => {
     for (;;) log.send({ type: 'upload' }, 0, 'uploader');
   };
@@ -117,7 +117,7 @@ describe('while the outbox is full', () => {
 
 it('two instances that respond to each other forever get few steps in an entry, and pause', () => {
   const { log } = createActivityLog(machine);
-  const updates = log.adoptNewestRules().becomeLeader().watch('a');
+  const updates = log.adoptNewestSemantics().becomeLeader().watch('a');
   log.send({ type: 'ping' }, 0, 'a');
   expect(updates.length).toBeLessThanOrEqual(messageLimits.chainLengthMax);
   for (let round = 0; round < 3; round++) {

@@ -70,7 +70,7 @@ describe('a rejected message', () => {
     ['deaf', { root: ['throw threw'] }],
     ['parent', { parent: ['throw threw'] }],
   ])('from the child %s goes to it, or to the nearest ancestor that takes it', (id, expected) => {
-    const log = new InstancesLog(root).adoptNewestRules();
+    const log = new InstancesLog(root).adoptNewestSemantics();
     log.send({ type: 'tell', id } as never);
     expect(returnedIn(log)).toEqual(expected);
   });
@@ -84,13 +84,13 @@ describe('a rejected message', () => {
   });
 
   it('includes one that no transition takes, if the sender asks for that', () => {
-    const log = new InstancesLog(root).adoptNewestRules();
+    const log = new InstancesLog(root).adoptNewestSemantics();
     log.send({ type: 'ask' });
     expect(returnedIn(log)).toEqual({ root: ['wanted unhandled'] });
   });
 
   const failedSender = (options = {}) => {
-    const log = new InstancesLog(root, options).adoptNewestRules().becomeLeader();
+    const log = new InstancesLog(root, options).adoptNewestSemantics().becomeLeader();
     isBroken = true;
     log.send({ type: 'postTwice' });
     isBroken = false;

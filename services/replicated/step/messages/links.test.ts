@@ -536,7 +536,7 @@ it.each([
   const log = new InstancesLog(createMachine({}));
   // A client's router asks a state machine that has no log.
   expect(log.instances.shardsOf(command)).toHaveLength(1);
-  const { store } = log.adoptNewestRules().instances[attachSearch]();
+  const { store } = log.adoptNewestSemantics().instances[attachSearch]();
   expect(log.instances.shardsOf(command)).toEqual([]);
   expect(mayStep(store, { stampMs: 0 } as never, { commands: [command] })).toBe(true);
   expect(() => log.apply(command)).toThrow('earlier release');

@@ -40,7 +40,7 @@ const peer = setup({
 });
 
 function createLog() {
-  const log = new InstancesLog(peer).adoptNewestRules();
+  const log = new InstancesLog(peer).adoptNewestSemantics();
   const send = (events: object[], fields = {}) =>
     log.send({ type: 'send', to: 'b', events, ...fields } as never, 0, 'a');
   const received = (key: string, from = log) => Object(from.state(key)?.context).received;

@@ -57,8 +57,11 @@ export class IdExpiry {
   /** Call it whenever the state may have changed. It polls only while the group has ids. */
   reconcile(): void {
     if (this.#isBusy || this.#isStopped) return;
-    const { receipts, rules } = this.#options.getStore();
-    if (!supports(rules, 'packedIds') || (receipts.count === 0 && !receipts.shortage.isFull))
+    const { receipts, semanticsLevel } = this.#options.getStore();
+    if (
+      !supports(semanticsLevel, 'packedIds') ||
+      (receipts.count === 0 && !receipts.shortage.isFull)
+    )
       return;
     this.#isBusy = true;
     const { clock } = this.#options.leaderContext;
