@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../properties/testSupport/sampling.js';
 import { themes } from '../plotTheme.js';
-import { killRows, parseRows, plotKills, serializeRows } from './plotKills.js';
+import { killRows, plotKills } from './plotKills.js';
 import type { ProcessFault, Round } from './rounds.js';
 import { gapsOfRounds } from './rounds.js';
 
@@ -74,16 +73,5 @@ describe('the plot', () => {
       [...path.matchAll(/h(\d+)/gu)].reduce((sum, [, run]) => sum + Number(run), 0),
     );
     expect(widths).toEqual([125, 175]);
-  });
-
-  it('in the docs matches the measurements stored beside it', () => {
-    const readPicture = (name: string) =>
-      readFileSync(new URL(`../../docs/pictures/${name}`, import.meta.url), 'utf8');
-    const rows = parseRows(readPicture('kill.jsonl'));
-    expect(serializeRows(rows)).toBe(readPicture('kill.jsonl'));
-    expect(rows).toHaveLength(20);
-    for (const [name, theme] of Object.entries(themes)) {
-      expect(readPicture(`kill-${name}.svg`), name).toBe(plotKills(rows, theme));
-    }
   });
 });

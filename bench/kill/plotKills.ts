@@ -46,11 +46,6 @@ export function serializeRows(rows: readonly KillRow[]): string {
   return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 
-export function parseRows(text: string): readonly KillRow[] {
-  const lines = text.split('\n').filter((line) => line !== '');
-  return lines.map((line) => JSON.parse(line) as KillRow);
-}
-
 /** Returns the number of histogram bins for one kill. There are fewer if its round ends early. */
 function binCount(endedMs: number): number {
   return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);

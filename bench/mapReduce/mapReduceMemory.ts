@@ -1,10 +1,10 @@
 /**
  * Measures the peak memory of a job's workers and coordinator for inputs from 1 MB to 2 GB (or up
- * to the size argument in MB). A full run redraws `docs/pictures/mapreduce-memory.svg`.
+ * to the size argument in MB).
  *
  * Needs Linux, about 10 GB of disk and 15 minutes.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -13,10 +13,8 @@ import { maxOf } from '../../machines/basics/arrays.js';
 import { makeBenchFolder, spawnLogged } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
-import { type MemoryPoint, plotMemory } from './plotMemory.js';
 
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
-const picturePath = 'docs/pictures/mapreduce-memory.svg';
 
 /**
  * A worker's memory limit: the default --memory-bytes plus the overhead in
@@ -30,7 +28,9 @@ const apps = [
   ['sort', 'sort'],
 ] as const;
 
-interface JobMemory extends MemoryPoint {
+interface JobMemory {
+  readonly megabytes: number;
+  readonly workerMb: number;
   /** Peak memory of the coordinating `mapreduce run` process. */
   readonly coordinatorMb: number;
 }
@@ -61,12 +61,7 @@ export async function run(print: Print, megabytesMax = Infinity) {
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
   print('  Peak memory of a worker and of `run`, MB');
   for (const line of tableLines(header, rows)) print(`  ${line}`);
-  const series = [...resultsByApp].map(([title, points]) => ({ title, points }));
-  if (sizes.length === inputSizesMb.length) {
-    writeFileSync(picturePath, plotMemory(series, limitMb));
-    print(`  ${picturePath} was drawn`);
-  }
-  const peakMb = maxOf(series.flatMap(({ points }) => points.map(({ workerMb }) => workerMb)));
+  const peakMb = maxOf([...resultsByApp.values()].flat().map(({ workerMb }) => workerMb));
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
   return peakMb <= limitMb;
 }
