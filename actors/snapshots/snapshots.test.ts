@@ -424,7 +424,7 @@ it('takes a snapshot after much work, unless the state machine calls that unsafe
   const { clock, apply, stateMachine, taken } = startSnapshots();
   for (const [steps, need] of [[5e7 - 1], [1, 'unsafe'], [0], [1]]) {
     const workSteps = vi.fn(() => steps).mockReturnValueOnce(0);
-    Object.assign(stateMachine, { workSteps, reports: { snapshotNeed: () => need } });
+    Object.assign(stateMachine, { workSteps, stateReports: { snapshotNeed: () => need } });
     apply(command(1));
     clock.settle();
   }

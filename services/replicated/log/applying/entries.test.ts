@@ -70,7 +70,7 @@ function setUp(rules: number = newestSemantics) {
   const replica = new Replica({ releases });
   const { context } = replica;
   const store = Object.assign(context.store, {
-    rules,
+    semanticsLevel: rules,
     charts: chartsWith({ handlers: { note: 'h' } }),
   });
   /** By the type of its event, what a step throws instead of running. */

@@ -111,7 +111,8 @@ export class Entries {
   protected adoptSemantics(rules: number): void {
     const { store } = this.parts.context;
     if (rules > newestSemantics) {
-      const reason = `the log uses rules ${rules}, and this release supports up to ${newestSemantics}`;
+      const supported = `this release supports up to ${newestSemantics}`;
+      const reason = `the log uses rules ${rules}, and ${supported}`;
       const remedy = 'start it with a newer release of raftchart';
       throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
