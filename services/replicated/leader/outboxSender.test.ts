@@ -55,6 +55,15 @@ it.each([true, false])(
   },
 );
 
+it('shards wait behind one command until their owner is known, and then share one', () => {
+  let owner: string | undefined;
+  const { remote, commit, inFlight } = lead('bcd', 0, () => owner);
+  expect(inFlight()).toEqual([[1]]);
+  owner = 'g2';
+  remote.end();
+  expect([commit(), inFlight()]).toEqual([[1], [[2, 3]]]);
+});
+
 it('a part of a batch is confirmed, and the rest is resent with a backoff', () => {
   const { remote, commit, clock, inFlight } = lead('bb');
   remote.end(true, { received: [[shardOfAddress('m/a'), shardOfAddress('m/b'), 1]] });

@@ -4,7 +4,8 @@
  * Each command takes a turn at its receiver, so only one is in flight for each group: a `flush` for
  * this one, and for each other one a `deliver` with the batches of several shards. A shard whose
  * batch has failed or was refused gets commands of its own until it takes a message, so that it
- * delays no other shard.
+ * delays no other shard. The shards whose owners are unknown, as in a new group, share one command
+ * in flight too. Otherwise all their commands would arrive together once the plan is known.
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
@@ -57,6 +58,8 @@ export class OutboxSender {
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
   #isFlushing = false;
+  /** The shard of the command that waits until its owner is known. */
+  #discoveringShard: number | undefined;
   #isScheduled = false;
   #isStopped = false;
 
@@ -94,10 +97,14 @@ export class OutboxSender {
     const deliveries = new Map<string, Delivery>();
     for (const to of outbox.destinations()) {
       if (serves(to) ? this.#isFlushing : this.#busyShards.has(to)) continue;
-      const group = serves(to) || this.#refusals.has(to) ? undefined : this.#groupOf?.(to);
+      const groupOf = serves(to) || this.#refusals.has(to) ? undefined : this.#groupOf;
+      const group = groupOf?.(to);
+      const isUnknown = groupOf !== undefined && group === undefined;
+      if (isUnknown && this.#discoveringShard !== undefined) continue;
       if (group !== undefined && !this.#hasRoom(group, deliveries.get(group))) continue;
       const messages = outbox.batchFor(to, serves);
       if (messages.length === 0) continue;
+      if (isUnknown) this.#discoveringShard = to;
       if (serves(to)) this.#flush();
       else if (group === undefined) this.#sendToShard(to, messages);
       else {
@@ -160,6 +167,7 @@ export class OutboxSender {
   #sendToShard(to: number, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
     this.#send(messages, undefined, (received, isPartial) => {
+      if (to === this.#discoveringShard) this.#discoveringShard = undefined;
       const waiting = isPartial ? this.#rotationOf(to, messages) : [];
       if (received?.length) {
         this.#refusals.delete(to);
