@@ -20,3 +20,12 @@ export function eventText(type: string): string {
     .replace(/^xstate\.after\.([^.]+)\..*/su, 'after $1')
     .replace(/^xstate\.(done|error)\.(?:actor|state)\.(?:\d+\.[^.]+\.)?/u, '$1 ');
 }
+
+/** Shortens the ids that XState generates for children: `0.(machine).paying` to `paying`. */
+export function childText(path: string): string {
+  return path.replaceAll(
+    /(?<=^|\/)(\d+)\.[^\d./][^./]*\.([^/]+)/gu,
+    (_, index: string, state: string) =>
+      index === '0' ? state : `${state} (${Number(index) + 1})`,
+  );
+}

@@ -128,20 +128,24 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
           {countText(total)} {total === 1 ? 'instance' : 'instances'}
         </span>
       </h2>
-      <Scroller label={`Chart of ${name}`}>
-        <div style={{ minWidth: `${layout.width * 0.75}px` }}>
-          <StateChart
-            layout={layout}
-            label={`States of ${name}`}
-            counts={byState}
-            alerts={troubledByState}
-            selected={selected}
-            onSelect={(state) =>
-              select({ machine: name, fields, state: state === selected ? '' : state })
-            }
-          />
-        </div>
-      </Scroller>
+      {layout.states.length === 0 ? (
+        <p class="hint">This machine has no states.</p>
+      ) : (
+        <Scroller label={`Chart of ${name}`}>
+          <div style={{ minWidth: `${layout.width * 0.75}px` }}>
+            <StateChart
+              layout={layout}
+              label={`States of ${name}`}
+              counts={byState}
+              alerts={troubledByState}
+              selected={selected}
+              onSelect={(state) =>
+                select({ machine: name, fields, state: state === selected ? '' : state })
+              }
+            />
+          </div>
+        </Scroller>
+      )}
     </section>
   );
 }

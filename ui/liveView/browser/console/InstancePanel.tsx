@@ -6,7 +6,7 @@ import type {
   InstanceName,
   MachineSummary,
 } from '../../../../services/operations/admin/actorAdmin.js';
-import { eventText, stateText } from '../../statePaths.js';
+import { childText, eventText, stateText } from '../../statePaths.js';
 import { jsonText, timeText } from '../formats.js';
 import { ConditionTag } from './InstanceList.js';
 import { Replay } from './Replay.js';
@@ -131,11 +131,11 @@ function PendingWork(instance: InstanceDescription): JSX.Element {
     ),
     Timers: timers.map(({ dueAtMs, event, to }) => [
       event === undefined ? 'removal' : eventText(event.type),
-      `due at ${timeText(dueAtMs)}${to === undefined ? '' : `, for ${to}`}`,
+      `due at ${timeText(dueAtMs)}${to === undefined ? '' : `, for ${childText(to)}`}`,
     ]),
     Parent: parent === undefined ? [] : [['invoked by', linkTo(parent)]],
     Children: children.map(({ path, status, value, context, instance: name }) => [
-      path,
+      childText(path),
       <>
         {name && <>{linkTo(name)}, </>}
         {value === undefined ? status : `${stateText(value)} (${status})`}
