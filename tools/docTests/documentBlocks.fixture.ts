@@ -6,7 +6,11 @@
  * a block configures its test, and holds no code:
  *
  * - `<!-- checked only: why -->`: the block is type-checked but not run
- * - `<!-- file: name -->`: the name under which the text tells the reader to save a JSON block
+ * - `<!-- file: name -->`: the name under which the text tells the reader to save a JSON block, or
+ *   the file that a `diff` block edits
+ *
+ * A `txt` block directly below a program or a command is its output, in which `…` stands for any
+ * text. A program that connects to port 7300 gets a development server for its page's `machines`.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -21,6 +25,8 @@ export interface Block {
   readonly file: string | undefined;
   /** The reason why the block is not run; undefined if it is run. */
   readonly checkedOnly: string | undefined;
+  /** The text of the `txt` block directly below. */
+  readonly output: string | undefined;
   /** Whether the block is a vitest test. */
   readonly isTest: boolean;
 }
@@ -68,6 +74,7 @@ function blocksOf(file: string, text = readFileSync(root + file, 'utf8')): reado
       language: language!,
       text: code!,
       checkedOnly: directiveValue(comment, 'checked only:'),
+      output: /^\n+```txt\n([^]*?)\n```/u.exec(text.slice(match.index + whole.length))?.[1],
       isTest: language === 'ts' && code!.includes("from 'vitest'"),
       file: (fileNameLine.exec(code!) ?? /file: (\S+)/u.exec(comment))?.[1],
     };
@@ -84,6 +91,12 @@ export function expectedOutput(text: string): readonly string[] {
   return [...text.matchAll(/console\.log\(.*\);? +\/\/ +([^\s:]+)/gu)].map(
     ([, directive]) => directive!,
   );
+}
+
+/** Returns a pattern for the whole text of a block's `output`. */
+export function outputPattern(output: string): RegExp {
+  const escaped = output.replaceAll(/[$()*+.?[\\\]^{|}]/gu, '\\$&');
+  return new RegExp(`^${escaped.replaceAll('…', '[^]*')}\n$`, 'u');
 }
 
 /** Splits a shell block into commands, without comments and line continuations. */

@@ -12,7 +12,7 @@ import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
 import { eventually } from '../../properties/testSupport/eventually.js';
 import { needs } from '../../properties/testSupport/programs.js';
 import { triesAll } from '../../properties/testSupport/sampling.js';
-import { commandsOf, documentBlocks } from './documentBlocks.fixture.js';
+import { commandsOf, documentBlocks, outputPattern } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -27,10 +27,6 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'npx raftchart get greeting': /^hello\n$/u,
   'npx raftchart get greeting --connect 127.0.0.1:7003': /^hello\n$/u,
   'npx raftchart diagram upload.ts --format mermaid': /upload_idle --> upload_sending : choose/u,
-  'npx raftchart actors show order 8 --http 127.0.0.1:7202': /\bopen\b/u,
-  'npx raftchart actors check ./ordersWithFee.ts --http 127.0.0.1:7201': outputOn(
-    'docs/2-guides/actors/deploy.md',
-  ),
   'node pay.js': /^paid\n$/u,
   'node client.js': /^1\n$/u,
   'node shipOrder.js':
@@ -68,7 +64,8 @@ const expectedErrors: Readonly<Record<string, RegExp>> = {
     /ended with 1: violated: Key "x": .* of client 1 from 3 to 4 ms returned null/u,
 };
 
-const blocks = documentBlocks().filter(({ language }) => language === 'sh');
+const allBlocks = documentBlocks();
+const blocks = allBlocks.filter(({ language }) => language === 'sh');
 
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
@@ -84,13 +81,16 @@ describe('commands that are checked only', () => {
   };
   const slowBlocks = blocks.filter(({ checkedOnly }) => checkedOnly !== undefined);
   const lines = slowBlocks.flatMap(({ text }) => commandsOf(text));
-  const usesNpx = (line: string) => line.startsWith('npx ');
+  const usesNpx = (line: string) => line.includes('npx ');
+  const helps: Record<string, string> = {};
 
   it.each(lines.filter(usesNpx))('%s: the command has these flags', (line) => {
-    const [command, ...words] = line.split(' raftchart ')[1]!.split(' ');
-    const help = String(execFileSync(process.execPath, [mainPath, command!, '--help']));
+    const words = line.split(' raftchart ')[1]!.split(' ');
+    const names = words.slice(0, words[0] === 'actors' ? 2 : 1);
+    const command = names.join(' ');
+    helps[command] ??= String(execFileSync(process.execPath, [mainPath, ...names, '--help']));
     for (const text of [`raftchart ${command}`, ...words.filter((word) => word.startsWith('--'))])
-      expect(help).toContain(text);
+      expect(helps[command]).toContain(text);
   });
 
   it.each(lines.filter((line) => !usesNpx(line)))('%s: the npm script exists', (line) => {
@@ -133,10 +133,15 @@ for (const name of triesAll ? [...pages, ...sharedClusters.keys()] : ['README.md
     afterAll(() => page?.leave());
 
     const ownBlocks = (sharedClusters.get(name) ?? [name]).flatMap((own) =>
-      runnableBlocks.filter((block) => block.page === own),
+      allBlocks.filter((block) => block.page === own),
     );
-    for (const { location: place, text } of ownBlocks) {
-      commandsOf(text).forEach((line, i) => {
+    for (const block of ownBlocks) {
+      const { location: place, text, file } = block;
+      if (file !== undefined && ownBlocks.find((first) => first.file === file) !== block)
+        it(`${place}: edit ${file}`, () => page!.edit(block));
+      if (!runnableBlocks.includes(block)) continue;
+      commandsOf(text).forEach((line, i, { length }) => {
+        const shown = block.output && i === length - 1 ? outputPattern(block.output) : /^/u;
         if (sharedClusters.has(name) && name.includes(line.replace(/^npx /u, ''))) return;
         it(`${place}: ${line}`, async () => {
           const reader = page!;
@@ -146,7 +151,7 @@ for (const name of triesAll ? [...pages, ...sharedClusters.keys()] : ['README.md
           const runAndCheck = async () => {
             const output = await reader.type(line);
             const documented = documentedOutputs(text)[i];
-            if (documented === undefined) expect(output).toMatch(expectedOutputs[line] ?? /^/u);
+            if (documented === undefined) expect(output).toMatch(expectedOutputs[line] ?? shown);
             else expect(output.trim().replaceAll('\n', ' ')).toBe(documented);
           };
           return queriesCluster.test(line) ? eventually(runAndCheck) : runAndCheck();

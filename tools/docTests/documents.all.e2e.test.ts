@@ -9,6 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
+import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
 import { sampleOf } from '../../properties/testSupport/sampling.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
@@ -17,12 +18,13 @@ import {
   type Block,
   documentBlocks,
   expectedOutput,
+  outputPattern,
 } from './documentBlocks.fixture.js';
 import { createCertificateFolder } from './documentMachines.fixture.js';
 
 const run = promisify(execFile);
-/** Free ports that replace the documented 8080, and the 7401 of doc comments. */
-const [httpPort = '', raftPort = ''] = (await freePorts(2)).map(String);
+/** Free ports that replace the documented 8080 and 7300, and the 7401 of doc comments. */
+const [httpPort = '', devPort = '', raftPort = ''] = (await freePorts(3)).map(String);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const blocks = documentBlocks();
 const blocksIn = (...languages: readonly string[]) =>
@@ -47,7 +49,10 @@ describe('the programs of the documents', () => {
     const file = path.join(folder, 'pages', pathOf(block));
     mkdirSync(path.dirname(file), { recursive: true });
     const text = examples.includes(block) ? block.text.replaceAll('7401', raftPort) : block.text;
-    writeFileSync(file, `${text}\n`.replaceAll('8080', httpPort));
+    writeFileSync(
+      file,
+      `${text}\n`.replaceAll('8080', httpPort).replaceAll(':7300', `:${devPort}`),
+    );
   }
   const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 
@@ -81,34 +86,70 @@ describe('the programs of the documents', () => {
     expect(compilerErrors).toBe('');
   });
 
-  it.for(withLocations(sampleOf(standalone, 5)))(
+  it('pass `raftchart lint`', async ({ signal }) => {
+    // Two guides show faulty charts on purpose.
+    const exempt = /\/(?:3-reference\/|internals\/|lint\.md|check-a-chart\.md)/u;
+    const guides = programs.filter(({ page }) => !exempt.test(page));
+    const charts = guides.filter(({ text }) => text.includes('createMachine('));
+    // A page may replace a file, so each block gets one of its own.
+    const files = charts.map((block) => {
+      const name = `lint${block.location.split(':')[1]}.${block.language}`;
+      const file = path.join(path.dirname(pathOf(block)), name);
+      // `lint` runs the file, so it ends with the statement of its last machine.
+      const [text] = /^[^]*(?=^.*createMachine\()[^]*?^\S.*;$/mu.exec(block.text)!;
+      writeFileSync(path.join(folder, 'pages', file), text);
+      return file;
+    });
+    const options = { cwd: `${folder}/pages`, signal };
+    const linting = run(process.execPath, [mainPath, 'lint', '--strict', ...files], options);
+    const { stdout, stderr } = await linting.catch((error: Awaited<typeof linting>) => error);
+    expect(stdout + stderr).toMatch(/^machines: \d+, findings: 0, accepted: \d+\n$/u);
+  });
+
+  /** Wraps statements in a development server for the machines of a page. */
+  function withServer(page: string, statements: readonly string[]): readonly string[] {
+    const module = programs.find((it) => it.page === page && it.file?.startsWith('machines.'))!;
+    const options = { folder: `${builtOf(module)}.data`, port: Number(devPort) };
+    return [
+      "import { devServer } from 'raftchart/node';",
+      `const { machines, access } = await import('${pathToFileURL(builtOf(module)).href}');`,
+      `const server = await devServer(machines, { ...${JSON.stringify(options)}, access });`,
+      ...statements,
+      'await server.stop();',
+    ];
+  }
+
+  /** Runs programs one after another in one process, and checks what each prints. */
+  async function expectOutputs(selected: readonly Block[], cwd: string, signal: AbortSignal) {
+    const separator = '--- next example';
+    const imports = selected.map(
+      (block) =>
+        `console.log('${separator}'); await import('${pathToFileURL(builtOf(block)).href}');`,
+    );
+    const client = selected.find(({ text }) => text.includes(':7300'));
+    const main = `${builtOf(selected[0]!)}.main.js`;
+    writeFileSync(main, (client ? withServer(client.page, imports) : imports).join('\n'));
+    const { stdout } = await run(process.execPath, [main], { cwd, signal });
+    const outputs = stdout.split(`${separator}\n`).slice(1);
+    selected.forEach(({ text, location, output }, i) => {
+      if (output !== undefined) expect(outputs[i], location).toMatch(outputPattern(output));
+      const lines = outputs[i]!.split('\n');
+      for (const word of expectedOutput(text)) expect(lines.shift(), location).toContain(word);
+    });
+  }
+
+  it.for(sampleOf([...new Set(standalone.map(({ page }) => page))], 5))(
     'run, print the documented output, and exit: %s',
-    async ([, block], { signal }) => {
-      const { stdout } = await run(process.execPath, [builtOf(block)], {
-        cwd: workingFolder,
-        signal,
-      });
-      const lines = stdout.split('\n');
-      for (const word of expectedOutput(block.text)) expect(lines.shift()).toContain(word);
+    async (page, { signal }) => {
+      const selected = standalone.filter((block) => block.page === page);
+      await expectOutputs(selected, workingFolder, signal);
     },
   );
 
   it('include examples in doc comments, which run in one process and exit', async ({ signal }) => {
-    const separator = '--- next example';
-    const imports = examples.map(
-      (block) =>
-        `console.log('${separator}'); await import('${pathToFileURL(builtOf(block)).href}');`,
-    );
-    const [cwd, main] = [`${folder}/examples`, `${folder}/examples.js`];
-    mkdirSync(cwd);
-    writeFileSync(main, imports.join('\n'));
-    const { stdout } = await run(process.execPath, [main], { cwd, signal });
-    const outputs = stdout.split(`${separator}\n`).slice(1);
     expect(examples.length).toBeGreaterThan(50);
-    examples.forEach(({ text, location }, i) => {
-      const lines = outputs[i]!.split('\n');
-      for (const word of expectedOutput(text)) expect(lines.shift(), location).toContain(word);
-    });
+    mkdirSync(`${folder}/examples`);
+    await expectOutputs(examples, `${folder}/examples`, signal);
   });
 
   describe.each(withLocations(tests))('pass as tests: %s', async (_, block) => {

@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import type { RejectionReason } from '../../actors/raftError.js';
 import type { Actions } from '../../cli/actions.js';
 import { program } from '../../cli/program.js';
+import { isTemporary } from '../../services/replicated/model/rejection.js';
 import { recommendedNames } from '../reference/commonNames.js';
 import { documentBlocks, importsOf, manualPages } from './documentBlocks.fixture.js';
 
@@ -33,6 +35,31 @@ describe('the user’s part of the manual', () => {
     expect(['README.md', ...userPages].filter(namesOne)).toEqual([
       'docs/3-reference/compatibility.md',
     ]);
+  });
+});
+
+describe('the page on errors', () => {
+  const page = textOf('docs/2-guides/errors.md');
+  const membersOf = (type: string): readonly string[] =>
+    new RegExp(`type ${type} =[^;]+`, 'u')
+      .exec(textOf('actors/raftError.ts'))![0]
+      .match(/(?<=')\w+/gu)!;
+
+  it('lists exactly the codes of the source', () => {
+    const pattern = "'(RAFT|ACTIVITY|INSTANCE|MESSAGE|BACKUP)_[A-Z_]+'";
+    const search = ['grep', '-ohE', pattern, '--', '*.ts', ':!*.*.ts'];
+    const cwd = new URL('../..', import.meta.url);
+    const used = execFileSync('git', search, { cwd, encoding: 'utf8' }).match(/\w+/gu)!;
+    const declared = membersOf('RaftErrorCode').map((name) => `RAFT_${name}`);
+    expect(new Set(page.match(/(?<=^\| `)[A-Z_]+/gmu))).toEqual(new Set([...used, ...declared]));
+  });
+
+  it('lists each reason with its outcome', () => {
+    const rows = [...page.matchAll(/^\| `(\w+)` +\| `(done|notDone)`/gmu)];
+    const reasons = membersOf('RejectionReason') as readonly RejectionReason[];
+    expect(new Map(rows.map(([, reason, outcome]) => [reason, outcome]))).toEqual(
+      new Map(reasons.map((reason) => [reason, isTemporary(reason) ? 'notDone' : 'done'])),
+    );
   });
 });
 

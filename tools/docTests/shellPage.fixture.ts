@@ -8,7 +8,15 @@
  * - `npm test` runs one test file
  * - `npm install` does nothing, because the packages are linked, and `npm pack` builds nothing
  */
-import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +26,7 @@ import {
   mainPath,
   TempWorkspace,
 } from '../../cli/testSupport/commandRun.fixture.js';
-import { documentBlocks } from './documentBlocks.fixture.js';
+import { type Block, documentBlocks } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const ids = ['s1', 's2', 's3'] as const;
@@ -31,6 +39,7 @@ const longRunning: readonly (readonly [RegExp, RegExp])[] = [
   [/^(?:npm|npx raftchart|raftchart) start(?: --groups \d| --http \S+)?$/u, /leads .*in term/u],
   [/^node server\.js /u, / is up/u],
   [/^(?:npx )?raftchart (?:mapreduce )?serve /u, /: up; /u],
+  [/^npx raftchart worker /u, /runs the activities/u],
   [/^npx raftchart dev /u, /web handler: /u],
   [/^(?:npx )?raftchart mapreduce worker /u, /Ctrl-C stops/u],
   [/^raftchart status --watch/u, /\bs3\b/u],
@@ -53,7 +62,9 @@ export class ShellPage {
     script('npx', 'exec "$@"');
     const paths = [bin, path.join(root, 'node_modules/.bin'), process.env['PATH']];
     this.#env = { PATH: paths.join(':'), RAFTCHART: root };
-    for (const { file, text } of documentBlocks().filter((block) => block.page === page)) {
+    const blocks = documentBlocks().filter((block) => block.page === page);
+    // Each file begins with its first version.
+    for (const { file, text } of blocks.toReversed()) {
       if (file === undefined) continue;
       mkdirSync(path.dirname(this.#pathOf(file)), { recursive: true });
       writeFileSync(this.#pathOf(file), `${text}\n`);
@@ -88,6 +99,21 @@ export class ShellPage {
       if (code !== 0) throw new Error(`${command}: ended with ${code}: ${run.stdout}${run.stderr}`);
     }
     return runs.map(([, { stdout }]) => stdout).join('');
+  }
+
+  /** Replaces a file or applies a `diff` to it, and waits until a running `dev` has reloaded. */
+  async edit({ file, language, text }: Block): Promise<void> {
+    const target = this.#pathOf(file!);
+    const old = readFileSync(target, 'utf8');
+    const side = (otherSide: RegExp) =>
+      `${text}\n`.replaceAll(otherSide, '').replaceAll(/^./gmu, '');
+    const edited =
+      language === 'diff' ? old.replace(side(/^\+.*\n/gmu), side(/^-.*\n/gmu)) : `${text}\n`;
+    if (edited === old) throw new Error(`the edit does not change ${file}`);
+    const dev = this.#running.find(([line]) => line.includes('raftchart dev '))?.[1];
+    const reloaded = new RegExp(`^[^]{${dev?.stdout.length ?? 0},}reloaded `, 'u');
+    writeFileSync(target, edited);
+    await dev?.printed(reloaded);
   }
 
   /** Copies the repository into the folder, like a fresh clone. */

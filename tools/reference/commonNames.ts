@@ -50,7 +50,7 @@ function topic(name: string, options = '', related = ''): Topic {
 export const commonNames: Readonly<Record<string, EntryTopics>> = {
   raftchart: {
     runsIn: 'anywhere',
-    guide: '2-guides/actors/replicate.md',
+    guide: '2-guides/actors/events.md',
     topics: [
       topic(
         'replicate',
@@ -85,7 +85,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
   },
   'raftchart/node': {
     runsIn: 'Node',
-    guide: '2-guides/actors/deploy.md',
+    guide: '3-reference/embedding.md',
     lighterEntry: 'raftchart/client',
     topics: [
       topic('devServer', 'DevServerOptions'),

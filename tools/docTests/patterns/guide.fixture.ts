@@ -1,11 +1,5 @@
-/** The files of the guide of patterns, exactly as a reader saves them. */
+/** The workflow patterns of the guides, exactly as a reader saves them, in one project. */
 import { documentBlocks } from '../documentBlocks.fixture.js';
-
-export const guideFiles: Readonly<Record<string, string>> = Object.fromEntries(
-  documentBlocks().flatMap(({ page, file, text }) =>
-    page === 'docs/2-guides/actors/patterns.md' && file !== undefined ? [[file, text]] : [],
-  ),
-);
 
 export const patternFiles = [
   'order.ts',
@@ -16,3 +10,20 @@ export const patternFiles = [
   'job.ts',
   'batch.ts',
 ];
+
+const blocks = documentBlocks().filter(({ page }) => page.startsWith('docs/2-guides/actors/'));
+/** Several pages have a part of `services.ts`. */
+const textOf = (name: string): string =>
+  blocks.flatMap(({ file, text }) => (file === name ? [text] : [])).join('\n');
+
+export const guideFiles: Readonly<Record<string, string>> = {
+  ...Object.fromEntries([...patternFiles, 'services.ts'].map((name) => [name, textOf(name)])),
+  'charts.ts': patternFiles.map((name) => `export * from './${name}';`).join('\n'),
+  'machines.ts': `
+    import { replicate } from 'raftchart';
+    import { agent, batch, copy, job, order, payment, sale, shipment, show } from './charts.ts';
+    const started = { order, shipment, sale, payment, show, job, batch };
+    export const charts = { ...started, copy, agent };
+    export const create = Object.fromEntries(Object.keys(started).map((name) => [name, false]));
+    export const machines = replicate(charts, { create });`,
+};

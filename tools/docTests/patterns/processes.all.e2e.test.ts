@@ -1,4 +1,4 @@
-/** Runs the machines of the guide of patterns on real processes, through faults. */
+/** Runs the workflow patterns of the guides on real processes, through faults. */
 import { expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import type { CommandRun } from '../../../cli/testSupport/commandRun.fixture.js';
@@ -22,7 +22,7 @@ import {
   type World,
 } from './workloads.fixture.js';
 
-/** These jobs need the same tree of 1,111 batches as the 10,000 of the guide. */
+/** These jobs need the same tree of 1,111 batches as 10,000 would. */
 const jobCount = 3_000;
 /** The guide's limit for a tenant in one group. */
 const tenantLimit = 25;

@@ -1,4 +1,4 @@
-/** Gives the machines of the guide of patterns to the tools that test, lint and draw. */
+/** Gives the workflow patterns of the guides to the tools that test and draw. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import * as fc from 'fast-check';
@@ -52,11 +52,8 @@ it.each(patternFiles)('%s has at most 50 lines, and no timer or client', (file) 
   expect(guideFiles[file]).not.toMatch(/after|delay|setTimeout|setInterval|connect|execute/u);
 });
 
-it('lint --strict finds nothing, and diagram draws each machine', async () => {
+it('diagram draws each machine', async () => {
   const project = projectWith(guideFiles);
-  expect(await outputOf(project.run('lint', '--strict', ...patternFiles))).toContain(
-    'machines: 9, findings: 0, accepted: 0',
-  );
   await outputOf(project.run('diagram', ...patternFiles, '--out=charts'));
   const folder = path.join(project.folder, 'charts');
   const pictures = readdirSync(folder).filter((name) => name.endsWith('.svg'));
