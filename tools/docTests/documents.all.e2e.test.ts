@@ -96,7 +96,7 @@ describe('the programs of the documents', () => {
       const name = `lint${block.location.split(':')[1]}.${block.language}`;
       const file = path.join(path.dirname(pathOf(block)), name);
       // `lint` runs the file, so it ends with the statement of its last machine.
-      const [text] = /^[^]*(?=^.*createMachine\()[^]*?^\S.*;$/mu.exec(block.text)!;
+      const [text] = /^[^]*(?=^.*createMachine\()[^]*?^\S.*;$/mu.exec(block.text) ?? [block.text];
       writeFileSync(path.join(folder, 'pages', file), text);
       return file;
     });
