@@ -103,7 +103,7 @@ describe('the programs of the documents', () => {
     const options = { cwd: `${folder}/pages`, signal };
     const linting = run(process.execPath, [mainPath, 'lint', '--strict', ...files], options);
     const { stdout, stderr } = await linting.catch((error: Awaited<typeof linting>) => error);
-    expect(stdout + stderr).toMatch(/^machines: \d+, findings: 0, accepted: \d+\n$/u);
+    expect(stdout + stderr).toMatch(/^raftchart: machines: \d+, findings: 0, accepted: \d+\n$/u);
   });
 
   /** Wraps statements in a development server for the machines of a page. */
