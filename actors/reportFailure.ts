@@ -2,7 +2,6 @@
  * Reports a server that has stopped on an error. Such a server releases its sockets and timers, so
  * its process would otherwise end as if all were well.
  */
-import { withSources } from './nodeStackSources.js';
 
 interface Platform {
   readonly console: { error(label: string, error: unknown): void };
@@ -24,9 +23,6 @@ function setExitCode(): void {
 
 /** Prints the error. If the process then runs out of work, its exit code is 1. */
 export function reportFailure(name: string, error: Error): void {
-  for (const it of [error, error.cause])
-    if (it instanceof Error && typeof it.stack === 'string')
-      Reflect.set(it, 'stack', withSources(it.stack));
   platform.console.error(`The raftchart server ${name} has stopped:`, error);
   if (unhandledFailures.size === 0) platform.process?.on?.('beforeExit', setExitCode);
   unhandledFailures.add(name);

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { withSources } from '../actors/nodeStackSources.js';
 import { UnsupportedXstate } from '../actors/xstateVersion.js';
 import { addErrorLocation } from '../services/loading/nodeErrorLocation.js';
 import { type Actions, actions } from './actions.js';
@@ -43,7 +42,7 @@ function reportError(error: unknown): void {
   const { message, stack = '' } = error instanceof Error ? error : new Error(String(error));
   // Print the summary last. When a server fails, `raftchart start` shows only the server's last
   // line of output as the reason.
-  console.error(`${withSources(stack)}\nraftchart: internal error, please report it: ${message}`);
+  console.error(`${stack}\nraftchart: internal error, please report it: ${message}`);
 }
 
 /**

@@ -85,7 +85,8 @@ function removeStaleModules() {
     if (!name.endsWith('.js')) continue;
     const stem = path.join(root, name.slice(0, -'.js'.length));
     const hasSource = ['.ts', '.tsx', '.js'].some((extension) => existsSync(stem + extension));
-    if (!hasSource) rmSync(path.join(modules, name));
+    if (hasSource) continue;
+    for (const file of [name, `${name}.map`]) rmSync(path.join(modules, file), { force: true });
   }
 }
 

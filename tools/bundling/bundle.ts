@@ -1,5 +1,6 @@
 /** Bundles one entry file with everything that it imports, including development dependencies. */
-import { type OutputOptions, rolldown } from 'rolldown';
+import path from 'node:path';
+import { type OutputChunk, type OutputOptions, rolldown } from 'rolldown';
 
 type Platform = 'browser' | 'node';
 
@@ -7,23 +8,22 @@ type Platform = 'browser' | 'node';
  * Returns the minified bundle: a classic script for a browser or worker, or an ES module for Node.
  * Rejects on any warning, such as an unresolved import.
  */
-export function bundle(entry: string, platform: Platform): Promise<string> {
-  return generate(entry, platform, {
-    format: platform === 'browser' ? 'iife' : 'esm',
-    minify: true,
-  });
+export async function bundle(entry: string, platform: Platform): Promise<string> {
+  const format = platform === 'browser' ? 'iife' : 'esm';
+  return (await generate(entry, platform, { format, minify: true })).code;
 }
 
-/** Returns a CommonJS module for any platform. It is not minified, to keep stack traces clear. */
-export function bundleCommonJs(entry: string): Promise<string> {
-  return generate(entry, 'neutral', { format: 'cjs', strict: true, comments: false });
+/** Returns a CommonJS module for any platform, with a source map. It is not minified. */
+export function bundleCommonJs(entry: string): Promise<OutputChunk> {
+  const files = { dir: path.dirname(entry), entryFileNames: '[name].cjs', sourcemap: true };
+  return generate(entry, 'neutral', { ...files, format: 'cjs', strict: true, comments: false });
 }
 
 async function generate(
   entry: string,
   platform: Platform | 'neutral',
   options: OutputOptions,
-): Promise<string> {
+): Promise<OutputChunk> {
   const build = await rolldown({
     input: entry,
     platform,
@@ -37,7 +37,7 @@ async function generate(
   });
   try {
     const { output } = await build.generate(options);
-    return output[0].code;
+    return output[0];
   } finally {
     await build.close();
   }

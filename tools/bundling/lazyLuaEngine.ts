@@ -9,10 +9,12 @@ import path from 'node:path';
 import { bundleCommonJs } from './bundle.js';
 
 const folder = 'services/kv/lua';
+const engineOf = (project: string) => bundleCommonJs(path.join(project, folder, 'engine.ts'));
 
 /** Maps each path to a function that generates the file, given the project folder. */
 export const lazyLuaEngineFiles: Readonly<Record<string, (project: string) => Promise<string>>> = {
-  [`${folder}/engine.cjs`]: (project) => bundleCommonJs(path.join(project, folder, 'engine.ts')),
+  [`${folder}/engine.cjs`]: async (project) => (await engineOf(project)).code,
+  [`${folder}/engine.cjs.map`]: async (project) => (await engineOf(project)).map!.toString(),
   [`${folder}/requireEngine.cjs`]: async () =>
     "let engine;\nmodule.exports = () => (engine ??= require('./engine.cjs'));\n",
 };

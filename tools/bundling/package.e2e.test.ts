@@ -1,10 +1,10 @@
 /** Checks the built package: what it contains, what its light entries load, and its stacks. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { slow } from '../../properties/testSupport/sampling.js';
-import { withOrigins } from './errorOrigins.js';
 import { exportedModules } from './packageModules.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -13,11 +13,15 @@ const filesIn = (folder: string) =>
   readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' }).map(
     (name) => `${folder}/${name}`,
   );
+const hasMap = (bundle: string) => existsSync(path.join(root, `${bundle}.map`));
+const mapOf = (bundle: string) => JSON.parse(textOf(`${bundle}.map`)) as SourceMapPayload;
+const sourcePath = (bundle: string, name: string) =>
+  path.relative('dist', path.join(bundle, '..', name));
 const sourcesIn = (bundle: string): string[] =>
-  textOf(bundle).match(/(?<=^\/\/ )[\w/]+\.ts$/gmu) ?? [];
+  hasMap(bundle) ? mapOf(bundle).sources.map((name) => sourcePath(bundle, name)) : [];
 
-function run(program: string): string {
-  const args = ['--input-type=module', '-e', program];
+function run(program: string, ...flags: readonly string[]): string {
+  const args = [...flags, '--input-type=module', '-e', program];
   const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
   return stdout + stderr;
 }
@@ -34,7 +38,7 @@ it('a source ships unless its path marks it as test code', slow, () => {
   const bundles = filesIn('dist').filter((file) => file.endsWith('js'));
   const bundled = bundles.flatMap(sourcesIn);
   expect(bundled.filter((file) => testCode.test(file))).toEqual([]);
-  // Minified pages, types and inlined constants leave no comment in a bundle, so follow imports.
+  // Minified pages, types and inlined constants are in no source map, so follow imports.
   const pages = sources.filter((file) => /\/browser\/(?:main|worker|page)\.\w+$/u.test(file));
   const entries = bundles.map((file) => path.relative('dist', file));
   const shipped = new Set([...bundled, ...entries, ...pages, 'cli/raftchart.js'].map(stemOf));
@@ -105,64 +109,35 @@ describe('a program loads neither the server nor the simulator if it only', () =
   });
 });
 
-describe('a stack trace', () => {
-  it('begins with the source line that created the error, in an unchanged process', slow, () => {
-    const output = run(`const { prepareStackTrace } = Error;
-      const { connect } = await import('raftchart/client');
-      await connect(0).catch(({ stack }) => console.log(stack));
-      console.log(process.sourceMapsEnabled, Error.prepareStackTrace === prepareStackTrace);`);
-    const [, file, line] = /^TypeError: .*\n +at (\S+\.ts):(\d+) /u.exec(output)!;
+describe('the source maps', () => {
+  const failing = `const { connect } = await import('raftchart/client');
+    await connect(0).catch(({ stack }) => console.log(stack));`;
+
+  it('let Node name the line that created an error', slow, () => {
+    const output = run(failing, '--enable-source-maps');
+    const [, file, line] = /^TypeError: .*\n +at .*\/dist\/(\S+\.ts):(\d+):/u.exec(output)!;
     expect(textOf(file!).split('\n')[Number(line) - 1]).toContain('give the addresses');
-    expect(output).toMatch(/false\S* \S*true/u);
   });
 
-  it('names the source of each frame when the library prints it', slow, () => {
-    const output = run(`import { actorAdmin, createCluster, replicate } from 'raftchart';
-      import { assign, createMachine } from 'xstate';
-      Error.stackTraceLimit = 20;
-      const actions = assign(({ context }) => context.no.field);
-      const machines = replicate({ m: createMachine({ after: { 1: { actions } } }) });
-      const cluster = await createCluster({ servers: 1, stateMachine: machines });
-      await machines.actor(cluster, 'm', 'k').start();
-      let failure;
-      while (!failure)
-        ({ failure } = await actorAdmin(cluster).describe({ machine: 'm', key: 'k' }));
-      console.log(failure.stack);
-      await cluster.stop();`);
-    const frames = output.match(/at .*\/dist\/chunks\/.*\d\)?$/gmu) ?? [output];
-    for (const frame of frames) {
-      expect(frame).toMatch(/ \[\S+\.ts\] /u);
-      const [, name, file] = /(?:at|(\w*)) \[(\S+\.ts)\]/u.exec(frame)!;
-      expect(textOf(file!)).toContain(name ?? '');
+  it('are not enabled by the library', slow, () => {
+    expect(run(failing)).toMatch(/^TypeError: .*\n +at .*\.js:\d+:/u);
+  });
+
+  it('lead from every `throw new` to its file, line and column', slow, () => {
+    const found = new Set<string>();
+    for (const bundle of filesIn('dist').filter((file) => file.endsWith('js'))) {
+      let map: SourceMap | undefined;
+      for (const [line, text] of textOf(bundle).split('\n').entries()) {
+        const column = /^[^"'`]*\bthrow (?=new )/u.exec(text)?.[0].length;
+        if (column === undefined) continue;
+        map ??= new SourceMap(mapOf(bundle));
+        const entry = map.findEntry(line, column) as SourceMapping;
+        if (entry.originalSource.includes('node_modules')) continue;
+        const lines = textOf(sourcePath(bundle, entry.originalSource)).split('\n');
+        const isRight = lines[entry.originalLine]?.startsWith('new ', entry.originalColumn);
+        found.add(isRight ? 'right' : `${bundle}:${line + 1}`);
+      }
     }
-  });
-
-  it('leads from every function and class to its source, by the comment above it', slow, () => {
-    const strays = filesIn('dist')
-      .filter((file) => file.endsWith('.js'))
-      .flatMap((file) => textOf(file).split(/^(?=\/\/ \S+\.m?[jt]s$)/mu))
-      .filter((section) => !/^.*(?:node_modules|rolldown)/u.test(section))
-      .flatMap((section) => {
-        const [, source = ''] = /^\/\/ (.*)/u.exec(section) ?? [];
-        const text = source && existsSync(path.join(root, source)) ? textOf(source) : '';
-        const names = section.match(/(?<=^(?:async )?function )\w+|(?<=^var )\w+(?= = class)/gmu);
-        return (names ?? []).filter((name) => name !== 'errorAt' && !text.includes(name));
-      });
-    expect(strays).toEqual([]);
-  });
-
-  it('from a bug report gets its sources from a tool', slow, () => {
-    const input = run(`import { createCluster } from 'raftchart';
-      await createCluster();`).replaceAll(/file:\S*\/dist\//gu, 'file:///app/raftchart/dist/');
-    const tool = ['.build/tools/bundling/stackSources.js'];
-    const { stdout } = spawnSync(process.execPath, tool, { cwd: root, input, encoding: 'utf8' });
-    expect(stdout).toContain('at createCluster [actors/cluster.ts] (');
-  });
-
-  it('is not prepared inside strings', () => {
-    const code = "f('é new Error(1)');\nthrow new Bad(2);";
-    expect(withOrigins(code, `// new Error(0)\n${code}`, 'a.ts')).toBe(
-      `f('é new Error(1)');\nthrow errorAt("a.ts:3")(Bad, 2);`,
-    );
+    expect([...found]).toEqual(['right']);
   });
 });

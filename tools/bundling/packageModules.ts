@@ -4,14 +4,13 @@
  * Node spends most of a start on finding, reading and linking modules, so the package has a few
  * shared chunks instead. All entry points are bundled together, so no module exists twice, and the
  * command line shares its classes and state with a user's module that imports the library. Nothing
- * is minified: a stack trace names the functions, and `errorOrigins.ts` adds the source.
+ * is minified: a stack trace names the functions, and source maps lead to the TypeScript.
  * Code that no entry point reaches, such as the lab scenarios, stays out of the package.
  */
 import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { type ChunkingContext, type Plugin, rolldown } from 'rolldown';
+import { type ChunkingContext, type Plugin, RolldownMagicString, rolldown } from 'rolldown';
 import { builtInApps } from '../../services/mapReduce/tasks/nodeLoadApp.js';
-import { errorOrigins } from './errorOrigins.js';
 
 /** Development dependencies that ship inside a chunk. Installed, they are ten times as large. */
 const bundledPackages = ['get-tsconfig', 'resolve-pkg-maps'];
@@ -47,7 +46,8 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     tsconfig: false,
     external: (name) =>
       !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
-    plugins: [errorOrigins(modules), keepLocations(modules), checkXstateFirst(), markSources()],
+    plugins: [loadSourceMaps(), keepLocations(modules), checkXstateFirst()],
+    experimental: { attachDebugInfo: 'none' },
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
       handle(level === 'warn' ? 'error' : level, log);
@@ -56,6 +56,8 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
   try {
     const { output } = await build.generate({
       format: 'esm',
+      dir: modules,
+      sourcemap: true,
       chunkFileNames: ({ name, moduleIds }) =>
         `chunks/${name.startsWith('library') ? contentsName(modules, moduleIds) : name}.js`,
       banner: ({ moduleIds }) => licensesOf(path.dirname(modules), moduleIds),
@@ -67,9 +69,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
       },
     });
     return new Map(
-      output.flatMap((file) =>
-        file.type === 'chunk' ? [[file.fileName, withSourcePaths(file.code)]] : [],
-      ),
+      output.map((file) => [file.fileName, file.type === 'chunk' ? file.code : `${file.source}`]),
     ).set('xstateGraph.cjs', lazyGraph);
   } finally {
     await build.close();
@@ -189,19 +189,32 @@ function contentsName(modules: string, moduleIds: readonly string[]): string {
 }
 
 /**
- * Turns the comment above each module into a call. The bundler would remove a comment together with
- * an unused first statement, and the module would then seem to be a part of the previous one.
+ * Loads each module with the compiler's source map, and embeds the source. Its path stays inside
+ * `dist`, because that is how the library distinguishes its own stack frames from the user's.
  */
-function markSources(): Plugin {
+function loadSourceMaps(): Plugin {
   return {
-    name: 'mark-sources',
-    renderChunk: (code) => code.replaceAll(/^\/\/ ([\w/]+)\.js$/gmu, 'sourceBegins("$1.ts");'),
+    name: 'load-source-maps',
+    load(file) {
+      if (!path.isAbsolute(file)) return undefined;
+      const [code = '', url] = readFileSync(file, 'utf8').split('\n//# sourceMappingURL=');
+      if (url === undefined) return code;
+      const map = JSON.parse(readFileSync(`${file}.map`, 'utf8')) as CompilerMap;
+      const source = path.resolve(file, '..', map.sources[0]);
+      const sourcesContent = [readFileSync(source, 'utf8')];
+      return { code, map: { ...map, sources: [path.basename(source)], sourcesContent } };
+    },
   };
 }
 
-/** Turns those calls into comments that name the source, for readers and `nodeStackSources.ts`. */
-function withSourcePaths(code: string): string {
-  return code.replaceAll(/^(?:sourceBegins\("(.*)"\);\n)+/gmu, '// $1\n');
+interface CompilerMap {
+  readonly sources: readonly [string];
+  readonly mappings: string;
+}
+
+/** Returns the relative path from a file in `dist` to `dist`. */
+function rootFrom(fileName: string): string {
+  return '../'.repeat(fileName.split('/').length - 1) || './';
 }
 
 /** Returns a comment with the license of each bundled package that a chunk contains. */
@@ -241,33 +254,38 @@ function keepLocations(modules: string): Plugin {
     },
     transform: {
       filter: { code: 'import.meta.url' },
-      handler: (code, file) =>
-        code.replaceAll(
-          'import.meta.url',
-          `new URL("package-file:${nameOf(file)}", import.meta.url).href`,
-        ),
+      handler(code, file) {
+        const url = `new URL("package-file:${nameOf(file)}", import.meta.url).href`;
+        const text = new RolldownMagicString(code).replaceAll('import.meta.url', url);
+        return { code: text.toString(), map: text.generateMap({ hires: true }).toString() };
+      },
     },
-    renderChunk: (code, { fileName }) =>
-      code.replaceAll('package-file:', '../'.repeat(fileName.split('/').length - 1) || './'),
+    // The padding keeps every position, so the source map stays valid.
+    renderChunk: (code, { fileName }) => ({
+      code: code.replaceAll('"package-file:', (it) => `"${rootFrom(fileName)}`.padStart(it.length)),
+      map: null,
+    }),
   };
 }
 
 /**
  * Makes each chunk run `xstateCheck` before it uses XState. Node rejects the import of a missing
- * name before any code runs, so named imports become reads of the namespace.
+ * name before any code runs, so named imports become reads of the namespace. They stay on the
+ * import's line, so the source map stays valid.
  */
 function checkXstateFirst(): Plugin {
   return {
     name: 'check-xstate-first',
-    renderChunk: (code, { fileName }) =>
-      code.replace(/^import \{ (.*) \} from "xstate";$/mu, (_, names: string) => {
-        const root = '../'.repeat(fileName.split('/').length - 1) || './';
+    renderChunk: (code, { fileName }) => ({
+      code: code.replace(/^import \{ (.*) \} from "xstate";$/mu, (_, names: string) => {
         const constants = names.split(', ').map((specifier) => {
           const [name, local = name] = specifier.split(' as ');
           return `const ${local} = xstateExports.${name};`;
         });
-        const imports = `import "${root}${xstateCheck}";\nimport * as xstateExports from "xstate";`;
-        return [imports, ...constants].join('\n');
+        const check = `import "${rootFrom(fileName)}${xstateCheck}";`;
+        return [check, 'import * as xstateExports from "xstate";', ...constants].join(' ');
       }),
+      map: null,
+    }),
   };
 }

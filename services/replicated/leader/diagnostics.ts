@@ -4,7 +4,6 @@
  */
 
 import type { InstanceWarning } from '../../../actors/failedActors.js';
-import { withSources } from '../../../actors/nodeStackSources.js';
 import { instanceConditions } from '../../operations/admin/actorAdmin.js';
 import { Histogram } from '../../operations/monitoring/histogram.js';
 import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
@@ -45,7 +44,7 @@ export class Diagnostics {
   /** Returns the field `stack` for an error of an instance, if this server has it. */
   stackField(address: string, message: string): { readonly stack?: string } {
     const stack = this.#stacks.get(stackKeyOf(address, message));
-    return stack === undefined ? {} : { stack: withSources(stack) };
+    return stack === undefined ? {} : { stack };
   }
 
   reportRejection(address: string, event: Packed, error: Error): void {
