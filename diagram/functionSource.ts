@@ -1,16 +1,23 @@
 /**
  * Reads the source text of an inline function, to label it in a diagram. The text is what the
  * engine runs, so a compiler may have changed it. No function is called.
+ *
+ * It only separates code from literals and comments, because a parser would be many times as large
+ * as the rest of a browser's bundle. Limit: a regular expression directly after `)` counts as code.
  */
 import { withoutMiddle } from './drawing/textLayout.js';
 
 /** The numbers of characters that a short form keeps of a long text's start and end. */
 const [startLength, endLength] = [30, 17];
 
-const stringLiteral = /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/su;
+const quoted = /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"/su;
+const template = /`(?:\\.|\$\{(?:[^{}]|\{[^{}]*\})*\}|[^`\\])*`/su;
+const regExp =
+  /\/(?<=(?:[(,=:[!&|?;{>]|\breturn)\s*.)(?!\*)(?:\\.|\[(?:\\.|[^\]\\])*\]|[^/\\[\n])+\//u;
+const literals = new RegExp(`${quoted.source}|${template.source}|${regExp.source}`, 'gsu');
 const gap = /(?:\s|\/\*.*?\*\/|(?<!\\)\/\/[^\n]*)+/su;
-/** Matches a string literal (group 1), or a run of comments and white space. */
-const stringsAndGaps = new RegExp(`(${stringLiteral.source})|${gap.source}`, 'gsu');
+/** Matches a literal (group 1), or a run of comments and white space. */
+const literalsAndGaps = new RegExp(`(${literals.source})|${gap.source}`, 'gsu');
 
 /** Matches the namespace that Vite, Babel or TypeScript puts before an imported name. */
 const importNamespace = String.raw`(?:__vi\w+_import_\d+__|_[a-zA-Z]\w*|\w+_\d+|import_\w+)`;
@@ -25,14 +32,14 @@ export function sourceOf(inlineFunction: object): string {
   const text = Function.prototype.toString.call(inlineFunction);
   const [, encoded] = originalSource.exec(text) ?? [];
   return (encoded === undefined ? text : decodeURIComponent(encoded))
-    .replace(stringsAndGaps, (_gap, literal?: string) => literal ?? ' ')
+    .replace(literalsAndGaps, (_gap, literal?: string) => literal ?? ' ')
     .replace(importedCall, '$1')
     .replace(importedValue, '');
 }
 
-/** Empties the string literals of a source, so that their text is not taken for code. */
-export function withoutStrings(source: string): string {
-  return source.replaceAll(new RegExp(stringLiteral, 'gsu'), "''");
+/** Fills the literals of a source with quotes, so that their text is not taken for code. */
+export function withoutLiterals(source: string): string {
+  return source.replace(literals, (literal) => "'".repeat(literal.length));
 }
 
 /**
@@ -42,13 +49,14 @@ export function withoutStrings(source: string): string {
  */
 function bodyOf(inlineFunction: object): string | undefined {
   const source = sourceOf(inlineFunction);
-  const body = source.slice(bodyStart(source)).trim();
+  const body = source.slice(bodyStart(withoutLiterals(source))).trim();
   const statements = /^\{ ?(.*?);? ?\}$/su.exec(body)?.[1] ?? body;
   if (statements === '' || statements === '[native code]') return undefined;
-  const [before, returned, ...others] = statements.split(/\breturn\b ?/u);
-  if (returned === undefined || others.length > 0) return statements;
+  const [before, after, ...others] = withoutLiterals(statements).split(/\breturn\b ?/u);
+  if (after === undefined || others.length > 0) return statements;
+  const returned = statements.slice(statements.length - after.length);
   if (before === '') return returned;
-  return /^(?:(?:const|let|var) [^;]*; )+$/u.test(before!) ? `… ${returned}` : statements;
+  return /^(?:(?:const|let|var)\b[^;]*; ?)+$/u.test(before!) ? `… ${returned}` : statements;
 }
 
 /** Returns the offset of the body, which follows the parameters and any arrow. */

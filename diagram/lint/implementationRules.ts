@@ -8,7 +8,7 @@ import {
   invokedSources,
   parseBuiltInEvent,
 } from '../../machines/xstate/xstateInternals.js';
-import { sourceOf, withoutStrings } from '../functionSource.js';
+import { sourceOf, withoutLiterals } from '../functionSource.js';
 import {
   fieldsOf,
   type ImplementationKind,
@@ -170,7 +170,7 @@ class ImplementationChecker {
     if (typeof value !== 'function' || context.written.isUnknown(value) || !this.#isFirst(value))
       return;
     const title = `the ${role} ${referencedName(use.value) ?? ''}`.trim();
-    const code = withoutStrings(sourceOf(value));
+    const code = withoutLiterals(sourceOf(value));
     const isGuard = role === 'guard';
     // An assigner may change the context in place, but `=> { key: value }` is meant as an object.
     const needsResult =
@@ -269,7 +269,7 @@ function discardedCreator(code: string, moduleSource: string): string | undefine
 /** Whether a function uses its first parameter as the context, or its second as the event. */
 function hasXstate4Parameters(code: string, hasParams: boolean): boolean {
   const [head = '', first = '', second = ''] =
-    /^(?:[\w$ ]*\(|async )? ?([\w$]+|\{[^{}]*\})(?:, ([\w$]+))?/u.exec(code) ?? [];
+    /^(?:[\w$ ]*\(|async )? ?([\w$]+|\{[^{}]*\})(?:, ?([\w$]+))?/u.exec(code) ?? [];
   const reads = (pattern: string) =>
     new RegExp(String.raw`(?<![\w$]|\w\.)${pattern}`, 'u').test(code.slice(head.length));
   const otherField = String.raw`(?!(?:context|event|self|system|spawn|enqueue|check)\b)\w`;
