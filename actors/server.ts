@@ -47,8 +47,8 @@ export {
 } from './bootstrap.js';
 
 import { changedXstateInternal } from '../machines/xstate/xstateSelfTest.js';
-import { copyValue } from './client/copyValue.js';
 import { sendInEnvelope } from './client/envelope.js';
+import { copyValue } from './copyValue.js';
 import { UnsupportedXstate } from './xstateVersion.js';
 
 // This runs on import, because programs open their data before they create a server.

@@ -335,7 +335,7 @@ describe('time, randomness and I/O', () => {
     'actors/wire/utf8.ts',
     'properties/protocols/virtualGlobals.ts',
     'properties/warnings.ts',
-    'actors/client/copyValue.ts', // it copies dates, and reads no time
+    'actors/copyValue.ts', // it copies dates, and reads no time
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.
     'properties/testSupport/searches/messagingActors/messagingMachines.ts',

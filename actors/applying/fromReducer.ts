@@ -1,4 +1,5 @@
 /** Builds a state machine from an initial state and a reducer function. */
+import { copyParts } from '../copyValue.js';
 import { concatChunks } from '../wire/bytes.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 
@@ -51,37 +52,11 @@ export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachin
 
 /** Deeply copies plain objects, arrays, maps and sets, but not functions or class instances. */
 export function deepCopy<T>(value: T): T {
-  return copyValue(value, new Map()) as T;
+  return copyParts(value, (it) => copiedClasses.get(Object.getPrototypeOf(it)), new Map());
 }
 
-/** `copies` maps each visited object to its copy, to preserve shared references and cycles. */
-function copyValue(value: unknown, copies: Map<object, object>): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  const existingCopy = copies.get(value);
-  if (existingCopy !== undefined) return existingCopy;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  const rememberCopy = <C extends object>(copy: C): C => {
-    copies.set(value, copy);
-    return copy;
-  };
-  if (prototype === Map.prototype) {
-    const copy = rememberCopy(new Map<unknown, unknown>());
-    for (const [key, item] of value as Map<unknown, unknown>)
-      copy.set(copyValue(key, copies), copyValue(item, copies));
-    return copy;
-  }
-  if (prototype === Set.prototype) {
-    const copy = rememberCopy(new Set<unknown>());
-    for (const item of value as Set<unknown>) copy.add(copyValue(item, copies));
-    return copy;
-  }
-  const isArray = Array.isArray(value);
-  if (!isArray && prototype !== Object.prototype && prototype !== null) return value;
-  const copy = rememberCopy(isArray ? [] : (Object.create(prototype as object | null) as object));
-  // Use defineProperty, because assigning to a key named __proto__ would change the prototype.
-  for (const [key, item] of Object.entries(value)) {
-    const property = { value: copyValue(item, copies), writable: true, enumerable: true };
-    Object.defineProperty(copy, key, { ...property, configurable: true });
-  }
-  return copy;
-}
+const copiedClasses = new Map<unknown, string>([
+  [null, 'Object'],
+  [Map.prototype, 'Map'],
+  [Set.prototype, 'Set'],
+]);

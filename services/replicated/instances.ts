@@ -63,7 +63,7 @@ import {
   measureShards,
   prerequisiteOf,
 } from './log/sharding/shardTransfer.js';
-import { withBufferPaths } from './model/packing/bufferPaths.js';
+import { withBufferPaths } from './model/packing/tagPaths.js';
 import { UnhandledActivityError } from './model/rejection.js';
 import { newestSemantics, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { isClientCall, type Stored, toStored } from './model/state/commandCodec.js';

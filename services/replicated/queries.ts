@@ -7,7 +7,7 @@ import type { Diagnostics } from './leader/diagnostics.js';
 import { reportDeploy } from './leader/inspection/deployReport.js';
 import { type InspectQuery, inspect } from './leader/inspection/inspectQueries.js';
 import type { Replica } from './log/replica.js';
-import { withoutBareTags } from './model/packing/barePaths.js';
+import { withoutBareTags } from './model/packing/tagPaths.js';
 import { encodeRejection } from './model/rejectionCodec.js';
 import type { InstanceQuery, RequestOptions } from './model/state/instanceCommand.js';
 import type { ClaimsQuery } from './model/workerProtocol.js';

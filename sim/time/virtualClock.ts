@@ -1,4 +1,5 @@
 /** Virtual time: a discrete-event queue whose clock jumps from one event to the next. */
+import { placeInHeap } from '../../actors/binaryHeap.js';
 
 export interface ScheduledEvent {
   /** Due time, in virtual ms. */
@@ -54,7 +55,7 @@ export class VirtualClock {
   schedule(ms: number, run: () => void, origin = this.origin): ScheduledEvent {
     const dueMs = this.#nowMs + Math.max(0, ms);
     const event = { at: dueMs, number: ++this.#scheduledCount, origin, run };
-    this.#push(event);
+    placeInHeap(this.#heap, this.#heap.length, event, isBefore);
     return event;
   }
 
@@ -88,38 +89,14 @@ export class VirtualClock {
     while (this.#heap.length > 0 && this.#heap[0]!.run === undefined) this.#pop();
   }
 
-  #push(event: ScheduledEvent): void {
-    const heap = this.#heap;
-    let index = heap.length;
-    heap.push(event);
-    while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if (isBefore(heap[parent]!, event)) break;
-      heap[index] = heap[parent]!;
-      index = parent;
-    }
-    heap[index] = event;
-  }
-
   #pop(): ScheduledEvent | undefined {
     const heap = this.#heap;
     const first = heap[0];
     const last = heap.pop();
-    if (heap.length === 0 || last === undefined) return first;
-    let index = 0;
-    for (;;) {
-      let child = 2 * index + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
-      if (isBefore(last, heap[child]!)) break;
-      heap[index] = heap[child]!;
-      index = child;
-    }
-    heap[index] = last;
+    if (heap.length > 0) placeInHeap(heap, 0, last!, isBefore);
     return first;
   }
 }
 
-function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
-  return a.at < b.at || (a.at === b.at && a.number < b.number);
-}
+const isBefore = (a: ScheduledEvent, b: ScheduledEvent): boolean =>
+  a.at < b.at || (a.at === b.at && a.number < b.number);

@@ -2,6 +2,7 @@
  * A priority queue ordered by expiry time. It is a binary min-heap whose members store their own
  * index, so any member can be removed immediately and no stale entries accumulate.
  */
+import { placeInHeap } from '../../../actors/binaryHeap.js';
 
 /** A queue member. `expiresAt` is in ms; the queue maintains `heapIndex`. */
 export interface Expiring {
@@ -29,56 +30,24 @@ export class ExpiryQueue<T extends Expiring> {
   }
 
   add(member: T): void {
-    this.#heap.push(member);
-    this.#siftUp(member, this.#heap.length - 1);
+    placeInHeap(this.#heap, this.#heap.length, member, isBefore, setIndex);
   }
 
   /** Removes a member, which must be in the queue. */
   remove(member: T): void {
     const last = this.#heap.pop()!;
-    if (last === member) return;
-    if (last.expiresAt < member.expiresAt) this.#siftUp(last, member.heapIndex);
-    else this.#siftDown(last, member.heapIndex);
+    if (last !== member) placeInHeap(this.#heap, member.heapIndex, last, isBefore, setIndex);
   }
 
   /** Replaces a member with one that has the same expiry time. */
   replace(member: T, replacement: T): void {
-    this.placeAt(replacement, member.heapIndex);
-  }
-
-  /** Moves `member` from index `from` towards the root until the heap is ordered. */
-  #siftUp(member: T, from: number): void {
-    let index = from;
-    while (index > 0) {
-      const parentIndex = (index - 1) >> 1;
-      const parent = this.#heap[parentIndex]!;
-      if (parent.expiresAt <= member.expiresAt) break;
-      this.placeAt(parent, index);
-      index = parentIndex;
-    }
-    this.placeAt(member, index);
-  }
-
-  /** Moves `member` from index `from` towards the leaves until the heap is ordered. */
-  #siftDown(member: T, from: number): void {
-    let index = from;
-    for (;;) {
-      const leftIndex = 2 * index + 1;
-      const rightIndex = leftIndex + 1;
-      const leftChild = this.#heap[leftIndex];
-      if (leftChild === undefined) break;
-      const rightChild = this.#heap[rightIndex];
-      const isRightEarlier = rightChild !== undefined && rightChild.expiresAt < leftChild.expiresAt;
-      const child = isRightEarlier ? rightChild : leftChild;
-      if (child.expiresAt >= member.expiresAt) break;
-      this.placeAt(child, index);
-      index = isRightEarlier ? rightIndex : leftIndex;
-    }
-    this.placeAt(member, index);
-  }
-
-  placeAt(member: T, index: number): void {
-    this.#heap[index] = member;
-    member.heapIndex = index;
+    this.#heap[member.heapIndex] = replacement;
+    replacement.heapIndex = member.heapIndex;
   }
 }
+
+const isBefore = (a: Expiring, b: Expiring): boolean => a.expiresAt < b.expiresAt;
+
+const setIndex = (member: Expiring, index: number): void => {
+  member.heapIndex = index;
+};

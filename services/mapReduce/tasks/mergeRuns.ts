@@ -1,4 +1,5 @@
 /** Merges sorted runs of pairs as a stream, using a binary heap, and groups the result by key. */
+import { placeInHeap } from '../../../actors/binaryHeap.js';
 import type { Json } from '../job/app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 
@@ -7,7 +8,11 @@ interface RunHead {
   /** The run's index. It breaks ties, so that the merge is stable. */
   readonly runIndex: number;
   readonly iterator: Iterator<KeyValues>;
+  readonly order: KeyOrder;
 }
+
+const isBefore = (a: RunHead, b: RunHead): boolean =>
+  (a.order(a.entry.key, b.entry.key) || a.runIndex - b.runIndex) < 0;
 
 /** Merges runs that are sorted by `order`, holding one entry of each in memory. */
 export function* mergeRuns(
@@ -19,48 +24,20 @@ export function* mergeRuns(
   try {
     iterators.forEach((iterator, runIndex) => {
       const { done, value } = iterator.next();
-      if (done !== true) siftUp(heap, { entry: value, runIndex, iterator }, order);
+      if (done !== true)
+        placeInHeap(heap, heap.length, { entry: value, runIndex, iterator, order }, isBefore);
     });
     while (heap.length > 0) {
       const { entry, runIndex, iterator } = heap[0]!;
       yield entry;
       const { done, value } = iterator.next();
-      const next = done === true ? heap.pop()! : { entry: value, runIndex, iterator };
-      if (heap.length > 0) siftDown(heap, next, order);
+      const next = done === true ? heap.pop()! : { entry: value, runIndex, iterator, order };
+      if (heap.length > 0) placeInHeap(heap, 0, next, isBefore);
     }
   } finally {
     // Close all runs, even if the consumer stops early.
     for (const iterator of iterators) iterator.return?.();
   }
-}
-
-function isBefore(a: RunHead, b: RunHead, order: KeyOrder): boolean {
-  return (order(a.entry.key, b.entry.key) || a.runIndex - b.runIndex) < 0;
-}
-
-function siftUp(heap: RunHead[], head: RunHead, order: KeyOrder): void {
-  let index = heap.length;
-  for (; index > 0; ) {
-    const parent = (index - 1) >> 1;
-    if (!isBefore(head, heap[parent]!, order)) break;
-    heap[index] = heap[parent]!;
-    index = parent;
-  }
-  heap[index] = head;
-}
-
-/** Replaces the heap's root and restores the heap order. */
-function siftDown(heap: RunHead[], head: RunHead, order: KeyOrder): void {
-  let index = 0;
-  for (;;) {
-    let child = 2 * index + 1;
-    if (child >= heap.length) break;
-    if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!, order)) child++;
-    if (!isBefore(heap[child]!, head, order)) break;
-    heap[index] = heap[child]!;
-    index = child;
-  }
-  heap[index] = head;
 }
 
 /** A key and a stream of its values. Values that are not read are skipped. */

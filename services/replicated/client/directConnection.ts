@@ -15,7 +15,7 @@ import { rejectionLeadMs } from '../../../machines/state/outcome.js';
 import { overloadError } from '../../sharding/shards/routing/groupQueue.js';
 import { promiseOf, type Settled } from '../../sharding/shards/routing/routedCall.js';
 import { type Batching, ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';
-import type { Path } from '../model/packing/bufferPaths.js';
+import type { Path } from '../model/packing/tagPaths.js';
 import { type Stored, storedKindOf, toStored } from '../model/state/commandCodec.js';
 import type {
   BatchResult,

@@ -36,8 +36,6 @@ import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import { historyStateIds } from '../../../machines/xstate/xstateInternals.js';
-import { withBarePaths } from '../model/packing/barePaths.js';
-import { withBufferPaths } from '../model/packing/bufferPaths.js';
 import { copyPacked, type Packed, pack, unpack } from '../model/packing/pack.js';
 import {
   type PackedState,
@@ -47,6 +45,7 @@ import {
   unpackError,
   withChildViews,
 } from '../model/packing/packedState.js';
+import { withBarePaths, withBufferPaths } from '../model/packing/tagPaths.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { addressOf } from '../model/state/instance.js';

@@ -128,10 +128,3 @@ export function carriesChunk(
 }
 
 const noBytes = new Uint8Array(0);
-
-export function fromBase64(text: string): Uint8Array {
-  const binary = atob(text);
-  const bytes = new Uint8Array(binary.length);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = binary.charCodeAt(i);
-  return bytes;
-}

@@ -1,9 +1,9 @@
 /** Encodes and decodes the control commands of the sharding protocol, and their results. */
 
-import { encodeBase64 } from '../../../actors/wire/base64.js';
+import { decodeBase64, encodeBase64 } from '../../../actors/wire/base64.js';
 import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readValidationCodec.js';
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
-import { carriesChunk, fromBase64, type ShardOrder, type ShardVerdict } from './controlCommands.js';
+import { carriesChunk, type ShardOrder, type ShardVerdict } from './controlCommands.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /**
@@ -37,7 +37,9 @@ export const jsonShardCodec: ShardCodec<unknown, unknown> = {
     const controlCommand = (command as ShardEnvelope)?.['@shards'];
     if (controlCommand === undefined || controlCommand === 'status') return undefined;
     if (!carriesChunk(controlCommand)) return controlCommand;
-    return { ...controlCommand, bytes: fromBase64(controlCommand.bytes as unknown as string) };
+    const bytes = decodeBase64(controlCommand.bytes as unknown as string);
+    if (bytes === undefined) throw new TypeError('the chunk of a shard is not valid base64');
+    return { ...controlCommand, bytes };
   },
   statusQuery: { '@shards': 'status' },
   isStatusQuery: (query) => (query as ShardEnvelope)?.['@shards'] === 'status',

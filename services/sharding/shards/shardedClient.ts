@@ -3,7 +3,7 @@
  * commands to groups, follows redirects, and coordinates transactions.
  */
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
-import { copyValue } from '../../../actors/client/copyValue.js';
+import { copyValue } from '../../../actors/copyValue.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import type { Shardable } from '../shardable/shardable.js';

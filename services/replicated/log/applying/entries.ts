@@ -10,8 +10,7 @@
 import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
-import { withBareTags } from '../../model/packing/barePaths.js';
-import { withBuffers } from '../../model/packing/bufferPaths.js';
+import { withBareTags, withBuffers } from '../../model/packing/tagPaths.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import {

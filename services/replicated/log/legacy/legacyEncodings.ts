@@ -1,7 +1,7 @@
 /** How the entries of earlier feature levels keep the classes of values. */
 import { supports } from '../../../../actors/capabilities.js';
-import { withoutBuffers } from '../../model/packing/bufferPaths.js';
 import { currentEncoding, type Encoding } from '../../model/packing/pack.js';
+import { withoutBuffers } from '../../model/packing/tagPaths.js';
 
 /** Below level 7, an object without a prototype becomes an ordinary one. */
 const withPrototypes: Encoding = { ...currentEncoding, isBare: () => false, toBare: (it) => it };

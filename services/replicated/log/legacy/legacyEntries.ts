@@ -8,8 +8,8 @@
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import { type Capability, supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
-import { withBuffers } from '../../model/packing/bufferPaths.js';
 import { currentEncoding, setEncoding } from '../../model/packing/pack.js';
+import { withBuffers } from '../../model/packing/tagPaths.js';
 import { storedKindOf } from '../../model/state/commandCodec.js';
 import { earlierReleaseReason, invalidStartReason } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';

@@ -5,8 +5,8 @@ import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { encodeRelease } from '../semanticsVersions.js';
-import { withBufferPaths, withBuffers } from './bufferPaths.js';
 import { pack } from './pack.js';
+import { withBufferPaths, withBuffers } from './tagPaths.js';
 
 class Stack extends Array<number> {}
 

@@ -17,8 +17,6 @@ import { clipEvent } from '../../reads/listing/instanceSummary.js';
 import { Backpressure, MissingState, StepTimeout } from '../../step/stepRunner.js';
 import { stateJson } from '../../testSupport/stores.fixture.js';
 import { Rejection, UnhandledActivityError } from '../rejection.js';
-import { withBarePaths, withBareTags } from './barePaths.js';
-import { withBufferPaths, withBuffers } from './bufferPaths.js';
 import { packErrorData, withErrorData } from './errorData.js';
 import {
   copierOf,
@@ -32,6 +30,7 @@ import {
 } from './pack.js';
 import { plainDataExtension, withErrors } from './packExtensions.js';
 import { packError, unpackError } from './packedState.js';
+import { withBarePaths, withBareTags, withBufferPaths, withBuffers } from './tagPaths.js';
 import { applyPatch, createPatch } from './textPatch.js';
 
 /** Returns a value, and what the semantics `rules` make of it. */

@@ -4,8 +4,6 @@ import { createMachine } from 'xstate';
 import { decodeBase64, encodeBase64 } from '../../../../actors/wire/base64.js';
 import { slow } from '../../../../properties/testSupport/sampling.js';
 import { unicodeText } from '../../../../properties/testSupport/unicodeText.js';
-import { withBarePaths, withBareTags, withoutBareTags } from './barePaths.js';
-import { withBufferPaths, withBuffers, withoutBuffers } from './bufferPaths.js';
 import {
   copierOf,
   copyJson,
@@ -22,6 +20,14 @@ import {
 import { withErrors } from './packExtensions.js';
 import { snapshotTemplateOf } from './packedState.js';
 import { encodeTree, materialize } from './sharedState.js';
+import {
+  withBarePaths,
+  withBareTags,
+  withBufferPaths,
+  withBuffers,
+  withoutBareTags,
+  withoutBuffers,
+} from './tagPaths.js';
 
 function throughJson(value: unknown): unknown {
   return unpack(JSON.parse(JSON.stringify(pack(value, 'context'))), 'context');

@@ -4,6 +4,7 @@
  * counters belongs to one shard (`shards.ts`).
  */
 
+import { placeInHeap } from '../../../../actors/binaryHeap.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { pushAll } from '../../../../machines/basics/arrays.js';
 import { limits } from '../limits.js';
@@ -208,9 +209,8 @@ export class TimerQueue {
 
   #add({ address, timer }: QueuedTimer): void {
     const entry = { address, timer, position: this.#heap.length };
-    this.#heap.push(entry);
     this.#byNumber.set(timer.number, entry);
-    this.#siftUp(entry, entry.position);
+    placeInHeap(this.#heap, entry.position, entry, firesBefore, setPosition);
   }
 
   #remove({ number }: Timer): void {
@@ -219,43 +219,16 @@ export class TimerQueue {
     this.#byNumber.delete(number);
     const last = this.#heap.pop()!;
     if (last.timer.number === number) return;
-    const parent = this.#heap[(position - 1) >> 1];
-    if (position > 0 && isBefore(last, parent!)) this.#siftUp(last, position);
-    else this.#siftDown(last, position);
-  }
-
-  #siftUp(entry: HeapEntry, from: number): void {
-    let position = from;
-    while (position > 0) {
-      const parentPosition = (position - 1) >> 1;
-      const parent = this.#heap[parentPosition]!;
-      if (isBefore(parent, entry)) break;
-      this.#put(parent, position);
-      position = parentPosition;
-    }
-    this.#put(entry, position);
-  }
-
-  #siftDown(entry: HeapEntry, from: number): void {
-    let position = from;
-    for (;;) {
-      const left = 2 * position + 1;
-      const [leftChild, rightChild] = [this.#heap[left], this.#heap[left + 1]];
-      if (leftChild === undefined) break;
-      const isRightEarlier = rightChild !== undefined && isBefore(rightChild, leftChild);
-      const child = isRightEarlier ? rightChild : leftChild;
-      if (isBefore(entry, child)) break;
-      this.#put(child, position);
-      position = isRightEarlier ? left + 1 : left;
-    }
-    this.#put(entry, position);
-  }
-
-  #put(entry: HeapEntry, position: number): void {
-    this.#heap[position] = entry;
-    entry.position = position;
+    placeInHeap(this.#heap, position, last, firesBefore, setPosition);
   }
 }
+
+/** V8 does not treat an exported binding as a constant. */
+const firesBefore = isBefore;
+
+const setPosition = (entry: HeapEntry, position: number): void => {
+  entry.position = position;
+};
 
 export function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
   return (firesAtMs(a) - firesAtMs(b) || a.dueMs - b.dueMs || a.number - b.number) < 0;

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import process from 'node:process';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
-import { copyValue } from '../../../../actors/client/copyValue.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
+import { copyValue } from '../../../../actors/copyValue.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import { systemClock } from '../../../../actors/time/clock.js';

@@ -12,8 +12,8 @@ import type {
 } from 'xstate';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
-import { withoutBuffers } from '../../model/packing/bufferPaths.js';
 import { type Extension, type Packed, pack } from '../../model/packing/pack.js';
+import { withoutBuffers } from '../../model/packing/tagPaths.js';
 import type { MachinesByName } from '../../replicate.js';
 import { RejectedRequest } from '../clientError.js';
 import type { Address, VisibleState } from '../protocol.js';

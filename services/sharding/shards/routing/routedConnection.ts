@@ -3,8 +3,8 @@
  * `connect`, `serveMachines` and `ShardedClient` differ only in where their groups come from.
  */
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
-import { copyValue } from '../../../../actors/client/copyValue.js';
 import { sendInEnvelope, withoutEnvelope } from '../../../../actors/client/envelope.js';
+import { copyValue } from '../../../../actors/copyValue.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';

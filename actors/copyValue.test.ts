@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { fromReducer } from '../applying/fromReducer.js';
-import { createCluster } from '../cluster.js';
+import { fromReducer } from './applying/fromReducer.js';
+import { createCluster } from './cluster.js';
 import { copyValue } from './copyValue.js';
 
 it.each([
