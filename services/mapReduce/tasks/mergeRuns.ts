@@ -14,6 +14,11 @@ interface RunHead {
 const isBefore = (a: RunHead, b: RunHead): boolean =>
   (a.order(a.entry.key, b.entry.key) || a.runIndex - b.runIndex) < 0;
 
+/** V8 does not inline the comparison into a generator. */
+function place(heap: RunHead[], from: number, head: RunHead): void {
+  placeInHeap(heap, from, head, isBefore);
+}
+
 /** Merges runs that are sorted by `order`, holding one entry of each in memory. */
 export function* mergeRuns(
   runs: readonly Iterable<KeyValues>[],
@@ -24,15 +29,14 @@ export function* mergeRuns(
   try {
     iterators.forEach((iterator, runIndex) => {
       const { done, value } = iterator.next();
-      if (done !== true)
-        placeInHeap(heap, heap.length, { entry: value, runIndex, iterator, order }, isBefore);
+      if (done !== true) place(heap, heap.length, { entry: value, runIndex, iterator, order });
     });
     while (heap.length > 0) {
       const { entry, runIndex, iterator } = heap[0]!;
       yield entry;
       const { done, value } = iterator.next();
       const next = done === true ? heap.pop()! : { entry: value, runIndex, iterator, order };
-      if (heap.length > 0) placeInHeap(heap, 0, next, isBefore);
+      if (heap.length > 0) place(heap, 0, next);
     }
   } finally {
     // Close all runs, even if the consumer stops early.
