@@ -2,8 +2,8 @@
  * Reads the source text of an inline function, to label it in a diagram. The text is what the
  * engine runs, so a compiler may have changed it. No function is called.
  *
- * It only separates code from literals and comments, because a parser would be many times as large
- * as the rest of a browser's bundle. Limit: a regular expression directly after `)` counts as code.
+ * It only separates code from literals and comments, because a parser of TypeScript would add
+ * 300 kB to a browser's bundle. Limit: a regular expression directly after `)` counts as code.
  */
 import { withoutMiddle } from './drawing/textLayout.js';
 

@@ -69,7 +69,7 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
       },
     });
     return new Map(
-      output.map((file) => [file.fileName, file.type === 'chunk' ? file.code : `${file.source}`]),
+      output.map((it) => [it.fileName, it.type === 'chunk' ? it.code : (it.source as string)]),
     ).set('xstateGraph.cjs', lazyGraph);
   } finally {
     await build.close();
