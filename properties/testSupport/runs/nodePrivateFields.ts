@@ -4,6 +4,7 @@
  * outside the class. Closures stay hidden, but a bound private method leads to its object.
  */
 import { Session } from 'node:inspector';
+import { isProxy } from 'node:util/types';
 
 type Field = readonly [label: string, value: unknown];
 
@@ -65,7 +66,8 @@ export function reachableFields(roots: readonly object[], opaque: ReadonlySet<st
     if (opaque.has(name) || ArrayBuffer.isView(value)) return;
     if (value instanceof Map || value instanceof Set || Array.isArray(value))
       return value.forEach((item: unknown) => visit(item));
-    if (name !== 'Object') instances.push(value);
+    // A proxy has the class of its target, but none of its private fields.
+    if (name !== 'Object' && !isProxy(value)) instances.push(value);
     for (const key of Object.keys(value)) {
       const item: unknown = Object.getOwnPropertyDescriptor(value, key)!.value;
       if (name !== 'Object') fields.push([`${name}.${key}`, item]);
