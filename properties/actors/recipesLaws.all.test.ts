@@ -2,19 +2,19 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign } from 'xstate';
-import { type CronContext, cron } from '../services/replicated/recipes/cron.js';
-import { type MapContext, map } from '../services/replicated/recipes/map.js';
-import { type QueueContext, queue } from '../services/replicated/recipes/queue.js';
-import { lock, type SemaphoreContext } from '../services/replicated/recipes/semaphore.js';
-import { replicate } from '../services/replicated/replicate.js';
-import { now } from '../services/replicated/sandbox/stepContext.js';
+import { type CronContext, cron } from '../../services/replicated/recipes/cron.js';
+import { type MapContext, map } from '../../services/replicated/recipes/map.js';
+import { type QueueContext, queue } from '../../services/replicated/recipes/queue.js';
+import { lock, type SemaphoreContext } from '../../services/replicated/recipes/semaphore.js';
+import { replicate } from '../../services/replicated/replicate.js';
+import { now } from '../../services/replicated/sandbox/stepContext.js';
 import {
   type ShardsContext,
   shards,
-} from '../services/sharding/shards/planning/shardController.js';
-import { equalState } from './laws/raft/replicasAgree.js';
-import { assertLaws } from './search/assertLaws.js';
-import { commandFor, lawNames, laws, recipes } from './testSupport/searches/raft/recipeSearch.js';
+} from '../../services/sharding/shards/planning/shardController.js';
+import { equalState } from '../laws/raft/replicasAgree.js';
+import { assertLaws } from '../search/assertLaws.js';
+import { commandFor, lawNames, laws, recipes } from '../testSupport/searches/raft/recipeSearch.js';
 
 /**
  * Situations that are too rare under faults. The recipes' own tests cover them with more events.

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { playOverload } from './testSupport/searches/embeddedServers/overloadSearch.js';
+import { playOverload } from '../testSupport/searches/embeddedServers/overloadSearch.js';
 
 const calm = {
   stepMs: 20,
