@@ -1,4 +1,4 @@
-/** Mutants of MapReduce jobs. `../../mapReduceMutants.all.test.ts` has more, on fixed schedules. */
+/** Mutants of MapReduce jobs. `mapReduceMutants.all.test.ts` has more, on fixed schedules. */
 import type { Mutant } from './mutant.js';
 import { replaceIn } from './sourceReplacement.js';
 
