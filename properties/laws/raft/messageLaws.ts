@@ -1,10 +1,12 @@
 /** The invariants on how messages arrive, and how a server reacts to messages and timers. */
+
 import type { ServerStep } from '../../../actors/serverActor.js';
 import { roleOf } from '../../../machines/server.js';
 import type { ServerContext, ServerEvent } from '../../../machines/state/context.js';
 import type { StoreChunk } from '../../../machines/state/effects.js';
 import type { Entry, ServerId } from '../../../machines/state/entry.js';
 import type { Message } from '../../../machines/state/messages.js';
+import { applyLagMsOf, leaseMsOf } from '../../../machines/state/messages.js';
 import { isQuorum } from '../../../machines/state/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
@@ -65,7 +67,8 @@ function fieldsText(m: Message): string {
     case 'AppendEntriesResponse':
       return (
         `${m.success} ${m.matchIndex} ${m.conflictTerm} ${m.conflictIndex} ` +
-        `${m.round} ${m.sentMs} ${m.configurationIndex}`
+        `${m.round} ${m.sentMs} ${m.configurationIndex}` +
+        (m.success ? ` ${applyLagMsOf(m)} ${leaseMsOf(m)}` : '')
       );
     case 'InstallSnapshotRequest':
       return `${m.base.index} ${m.base.term} ${m.offset} ${m.sentMs}`;

@@ -13,6 +13,7 @@ import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { slow } from '../../../properties/testSupport/sampling.js';
 import { replicate } from '../replicate.js';
+import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import type { ActorConnection } from './followChanges.js';
 
 const order = setup({
@@ -293,4 +294,28 @@ describe('an actor on a cluster in this process', () => {
     >();
     expectTypeOf<SnapshotFrom<Logic>['context']['lines']>().toEqualTypeOf<Map<string, number>>();
   });
+});
+
+it.each([
+  ['read', 'a', ['5', '6']],
+  ['execute', 'a', ['5', '6']],
+  ['read', 'other', ['5', '3', '4', '6']],
+])('an actor that starts from %s of %s sees %j at a lagging server', async (call, key, ids) => {
+  const { connection, respond } = scriptedConnection();
+  const at = (version: number) => ({
+    version,
+    snapshot: { status: 'active', value: 'open', context: { id: String(version) } },
+  });
+  const logic = machines.actor(connection, 'order', key);
+  const first =
+    call === 'read' ? logic.read() : logic.execute({ type: 'hurry' }).then((it) => it.snapshot);
+  await respond(call === 'read' ? 'query' : 'execute', at(5));
+  const actor = createActor(machines.actor(connection, 'order', 'a'), { snapshot: await first });
+  const seen: string[] = [];
+  actor.subscribe(({ context }) => seen.push(context.id));
+  actor.start();
+  await respond('watch', { ...at(3), compacted: true });
+  await respond('watch', { version: 6, changes: [at(4), at(6)] });
+  expect(seen).toEqual(ids);
+  actor.stop();
 });

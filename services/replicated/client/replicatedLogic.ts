@@ -211,6 +211,9 @@ const featureLevelWaitMs = 5_000;
 
 const emptyState: PackedState = { status: 'active', value: {}, context: {} };
 
+/** The instance and the version of each snapshot that a call has returned. */
+const origins = new WeakMap<object, readonly [machine: string, key: string, version: number]>();
+
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
@@ -286,7 +289,7 @@ class InstanceProxy {
       view =
         (await storeMigration(this.#connection, this.#instanceQuery(), deadline.nextOptions())) ??
         view;
-    return view && this.#resolveServerState(view.snapshot, view);
+    return view && this.#snapshotAfter(view);
   }
 
   async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
@@ -313,9 +316,17 @@ class InstanceProxy {
     return withReply({ index: result.index, ...state, handled: outcome.handled }, outcome);
   }
 
-  #snapshotAfter(result: InstanceResult | SendResult): AnyMachineSnapshot {
+  #snapshotAfter(result: InstanceResult | SendResult | InstanceView): AnyMachineSnapshot {
     if (result.snapshot === undefined) return this.#snapshotBeforeStart(undefined);
-    return this.#resolveServerState(result.snapshot, result);
+    const snapshot = this.#resolveServerState(result.snapshot, result);
+    origins.set(snapshot, [this.#options.hosted.name, this.#options.key, result.version]);
+    return snapshot;
+  }
+
+  /** Returns the version of an actor's first snapshot, or 0 if that is unknown. */
+  #versionOf(snapshot: object): number {
+    const [machine, key, version = 0] = origins.get(snapshot) ?? [];
+    return machine === this.#options.hosted.name && key === this.#options.key ? version : 0;
   }
 
   #toProxyUpdate(update: InstanceUpdate): ProxyUpdate {
@@ -465,10 +476,12 @@ class InstanceProxy {
   #follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void, input: unknown): Unsubscribe {
     const { connection } = this.#options;
     let latest: InstanceUpdate | undefined;
+    const startVersion = this.#versionOf(self.getSnapshot());
     const deliver = (update: InstanceUpdate): void => {
-      // Ignore older updates: a lagging server may still report a failure that `retry` or
-      // `forget` has already resolved.
-      if (update.version >= this.#versionMin) onUpdate(this.#toProxyUpdate(update));
+      // A lagging server may still report the states before the actor's first snapshot, or a
+      // failure that `retry` or `forget` has already resolved.
+      if (update.version >= Math.max(startVersion, this.#versionMin))
+        onUpdate(this.#toProxyUpdate(update));
     };
     const subscriber: Subscriber = {
       onUpdate: (update) => {

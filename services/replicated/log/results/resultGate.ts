@@ -2,7 +2,7 @@
  * Logged results: only the leader runs the machines, and the log records what each step did.
  *
  * Events stay in the log, because sessions, shard ownership and locks decide during `apply` whether
- * an event counts. The leader evaluates upcoming entries (`../speculation`), and appends a seal
+ * an event counts. The leader evaluates upcoming entries (`evaluator.ts`), and appends a seal
  * with the results of their steps (`loggedStep.ts`). An idle leader appends entries and seal
  * together. Every server, also in a replay, applies an entry once its seal is committed. It does
  * the deterministic bookkeeping itself, and takes each step's result from the seal.
