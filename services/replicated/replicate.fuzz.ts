@@ -9,7 +9,6 @@ import {
   Violated,
 } from '../../properties/testSupport/runs/programChecks.js';
 import { refused } from '../../properties/testSupport/searches/cluster/world.js';
-import { recipes } from '../../properties/testSupport/searches/raft/recipeSearch.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';
@@ -21,6 +20,7 @@ import { semaphore } from './recipes/semaphore.js';
 import { type MachinesByName, replicate } from './replicate.js';
 import { startWorker } from './server/client/nodeWorker.js';
 import { activity } from './step/activity.js';
+import { recipes } from './testSupport/allRecipes.fixture.js';
 import { createWebHandler } from './web/webHandler.js';
 
 const note = createMachine({ context: {}, on: { set: { actions: assign(({ event }) => event) } } });

@@ -528,6 +528,12 @@ const clusterMutants: readonly Mutant[] = [
     ['web/server/access.ts', '= view ?? {};', '= view ?? snapshot;'],
   ),
   mutant(
+    'lock-token-repeats',
+    'A lock gives the same token again.',
+    ['Fenced Grants (lock)', 'Fenced Grants (pool)', 'One Holder at a Time'],
+    ['recipes/semaphore.ts', 'context.lastToken + newHolders.length', 'context.lastToken'],
+  ),
+  mutant(
     'lease-without-margin',
     'A holder that is cut off ignores its margin.',
     ['A Holder Stops Before the Next Starts'],
@@ -646,15 +652,6 @@ const componentMutants: readonly Mutant[] = [
 
 export const replicatedMutants: readonly Mutant[] = [
   ...peerMutants,
-  {
-    ...mutant(
-      'lock-token-repeats',
-      'A lock gives the same token again.',
-      ['Fenced Grants (lock)', 'Fenced Grants (pool)'],
-      ['recipes/semaphore.ts', 'context.lastToken + newHolders.length', 'context.lastToken'],
-    ),
-    searchSpace: 'recipes',
-  },
   ...clusterMutants.map((it) => (it.breaks.length > 0 ? { ...it, searchSpace: 'cluster' } : it)),
   ...componentMutants.map((it) => ({ ...it, searchSpace: 'components' })),
 ];

@@ -6,16 +6,14 @@ import {
   checkJob,
   simulateJob,
 } from '../../../services/mapReduce/testSupport/simulatedJob.fixture.js';
-import { replicate } from '../../../services/replicated/replicate.js';
 import { fromShardReducer } from '../../../services/sharding/shards/fromShardReducer.js';
 import type { Run } from '../../../sim/run.js';
 import type { Schedule } from '../../../sim/schedule.js';
 import { allLaws } from '../../laws/allLaws.js';
 import { quietPeriodMs } from '../../laws/quietPeriod.js';
-import { equalState } from '../../laws/raft/replicasAgree.js';
 import { TransitionCounter } from '../../laws/transitionCounter.js';
 import type { Case } from '../../search/campaign.js';
-import { playOn, withTransitionCounter } from '../../search/play.js';
+import { withTransitionCounter } from '../../search/play.js';
 import { returningLeaders } from '../../search/returningLeaders.js';
 import { schedules } from '../../search/schedules.js';
 import { shardCampaign } from '../../shards/assertShardLaws.js';
@@ -51,7 +49,6 @@ import { withCallbacks } from './raft/callbackSchedules.js';
 import { withCatchUps } from './raft/catchUps.js';
 import { deposedLeaders } from './raft/deposedLeaders.js';
 import { withRareSettings } from './raft/rareSettings.js';
-import { commandFor, lawNames, laws, recipes } from './raft/recipeSearch.js';
 import { savedEntries } from './raft/savedEntries.js';
 import { playSessions } from './raft/sessionSearch.js';
 import { playClientPrograms } from './shards/clientPrograms.js';
@@ -186,25 +183,6 @@ function shardSearch(): ScheduleSearch {
   };
 }
 
-function recipeSearch(): ScheduleSearch {
-  const stateMachine = replicate(recipes, { traps: true });
-  const query = fc.constant({ machine: 'lock', key: 'k' });
-  const swarms = lawNames.map((name) =>
-    schedules({ command: commandFor([name]), query, loadMax: 150 }),
-  );
-  return {
-    schedules: fc
-      .tuple(fc.oneof(...swarms), fc.constantFrom(1, 2, 4), fc.nat(4_000))
-      // Servers of an earlier release cannot change their members.
-      .map(([schedule, featureLevel, untilMs]) =>
-        schedule.founders === undefined
-          ? { ...schedule, oldPeers: { featureLevel, untilMs } }
-          : schedule,
-      ),
-    play: (testCase) => playOn(stateMachine, testCase, { laws: [equalState, ...laws] }),
-  };
-}
-
 function fuzzerSearch(fuzzer: Fuzzer): SeedSearch {
   return async (seed) => {
     try {
@@ -285,7 +263,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
   },
   actors: { share: 1, create: () => withCauses(actorSearch()) },
   cluster: {
-    share: 13,
+    share: 13.5,
     // A workload gets too few runs for mutations to pay.
     isUnguided: true,
     create: () => clusterSearch(),
@@ -293,7 +271,6 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
       Object.keys(workloadTable).map((name) => [name, () => clusterSearch(name as WorkloadName)]),
     ),
   },
-  recipes: { share: 0.5, create: () => withCauses(recipeSearch()) },
   mapreduce: { share: 0.5, create: () => playJob },
   components: {
     share: 11,

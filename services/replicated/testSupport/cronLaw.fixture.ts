@@ -1,7 +1,6 @@
 /** The invariant of the cron recipe, checked over the applied events. */
-import type { Law } from '../../../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from '../recipes/cron.js';
-import { type AppliedEvent, recipeLaw } from './recipeLaw.fixture.js';
+import { type AppliedEvent, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 const sometimes = {
   'a tick was claimed': 0,
@@ -13,7 +12,7 @@ const sometimes = {
 };
 
 /** Returns the invariant for the cron machine with this name. */
-export function cronLaw(machine: string): Law {
+export function cronLaw(machine: string): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Ticks Once',

@@ -1,10 +1,9 @@
 /** The invariants of the map and counter recipes: they behave like their sequential models. */
-import type { Law } from '../../../sim/law.js';
 import type { MapContext, MapEvent } from '../recipes/map.js';
-import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
+import { type EventCheck, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the map machine with this name. */
-export function mapLaw(machine: string): Law {
+export function mapLaw(machine: string): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Versions Protect',
@@ -37,7 +36,7 @@ export function mapLaw(machine: string): Law {
 }
 
 /** Returns the invariant for the counter machine with this name. */
-export function counterLaw(machine: string): Law {
+export function counterLaw(machine: string): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Every Addition Counts',

@@ -1,10 +1,9 @@
 /** The invariant of the queue recipe, checked over the applied events. */
-import type { Law } from '../../../sim/law.js';
 import type { QueueContext, QueueEvent } from '../recipes/queue.js';
-import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
+import { type EventCheck, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the queue machine with this name. */
-export function queueLaw(machine: string): Law {
+export function queueLaw(machine: string): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Nothing Is Lost',

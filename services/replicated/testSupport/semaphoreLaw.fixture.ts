@@ -1,14 +1,13 @@
 /** The invariant of the semaphore recipe, checked over the applied events. */
-import type { Law } from '../../../sim/law.js';
 import type { Holder, SemaphoreContext, SemaphoreEvent } from '../recipes/semaphore.js';
-import { type AppliedEvent, recipeLaw } from './recipeLaw.fixture.js';
+import { type AppliedEvent, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 type SemaphoreStep = AppliedEvent<SemaphoreEvent, SemaphoreContext>;
 
 const emptySemaphore: SemaphoreContext = { lastToken: 0, holders: [], waiters: [] };
 
 /** Returns the invariant for the semaphore machine with this name and number of permits. */
-export function semaphoreLaw(machine: string, permits: number): Law {
+export function semaphoreLaw(machine: string, permits: number): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Fenced Grants',

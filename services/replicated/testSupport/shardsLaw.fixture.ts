@@ -1,13 +1,12 @@
 /** The invariant of the shard controller: every shard has one owner, and groups are balanced. */
 
-import type { Law } from '../../../sim/law.js';
 import { countShardsByGroup, ownerOf } from '../../sharding/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../sharding/shards/planning/nextConfiguration.js';
 import type { ShardsContext } from '../../sharding/shards/planning/shardController.js';
-import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
+import { type EventCheck, type RecipeLaw, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the controller with this name and number of shards. */
-export function shardsLaw(machine: string, count: number): Law {
+export function shardsLaw(machine: string, count: number): RecipeLaw {
   return recipeLaw({
     machine,
     name: 'Even Shards',

@@ -81,6 +81,7 @@ export class ClusterRun {
       seed,
       codeOf: (process) => this.#codeOf(this.#editions[process.number] ?? 0, process),
       onStart: (process) => all.forEach((it) => it.onStart?.(process)),
+      onApply: (command, entry) => all.forEach((it) => it.onApply?.(command, entry)),
       onLead: (process, context) => {
         this.#onElection(process);
         for (const it of all) it.onLead?.(process, context);

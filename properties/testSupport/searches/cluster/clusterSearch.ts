@@ -135,6 +135,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     ...layout,
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
     ...(row.levels && stayAt(dice.pick(row.levels))),
+    ...(row.firstLevels && { oldPeers: { ...oldPeers, featureLevel: dice.pick(row.firstLevels) } }),
     budgets: drawBudgets(dice),
     forMs: faultPhaseMs,
     windows: windows.map(aimed).sort((a, b) => a.at - b.at),

@@ -1,5 +1,6 @@
 /** Simulated processes of `raftchart serve`, with machines or keys, for asynchronous programs. */
 
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import { AsyncClient } from '../../../../actors/client/asyncClient.js';
 import type { Clock } from '../../../../actors/time/clock.js';
@@ -69,6 +70,7 @@ export interface ClusterOptions {
   /** Whether to leave out the costly invariants, for a long test that has its own. */
   readonly isUnaudited?: boolean;
   readonly onStart?: (process: Process) => void;
+  readonly onApply?: (command: unknown, entry: AppliedEntry) => void;
   readonly onLead?: (process: Process, context: LeaderContext<any>) => void;
 }
 
@@ -384,6 +386,11 @@ export class HostCluster {
       // With `isSimulated`, the leaders would ignore `workerOnly`.
       const server = machines(id) as unknown as Instances;
       const group = this.groupsOf(number)[process.servers.push(server) - 1]!;
+      const apply = server.apply.bind(server);
+      server.apply = (command, entry) => {
+        this.#options.onApply?.(command, entry);
+        return apply(command, entry);
+      };
       if (!this.#options.isUnaudited) this.#invariants.audit(server, group);
       this.#invariants.watchLeader(server, (context) => {
         const { term } = context;

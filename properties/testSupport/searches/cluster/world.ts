@@ -1,5 +1,6 @@
 /** What the workloads and faults of the search `cluster` share. See `clusterSearch.ts`. */
 
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import {
@@ -67,6 +68,8 @@ export interface Workload {
   readonly dataBytes?: number;
   readonly onStart?: (process: Process) => void;
   readonly onLead?: (process: Process, context: LeaderContext<any>) => void;
+  /** Called whenever a server applies a command to its instances. */
+  readonly onApply?: (command: any, entry: AppliedEntry) => void;
   /** Returns lines that help to understand a failure. */
   readonly describe?: () => readonly string[];
 }

@@ -7,9 +7,9 @@ import { queueOf } from '../../../../../services/replicated/recipes/queueClient.
 import { every, type Run, runCron } from '../../../../../services/replicated/recipes/runCron.js';
 import { shardsOf } from '../../../../../services/replicated/recipes/shardControllerClient.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
+import { recipes } from '../../../../../services/replicated/testSupport/allRecipes.fixture.js';
 import type { Dice } from '../../../runs/dice.js';
 import { check, checkEqual, isRejected } from '../../../runs/programChecks.js';
-import { recipes } from '../../raft/recipeSearch.js';
 import { until, type Workload, type World } from '../world.js';
 
 const machines = replicate(recipes);

@@ -7,8 +7,8 @@ import { mapOf } from '../../../../../services/replicated/recipes/map.js';
 import { queueOf } from '../../../../../services/replicated/recipes/queueClient.js';
 import { every, runCron } from '../../../../../services/replicated/recipes/runCron.js';
 import { replicate } from '../../../../../services/replicated/replicate.js';
+import { recipes } from '../../../../../services/replicated/testSupport/allRecipes.fixture.js';
 import { check, isRejected } from '../../../runs/programChecks.js';
-import { recipes } from '../../raft/recipeSearch.js';
 import { faultPhaseMs, isIncreasing, until, type Workload, type World } from '../world.js';
 
 const machines = replicate(recipes, { compareEveryMs: 200 });

@@ -21,6 +21,7 @@ import { valueWorkload } from './nodeValues.js';
 import { orderWorkload } from './orders.js';
 import { patchWorkload } from './patches.js';
 import { streamWorkload, tenantWorkload } from './progress.js';
+import { recipeEventWorkload } from './recipeEvents.js';
 import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
 import { pubSubWorkload, themeWorkload } from './store.js';
@@ -59,6 +60,8 @@ export interface WorkloadRow {
   readonly resumes?: true;
   /** The cluster stays at one of these earlier feature levels. */
   readonly levels?: readonly number[];
+  /** The cluster begins at one of these feature levels, and is upgraded during the run. */
+  readonly firstLevels?: readonly number[];
 }
 
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
@@ -91,6 +94,7 @@ const rows = {
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
   web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },
+  recipeEvents: { draw: recipeEventWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'], groups: 1 },
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
@@ -119,6 +123,15 @@ const rows = {
     isAlone: true,
     needsRaft: true,
     levels: [4, 4, 5, 6],
+  },
+  oldRecipeEvents: {
+    draw: recipeEventWorkload,
+    tolerates: ['wrongClocks'],
+    groups: 1,
+    servers: [3, 3, 5],
+    isAlone: true,
+    needsRaft: true,
+    firstLevels: [1, 2, 4],
   },
   strings: themeRow('strings'),
   scripts: themeRow('scripts'),
