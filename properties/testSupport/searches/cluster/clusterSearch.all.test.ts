@@ -37,9 +37,14 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
-    ['recipeEvents', ['lock: a lease expired', 'queue: an item was requeued', 'cron: a tick was claimed']],
+    [
+      'recipeEvents',
+      ['lock: a lease expired', 'queue: an item was requeued', 'cron: a tick was claimed'],
+    ],
     ['timers', ['timers after idle hours']],
     ['queues', ['a history was strictly serializable', 'every key was read after the faults']],
+    ['strings', ['strings after idle hours', 'a write was rejected for lack of memory']],
+    ['pubSub', ['a message followed the confirmation of its subscription']],
     ...names.map((name) => [name, [name]] as const),
   ];
   const reached = new Set<string>();

@@ -103,12 +103,11 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   );
   const betweenGroups =
     layout.groups.length > 1 ? (['move', 'move', 'move', 'cutOff'] as const) : [];
-  const ofMachines = row.usesStore ? [] : (['slowSteps'] as const);
   const aimed = <T extends { readonly at: number }>(fault: T): T =>
     row.usesStore ? { ...fault, at: nearBurst(dice, fault.at) } : fault;
   const faults: HostedFault[] = [
     ...dice.list(0, isCalm ? 0 : 2 * layout.groups.length, () =>
-      dice.pick(['lostResponses', ...ofMachines, ...betweenGroups]),
+      dice.pick(['lostResponses', 'slowSteps', ...betweenGroups]),
     ),
     ...hardships.filter((it) => it === 'deploy' || it === 'fullMemory'),
   ];
@@ -119,7 +118,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   });
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
-      !row.usesStore && (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
+      (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
         ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
         : item(n && dice.pick([0, 0, 300]), { workload }),
     ),

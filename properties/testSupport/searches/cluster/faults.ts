@@ -40,11 +40,20 @@ export const hostedFaults = {
     ),
   slowSteps: (world, ms) =>
     during(world, ms, world.cluster.slowSteps(world.dice.pick([2, 10, 25]))),
-  /** The data exceeds the limit, with or without the reserve for work in progress. */
-  fullMemory: (world, ms) =>
-    world.withoutCalls(() =>
-      during(world, ms, world.cluster.fillMemory(world.dice.pick([0.1, 0.4]))),
-    ),
+  /** The data exceeds the limit. Machines may still have their reserve for work in progress. */
+  fullMemory(world, ms) {
+    const { cluster, dice } = world;
+    const { store, processes } = cluster;
+    const fill = (): Heal =>
+      store
+        ? store.limitMemory(
+            dice.oneIn(3) ? [dice.pick(processes)] : processes,
+            dice.pick([1, 1, 2_000]),
+          )
+        : cluster.fillMemory(dice.pick([0.1, 0.4]));
+    // The store's requests come in bursts, which a short fault would miss.
+    return world.withoutCalls(() => during(world, store ? ms + 600 : ms, fill()));
+  },
   /** Deploys version 2 to one process after another, or to all at once. A store only restarts. */
   async deploy({ cluster, dice, install, sleep, onDeploy }, ms) {
     const { processes } = cluster;

@@ -1,7 +1,7 @@
 /** Simulated processes of `raftchart serve`, with machines or keys, for asynchronous programs. */
 
-import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../../actors/client/asyncClient.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { sleep } from '../../../../actors/time/retry.js';
@@ -32,6 +32,7 @@ import type { GroupsSchedule, GroupWindow } from '../../../../sim/groups/groupsS
 import { SimulatedGroups } from '../../../../sim/groups/simulatedGroups.js';
 import type { WorkloadContext } from '../../../../sim/groups/workload.js';
 import type { Heal } from '../../../../sim/heal.js';
+import type { Host } from '../../../../sim/host.js';
 import type { Run } from '../../../../sim/run.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { epochMs } from '../../../../sim/time/localTime.js';
@@ -95,6 +96,7 @@ export class HostCluster {
   readonly #invariants: Invariants;
   readonly #leaders = new Map<string, { process: number; term: number; server: Instances }>();
   readonly #hosts: MachineProcess[] = [];
+  readonly #busyUntilMs: number[] = [];
   readonly #moves: { readonly fromMs: number; untilMs: number }[] = [];
   #context!: WorkloadContext;
   #operator!: KvOperator;
@@ -184,9 +186,16 @@ export class HostCluster {
 
   /** Moves the clocks of all servers and clients forward, without the heartbeats of that time. */
   async idle(ms: number): Promise<void> {
-    await this.sleep(200);
+    await this.until(hangLaw, () => this.store?.pendingRequest);
+    const fromMs = this.#groups.nowMs;
+    // The store's history is in virtual time, so its keys must expire before the clocks move.
+    await this.sleep(this.store ? 500 : 200);
     this.#skippedMs += ms;
     for (const { time } of this.#context.processes()) time.skip(ms);
+    // For a leader, the missing heartbeats are a pause, which explains an election.
+    for (const { timeline, servers } of this.groups.map((it) => this.#groups.group(it)))
+      for (const server of servers.keys())
+        timeline.record('fault', { fault: { kind: 'pause', server }, server }, fromMs);
     await this.sleep(1_100);
   }
 
@@ -308,9 +317,42 @@ export class HostCluster {
     await this.sleep(Math.max(groups.nowMs, ...endsMs) - groups.nowMs);
   }
 
+  /** Makes each step of a machine, or each entry of the store, take this much longer. */
   slowSteps(ms: number): Heal {
+    if (this.store) return this.#slowEntries(ms);
     this.#stepMs += ms;
     return () => void (this.#stepMs -= ms);
+  }
+
+  #slowEntries(ms: number): Heal {
+    const heals = this.groups.flatMap((name) => {
+      const { timeline, surroundings } = this.#groups.group(name);
+      return (surroundings.hosts as readonly Host<unknown, unknown>[]).map(
+        ({ longEntryHooks }, server): Heal => {
+          const process = this.processesOf(name)[server]!;
+          const hook = (): void => {
+            const end = timeline.begin('fault', { fault: { kind: 'longEntry', server }, server });
+            this.#block(process, ms, end);
+          };
+          longEntryHooks.add(hook);
+          return () => void longEntryHooks.delete(hook);
+        },
+      );
+    });
+    return () => heals.forEach((heal) => heal());
+  }
+
+  /** Keeps a process busy for `ms` after the work that it already has. */
+  #block(process: number, ms: number, done?: () => void): void {
+    const [{ time, scheduler }, { clock }] = [this.#context.processes()[process]!, this.#context];
+    const untilMs = Math.max(this.#busyUntilMs[process] ?? 0, clock.nowMs) + ms;
+    const resume = scheduler.pause(() => {});
+    this.#busyUntilMs[process] = untilMs;
+    time.stayBusyUntil(untilMs);
+    clock.schedule(untilMs - clock.nowMs, () => {
+      resume();
+      done?.();
+    });
   }
 
   /** Makes the leaders see a server at which this share of the data is above the limit. */
@@ -426,19 +468,11 @@ export class HostCluster {
   }
 
   #interrupterOf({ number }: SiteProcess): SimulatedInterrupter {
-    const [{ time, scheduler }, { clock }] = [this.#context.processes()[number]!, this.#context];
-    let busyUntilMs = 0;
     return new SimulatedInterrupter({
       stepMs: () => this.#stepMs,
       onWork: (ms) => {
         // The abstract log would replace each leader that is busy.
-        if (this.#schedule.abstractLog === true) return;
-        busyUntilMs = Math.max(busyUntilMs, clock.nowMs) + ms;
-        time.stayBusyUntil(busyUntilMs);
-        clock.schedule(
-          busyUntilMs - clock.nowMs,
-          scheduler.pause(() => {}),
-        );
+        if (this.#schedule.abstractLog !== true) this.#block(number, ms);
       },
     });
   }

@@ -1,7 +1,7 @@
 /** What the workloads and faults of the search `cluster` share. See `clusterSearch.ts`. */
 
-import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
+import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
 import {
   type Definition,

@@ -12,9 +12,12 @@
  */
 import * as fc from 'fast-check';
 import { simulateGroups } from '../../../../sim/groups/simulatedGroups.js';
+import type { Workload, WorkloadContext } from '../../../../sim/groups/workload.js';
 import type { Run } from '../../../../sim/run.js';
+import type { KvOperation } from '../../../kv/kvClients.js';
 import { kvSchedules } from '../../../kv/kvSchedules.js';
 import { KvWorkload, type KvWorkloadOptions } from '../../../kv/kvWorkload.js';
+import type { Pipeline } from '../../../kv/loadWriter.js';
 import { kvSimulation } from '../../../kv/playKv.js';
 import { pickGroup } from '../../../shards/clusterFaults.js';
 import { hasPermanentFault } from '../../../shards/groupSituations.js';
@@ -36,6 +39,12 @@ import { type SubscriberStart, Subscribers } from './subscribers.js';
 export interface DenseKvSchedule extends AdminSchedule {
   readonly hasPortFaults?: boolean;
   readonly subscribers?: readonly SubscriberStart[];
+}
+
+export interface CheckedClients extends Workload<Pipeline> {
+  readonly history: readonly KvOperation[];
+  /** Adds subscribers, whose times count from this moment. */
+  subscribe(starts: readonly SubscriberStart[]): void;
 }
 
 /** With these settings, a server that misses a few entries needs a snapshot. */
@@ -111,40 +120,45 @@ export function denseKvSchedules(
     });
 }
 
+/** Returns the store's clients with all their invariants. The search `cluster` uses them too. */
+export function checkedClients(
+  schedule: DenseKvSchedule,
+  wholeContext: WorkloadContext,
+  mayCallsFail: () => boolean,
+  onCommandPort?: KvWorkloadOptions['onCommandPort'],
+): CheckedClients {
+  const administration = new Administration(schedule, wholeContext);
+  const refusals = new Refusals(schedule, wholeContext);
+  const subscribers = new Subscribers();
+  const context = { ...wholeContext, processes: () => administration.servingProcesses() };
+  subscribers.start(context, schedule.subscribers ?? []);
+  const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
+    injectPortFaults(port, siteProcess, context.tracer.timeline, mayCallsFail);
+  const workload = new KvWorkload(schedule, context, {
+    ...(schedule.hasPortFaults === true && { failCalls }),
+    redisLimits: schedule.redisLimits,
+    drainMs: schedule.drainMs,
+    onCommandPort(port, siteProcess) {
+      refusals.observe(port, siteProcess.number);
+      onCommandPort?.(port, siteProcess);
+    },
+  });
+  return {
+    history: workload.history,
+    laws: [refusals.law, ...workload.laws, administration.law, subscribers.law],
+    request: (item) => workload.request({ ...item, client: administration.clientFor(item) }),
+    subscribe: (starts) => subscribers.start(context, starts),
+    launch: (siteProcess) => workload.launch(siteProcess),
+    within: (run) => workload.within(run),
+  };
+}
+
 /** Runs one case to its end, or to the first violation. */
 export function playDenseKv(testCase: { schedule: DenseKvSchedule; seed: number }): Run {
   const { schedule } = testCase;
-  const simulation = kvSimulation(testCase);
-  const subscribers = new Subscribers();
   return simulateGroups({
-    ...simulation,
-    workload(wholeContext) {
-      const administration = new Administration(schedule, wholeContext);
-      const refusals = new Refusals(schedule, wholeContext);
-      const context = { ...wholeContext, processes: () => administration.servingProcesses() };
-      subscribers.start(context, schedule.subscribers ?? []);
-      const failCalls: KvWorkloadOptions['failCalls'] = (port, siteProcess) =>
-        injectPortFaults(
-          port,
-          siteProcess,
-          context.tracer.timeline,
-          () => context.clock.nowMs < schedule.forMs,
-        );
-      const options = schedule.hasPortFaults === true ? { failCalls } : {};
-      const workload = new KvWorkload(schedule, context, {
-        ...options,
-        redisLimits: schedule.redisLimits,
-        drainMs: schedule.drainMs,
-        onCommandPort: (port, { number }) => refusals.observe(port, number),
-      });
-      return {
-        history: workload.history,
-        laws: [refusals.law, ...workload.laws, administration.law],
-        request: (item) => workload.request({ ...item, client: administration.clientFor(item) }),
-        launch: (siteProcess) => workload.launch(siteProcess),
-        within: (run) => workload.within(run),
-      };
-    },
-    groupsLaws: [...simulation.groupsLaws!, subscribers.law],
+    ...kvSimulation(testCase),
+    workload: (context) =>
+      checkedClients(schedule, context, () => context.clock.nowMs < schedule.forMs),
   });
 }

@@ -21,15 +21,23 @@ const offsets: Readonly<Record<Theme, number>> = {
   queues: 5_000,
 };
 
-function sending(load: readonly GroupLoadItem<Pipeline>[]): Workload {
-  const send = async ({ cluster, sleep }: World): Promise<void> => {
-    const requests = load.map((it) => sleep(it.at).then(() => cluster.store!.clients.request(it)));
-    await Promise.all([...requests, sleep(faultPhaseMs)]);
-  };
-  return { programs: { Availability: send } };
+/** Added to the numbers of the values again when a theme resumes after idle hours. */
+const roundOffset = 10_000;
+
+async function send(
+  { cluster, sleep }: World,
+  load: readonly GroupLoadItem<Pipeline>[],
+): Promise<void> {
+  const requests = load.map((it) => sleep(it.at).then(() => cluster.store!.clients.request(it)));
+  await Promise.all([...requests, sleep(faultPhaseMs)]);
 }
 
-export function themeWorkload(theme: Theme, dice: Dice, isAlone: boolean): Workload {
+function drawLoad(
+  theme: Theme,
+  dice: Dice,
+  isAlone: boolean,
+  round: number,
+): GroupLoadItem<Pipeline>[] {
   const choices = (): number => dice.between(1, 2 ** 30);
   const draft = {
     theme,
@@ -47,17 +55,35 @@ export function themeWorkload(theme: Theme, dice: Dice, isAlone: boolean): Workl
       length: dice.between(1, 4),
     })),
   };
+  const firstValue = round * roundOffset + offsets[theme];
   const renumber = (line: string): string =>
-    line.replaceAll(/\bv(\d+)\./gu, (_, n: string) => `v${offsets[theme] + Number(n)}.`);
-  return sending(
-    new LoadWriter(draft, ({ ms }) => Math.min(ms, faultPhaseMs)).write().map((item) => ({
-      ...item,
-      client: offsets[theme] + item.client,
-      command: item.command!.map(renumber),
-    })),
-  );
+    line.replaceAll(/\bv(\d+)\./gu, (_, n: string) => `v${firstValue + Number(n)}.`);
+  return new LoadWriter(draft, ({ ms }) => Math.min(ms, faultPhaseMs)).write().map((item) => ({
+    ...item,
+    client: offsets[theme] + item.client,
+    command: item.command!.map(renumber),
+  }));
 }
 
-export function pubSubWorkload(): Workload {
-  return sending([{ at: 0, client: 0, command: [pubSubRequest] }]);
+export function themeWorkload(theme: Theme, isAlone: boolean): Workload {
+  let round = 0;
+  return {
+    programs: {
+      Availability: (world) => send(world, drawLoad(theme, world.dice, isAlone, round++)),
+    },
+  };
+}
+
+export function pubSubWorkload(dice: Dice): Workload {
+  const publish = (world: World): Promise<void> => {
+    world.cluster.store!.clients.subscribe(
+      dice.list(2, 4, () => ({
+        at: nearBurst(dice, dice.between(0, faultPhaseMs)),
+        target: dice.pick(world.cluster.processes),
+        command: dice.pick(['SUBSCRIBE', 'PSUBSCRIBE']),
+      })),
+    );
+    return send(world, [{ at: 0, client: 0, command: [pubSubRequest] }]);
+  };
+  return { programs: { Availability: publish } };
 }

@@ -67,10 +67,10 @@ export interface WorkloadRow {
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
 const calm = { groups: 1, isAlone: true, isCalm: true } as const;
 const scripted = { ...calm, deploys: true, disturbs: true } as const;
-const store = { usesStore: true, tolerates: ['deploy', 'wrongClocks'] } as const;
+const store = { usesStore: true, tolerates: usual } as const;
 
 function themeRow(theme: Theme): WorkloadRow {
-  return { ...store, draw: (dice, isAlone) => themeWorkload(theme, dice, isAlone) };
+  return { ...store, resumes: true, draw: (_, isAlone) => themeWorkload(theme, isAlone) };
 }
 
 const rows = {
@@ -94,7 +94,11 @@ const rows = {
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
   web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },
-  recipeEvents: { draw: recipeEventWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'], groups: 1 },
+  recipeEvents: {
+    draw: recipeEventWorkload,
+    tolerates: ['deploy', 'wrongClocks', 'oldPeers'],
+    groups: 1,
+  },
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
