@@ -116,9 +116,12 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     client: 0,
     command: { ...fields, seed: dice.between(0, 2 ** 30) } as Step,
   });
+  // `RemoteGroup` keeps an expired session. If a fault has also broken its connection unnoticed,
+  // the first write after idle hours ends as unknown.
+  const mayIdle = !row.usesStore || isCalm || layout.sites!.length === 1;
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
-      (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
+      mayIdle && (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
         ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
         : item(n && dice.pick([0, 0, 300]), { workload }),
     ),
