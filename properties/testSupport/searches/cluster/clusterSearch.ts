@@ -116,9 +116,9 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     client: 0,
     command: { ...fields, seed: dice.between(0, 2 ** 30) } as Step,
   });
-  // `RemoteGroup` keeps an expired session. If a fault has also broken its connection unnoticed,
-  // the first write after idle hours ends as unknown.
-  const mayIdle = !row.usesStore || isCalm || layout.sites!.length === 1;
+  // After idle hours, the store can fail the checks of causes in the other layouts: a write to
+  // another process ends as unknown, or a blocking command under Raft is late.
+  const mayIdle = !row.usesStore || (layout.abstractLog === true && layout.sites!.length === 1);
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
       mayIdle && (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
