@@ -84,6 +84,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   #cancelExpiry: Cancel | undefined;
   #session: RemoteSession | undefined;
   #isOpeningSession = false;
+  #lastWriteMs = 0;
   /** The highest `sequence` of a write in a session that has taken effect. */
   #lastAppliedSequence = 0;
   /** The highest `sequence` of such a write with an unknown outcome since the latest retry. */
@@ -102,7 +103,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const { clock, kindOf } = this.#options;
     const kind = kindOf(bytes);
     if (!needsSession) return this.#enqueue(kind, bytes, done);
-    const write = this.#writes.add(clock.monotonicMs());
+    const nowMs = clock.monotonicMs();
+    // An idle connection may be dead, and a lost attempt in an expired session ends as unknown.
+    if (nowMs - this.#lastWriteMs > sessionLimits.sessionExpiryMs / 2) this.#session = undefined;
+    this.#lastWriteMs = nowMs;
+    const write = this.#writes.add(nowMs);
     const onOutcome: OnOutcome = (outcome) => {
       this.#writes.remove(write, outcome.type === 'done' ? clock.monotonicMs() : undefined);
       done(outcome);
