@@ -126,8 +126,11 @@ describe('a row of the shard scenario table fails with', () => {
     for (const row of triesAll ? rows : rows.slice(0, isLong ? 0 : 1)) {
       it(`${bug} (${row})`, () => {
         const scenario = shardScenarios.find((candidate) => candidate.row === row)!;
-        const result = withMutant({ part }, () => playShardScenario(scenario, 1));
-        expect(result.failure).toMatch(failure);
+        // Some bugs need a crash at the right moment, which not every seed has.
+        let found: string | undefined;
+        for (let seed = 1; seed <= 5 && found === undefined; seed++)
+          found = withMutant({ part }, () => playShardScenario(scenario, seed)).failure;
+        expect(found).toMatch(failure);
       });
     }
   }

@@ -116,8 +116,8 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     client: 0,
     command: { ...fields, seed: dice.between(0, 2 ** 30) } as Step,
   });
-  // After idle hours, the store can fail the checks of causes in the other layouts: a write to
-  // another process ends as unknown, or a blocking command under Raft is late.
+  // Under Raft, a blocking command after idle hours can fail Delays Have Causes, for an unknown
+  // reason. A saved run covers idle hours between several processes.
   const mayIdle = !row.usesStore || (layout.abstractLog === true && layout.sites!.length === 1);
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
