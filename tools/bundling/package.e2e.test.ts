@@ -119,7 +119,7 @@ describe('the source maps', () => {
     expect(textOf(file!).split('\n')[Number(line) - 1]).toContain('give the addresses');
   });
 
-  it('are not enabled by the library', slow, () => {
+  it('are not enabled by the library', () => {
     expect(run(failing)).toMatch(/^TypeError: .*\n +at .*\.js:\d+:/u);
   });
 
