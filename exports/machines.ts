@@ -40,7 +40,7 @@ export {
 export type { Leadership, PendingReads, Transfer } from '../machines/state/leadership.js';
 export { Log, type LogBase, logStart } from '../machines/state/log.js';
 export { changeMachine, changeState } from '../machines/state/membershipChange.js';
-export * from '../machines/state/messages.js';
+export type * from '../machines/state/messages.js';
 export { type Progress, progressMachine } from '../machines/state/progress.js';
 export * from '../machines/state/quorum.js';
 export * from '../machines/state/settings.js';

@@ -92,6 +92,8 @@ export interface AppendEntriesResponse extends Envelope {
  * Adds a follower's lag and lease to a successful response. 0 leaves one out. Wire format 1, and a
  * transport that was written for it, carry only the aliases. So the two functions below read those
  * if the named field is missing.
+ *
+ * @internal
  */
 export function withReport(
   response: AppendEntriesResponse,
@@ -106,10 +108,12 @@ export function withReport(
   };
 }
 
+/** @internal */
 export function applyLagMsOf(success: AppendEntriesResponse): number {
   return success.applyLagMs ?? success.conflictTerm;
 }
 
+/** @internal */
 export function leaseMsOf(success: AppendEntriesResponse): number {
   return success.leaseMs ?? (success.conflictIndex || Number.POSITIVE_INFINITY);
 }
