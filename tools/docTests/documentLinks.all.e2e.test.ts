@@ -58,7 +58,7 @@ describe('the links of the documents', () => {
     expect(linksOf(page).filter((link) => isBroken(page, link))).toEqual([]);
   });
 
-  it('every link in the installed package leads into the package or the internals', () => {
+  it('every link in the installed package leads into the package', () => {
     const listing = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
       cwd: root,
       encoding: 'utf8',
@@ -68,19 +68,12 @@ describe('the links of the documents', () => {
     const packed = files.map((file) => file.path);
     const packedPages = packed.filter((file) => file.endsWith('.md'));
     expect(packedPages).toContain('docs/2-guides/actors/state-machines.md');
-    const isInternal = (file: string) => file.startsWith('docs/internals/');
-    // Error messages and schemas name these two pages.
-    expect(packed.filter(isInternal).sort()).toEqual([
-      'docs/internals/faults.md',
-      'docs/internals/formats.md',
-    ]);
     const isPacked = (target: string) =>
       packed.some((file) => file === target || file.startsWith(`${target}/`));
     const broken = packedPages.flatMap((page) =>
       linksOf(page)
         .map((link) => link.split('#')[0]!)
         .filter((file) => file !== '' && !isPacked(path.join(path.dirname(page), file)))
-        .filter((file) => !isInternal(path.join(path.dirname(page), file)))
         .map((file) => `${page}: ${file}`),
     );
     expect(broken).toEqual([]);
