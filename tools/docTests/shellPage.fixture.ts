@@ -195,6 +195,7 @@ function commandForServer(line: string, id: string): string {
   const rewritten = line
     .replaceAll(/\bs1\b(?!=)/gu, id)
     .replaceAll(/(?<=--(?:redis|http) 10\.0\.0\.)1/gu, id.slice(1))
+    .replaceAll(/(?<=--(?:admin|http) 127\.0\.0\.1:7\d0)1/gu, id.slice(1))
     .replace('/var/lib/raftchart', `./${id}-of-north`);
   return adaptCommand(rewritten);
 }
