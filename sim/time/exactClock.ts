@@ -2,13 +2,14 @@
 import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** Returns a clock without drift or jumps, for simulated clients. */
-export function exactClock(clock: VirtualClock): Clock {
+/** Returns a clock without drift or jumps, for simulated clients. Its timers have `owner`. */
+export function exactClock(clock: VirtualClock, owner?: object): Clock {
   return {
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,
     schedule: (ms, run) => {
       const timer = clock.schedule(ms, run);
+      timer.owner = owner;
       return () => {
         timer.run = undefined;
       };

@@ -78,9 +78,10 @@ export class LocalTime {
     return this.#addJump({ amount: () => ms, mattered: onEffect });
   }
 
-  /** Moves both clocks forward for good. Timers keep their virtual times. */
+  /** Moves both clocks forward for good. Timers follow, so those that are overdue fire next. */
   skip(ms: number): void {
     this.#rateChangeLocalMs += ms;
+    this.#clock.bringForward(this, ms / this.#rate);
   }
 
   /** Alternately shifts the wall clock by `ms` and back, every `everyMs`. */
@@ -146,6 +147,7 @@ export function processClock(
     schedule: (ms, run) => {
       let isCancelled = false;
       const timer = scheduleIfAlive(time.toVirtualMs(ms), () => isCancelled || run());
+      timer.owner = time;
       return () => {
         isCancelled = true;
         timer.run = undefined;

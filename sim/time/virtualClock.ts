@@ -3,11 +3,13 @@ import { placeInHeap } from '../../actors/binaryHeap.js';
 
 export interface ScheduledEvent {
   /** Due time, in virtual ms. */
-  readonly at: number;
+  at: number;
   /** Sequence number. Events with the same due time run in FIFO order. */
-  readonly number: number;
+  number: number;
   /** The number of the trace event that caused this event to be scheduled. */
   readonly origin: number;
+  /** @internal For a timer, the local clock that it follows. */
+  owner: object | undefined;
   run: (() => void) | undefined;
 }
 
@@ -54,9 +56,20 @@ export class VirtualClock {
   /** Schedules `run` after `ms`. To cancel, set `run` of the returned event to undefined. */
   schedule(ms: number, run: () => void, origin = this.origin): ScheduledEvent {
     const dueMs = this.#nowMs + Math.max(0, ms);
-    const event = { at: dueMs, number: ++this.#scheduledCount, origin, run };
+    const event = { at: dueMs, number: ++this.#scheduledCount, origin, owner: undefined, run };
     placeInHeap(this.#heap, this.#heap.length, event, isBefore);
     return event;
+  }
+
+  /** @internal Makes the events of `owner` due up to `ms` earlier. They keep their order. */
+  bringForward(owner: object, ms: number): void {
+    const compare = (a: ScheduledEvent, b: ScheduledEvent): number => (isBefore(a, b) ? -1 : 1);
+    for (const event of this.#heap.filter((it) => it.owner === owner).sort(compare)) {
+      event.at = Math.max(this.#nowMs, event.at - ms);
+      event.number = ++this.#scheduledCount;
+    }
+    // A sorted array is a heap.
+    this.#heap.sort(compare);
   }
 
   /** Runs the next event. Returns false if there is none. */

@@ -116,12 +116,9 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     client: 0,
     command: { ...fields, seed: dice.between(0, 2 ** 30) } as Step,
   });
-  // Under Raft, a blocking command after idle hours can fail Delays Have Causes, for an unknown
-  // reason. A saved run covers idle hours between several processes.
-  const mayIdle = !row.usesStore || (layout.abstractLog === true && layout.sites!.length === 1);
   const load = [
     ...[first, ...drawCompanions(dice, first, layout, hardships)].map((workload, n) =>
-      mayIdle && (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
+      (n === 2 || (n === 1 && row.resumes)) && dice.oneIn(4)
         ? item(faultPhaseMs, { workload, afterIdleMs: dice.pick([2, 30]) * 3_600_000 })
         : item(n && dice.pick([0, 0, 300]), { workload }),
     ),

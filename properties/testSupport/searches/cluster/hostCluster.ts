@@ -191,6 +191,7 @@ export class HostCluster {
     // The store's history is in virtual time, so its keys must expire before the clocks move.
     await this.sleep(this.store ? 500 : 200);
     this.#skippedMs += ms;
+    this.#groups.clock.bringForward(this, ms);
     for (const { time } of this.#context.processes()) time.skip(ms);
     // For a leader, the missing heartbeats are a pause, which explains an election.
     for (const { timeline, servers } of this.groups.map((it) => this.#groups.group(it)))
@@ -494,7 +495,7 @@ export class HostCluster {
   }
 
   #clockWhile(isAlive: () => boolean): Clock {
-    const clock = exactClock(this.#groups.clock);
+    const clock = exactClock(this.#groups.clock, this);
     return {
       monotonicMs: () => clock.monotonicMs() + this.#skippedMs,
       wallMs: () => epochMs + Math.floor(clock.wallMs()) + this.#skippedMs,
