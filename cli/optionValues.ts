@@ -13,7 +13,6 @@ import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
 import { parseSize } from '../services/operations/memory/parseSize.js';
 import { firstGroup } from '../services/sharding/admin/groupName.js';
 import { exploredServersMax } from '../sim/explore/bounds.js';
-import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
 
@@ -192,8 +191,8 @@ export function faultKindsValue(text: string): readonly FaultKind[] {
 
 function faultKindsNamed(name: string): readonly FaultKind[] {
   if (Object.hasOwn(faultRules, name)) return [name as FaultKind];
-  const row = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined;
-  if (row?.kinds !== undefined) return row.kinds;
+  const matches = Object.entries(faultRules).filter(([, { ids }]) => ids.includes(name));
+  if (matches.length > 0) return matches.map(([kind]) => kind as FaultKind);
   const validKinds = Object.keys(faultRules).join(', ');
   throw new InvalidArgumentError(`"${name}" is not a kind of fault. The kinds are ${validKinds}.`);
 }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { sampleOf } from '../../properties/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
-import { traceSchema } from '../../sim/format/traceFormat.js';
+import { traceSchema } from '../../tools/reference/traceSchema.js';
 import { CommandRun } from '../testSupport/commandRun.fixture.js';
 
 const folders: string[] = [];

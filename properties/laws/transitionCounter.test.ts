@@ -7,8 +7,9 @@ import { play, search } from '../search/assertLaws.js';
 import { subchartCoverage } from '../search/subchartCoverage.js';
 import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';
 import { slow } from '../testSupport/sampling.js';
+import { assertCovered, NotCovered } from '../testSupport/searches/raft/coverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
-import { assertCovered, NotCovered, unreachable } from './unreachableTransitions.js';
+import { unreachable } from './unreachableTransitions.js';
 
 const door = setup({
   types: { events: {} as { type: 'push' } | { type: 'lock' } },

@@ -6,7 +6,6 @@
 import type { ServerStep } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
-import type { Transitions } from './transitionCounter.js';
 
 const successorKnowsTerm =
   'A leader sends TimeoutNow only to a server that has its whole log, no-op included. ' +
@@ -60,40 +59,4 @@ class UnreachableTransitionsWatch implements Watch {
         return undefined;
     }
   }
-}
-
-/** Thrown by {@link assertCovered} if a transition was missed, or an unreachable one was taken. */
-export class NotCovered extends Error {
-  /** Transitions that the campaign should have taken and did not. */
-  readonly untaken: readonly string[];
-  /** Transitions that were taken although they are listed as unreachable. */
-  readonly impossible: readonly string[];
-  constructor(untaken: readonly string[], impossible: readonly string[]) {
-    const lines = [
-      ...untaken.map((transition) => `- never taken: ${transition}`),
-      ...impossible.map(
-        (transition) =>
-          `- taken, but listed as unreachable: ${transition}: ${unreachable[transition]}`,
-      ),
-    ];
-    super(`The charts were not covered:\n${lines.join('\n')}`);
-    this.name = 'NotCovered';
-    this.untaken = untaken;
-    this.impossible = impossible;
-  }
-}
-
-/**
- * Throws {@link NotCovered} unless a campaign took all reachable transitions and no unreachable
- * one. The transitions in `rare` may be missing.
- */
-export function assertCovered(
-  { untaken }: Pick<Transitions, 'untaken'>,
-  rare: readonly string[] = [],
-): void {
-  const missed = untaken.filter(
-    (transition) => !(transition in unreachable) && !rare.includes(transition),
-  );
-  const impossible = Object.keys(unreachable).filter((transition) => !untaken.includes(transition));
-  if (missed.length > 0 || impossible.length > 0) throw new NotCovered(missed, impossible);
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { catalogue } from './catalogue.js';
+import { catalogue } from './catalogue.fixture.js';
 import type { FaultKind } from './fault.js';
 import { faultRules, survivableKinds } from './faults.js';
 

@@ -39,7 +39,7 @@ export type ExpectedResult =
 
 /** The implementation and description of a fault kind. */
 export interface FaultRules<F extends Fault = Fault> {
-  /** The ids of the entries in `catalogue.ts` that this fault kind implements. */
+  /** The ids of the entries in `catalogue.fixture.ts` that this fault kind implements. */
   readonly ids: readonly string[];
   readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */

@@ -3,12 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { schedules } from '../../properties/search/schedules.js';
 import { busySchedule, stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import { slow } from '../../properties/testSupport/sampling.js';
+import { traceSchema } from '../../tools/reference/traceSchema.js';
 import { record } from '../recording.js';
 import { simulate } from '../simulation.js';
 import { parseJsonLines } from './parseJson.js';
 import { parseSchedule, scheduleText } from './scheduleFormat.js';
 import { validate } from './schema.js';
-import { traceSchema, traceText } from './traceFormat.js';
+import { traceText } from './traceFormat.js';
 
 describe('a schedule in a file', () => {
   it('round-trips for any schedule', slow, () => {

@@ -1,4 +1,4 @@
-/** The schemas of the JSON results of `simulate`, `merge` and `replay`. */
+/** The schema of the JSON result of `simulate` and `merge`. */
 
 import { groupsScheduleSchema, scheduleSchema } from './scheduleFormat.js';
 import { type Schema, strictObject } from './schema.js';
@@ -35,7 +35,7 @@ const scopeSchema: Schema = strictObject(
   },
 );
 
-const violationFields: Readonly<Record<string, Schema>> = {
+export const violationFields: Readonly<Record<string, Schema>> = {
   law: { type: 'string' },
   sentence: { type: 'string' },
   detail: { type: 'string' },
@@ -44,7 +44,7 @@ const violationFields: Readonly<Record<string, Schema>> = {
 };
 
 /** The result fields that a campaign (a series of runs) and a single run have in common. */
-const commonFields: Readonly<Record<string, Schema>> = {
+export const commonFields: Readonly<Record<string, Schema>> = {
   events: {
     ...countSchema,
     description: 'Messages, timers and disk completions delivered to servers.',
@@ -55,29 +55,6 @@ const commonFields: Readonly<Record<string, Schema>> = {
     additionalProperties: strictObject({ fired: countSchema, mattered: countSchema }),
   },
   sometimes: { ...countsSchema, description: 'Coverage counters of the invariants.' },
-};
-
-export const runResultSchema: Schema = {
-  description: 'The last line of replay --json: the result of the run.',
-  ...strictObject({
-    type: { const: 'result' },
-    ok: { type: 'boolean', description: 'Whether all invariants held.' },
-    seed: countSchema,
-    virtualMs: { type: 'number', minimum: 0 },
-    digest: { type: 'string', description: 'Equal for identical runs.' },
-    violations: { type: 'array', items: strictObject(violationFields) },
-    detected: {
-      type: 'array',
-      description: 'Faults that a server correctly detected.',
-      items: strictObject({
-        server: { type: 'string' },
-        code: { type: 'string' },
-        message: { type: 'string' },
-        at: { type: 'number', description: 'Virtual ms.' },
-      }),
-    },
-    ...commonFields,
-  }),
 };
 
 export const resultSchema: Schema = {

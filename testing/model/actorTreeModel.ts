@@ -275,7 +275,6 @@ class ActorTree implements SystemHost {
   }
 
   #pendingOf(machine: AnyActorRef): PendingChild[] {
-    const isNested = machine !== this.#actors[0];
     const unnamed = [...this.#stubs]
       .filter(
         ([actor, logic]) =>
@@ -284,7 +283,7 @@ class ActorTree implements SystemHost {
       .map(([actor]) => actor);
     return runningChildren(machine.getSnapshot(), this.#finishedOf(machine), unnamed)
       .filter(({ actor }) => actor === undefined || this.#stubs.has(actor))
-      .map(({ id, actor }) => ({ id, actor, logic: actor && this.#stubs.get(actor), isNested }));
+      .map(({ id, actor }) => ({ id, actor, logic: actor && this.#stubs.get(actor) }));
   }
 
   /** Returns the root, and the child machines that have not ended. */

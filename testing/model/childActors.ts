@@ -19,8 +19,6 @@ export interface Child {
 /** A child whose events the test supplies, and that has not ended. */
 export interface PendingChild extends Child {
   readonly logic: unknown;
-  /** Whether its parent is a child machine. */
-  readonly isNested: boolean;
 }
 
 /**

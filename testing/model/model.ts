@@ -334,7 +334,6 @@ export class MachineModel implements Model {
         id,
         actor,
         logic: actor && hostedActor.logicOf(actor),
-        isNested: false,
       })),
       started: actions.reduce(startedAfterAction, []),
       lines: [...this.#takenTransitions],

@@ -12,7 +12,7 @@ import { historySchemas } from '../../sim/format/historySchema.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import { groupsScheduleSchema, scheduleSchema } from '../../sim/format/scheduleFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
-import { traceSchema } from '../../sim/format/traceFormat.js';
+import { traceSchema } from './traceSchema.js';
 
 export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ['schedule.json', scheduleSchema],

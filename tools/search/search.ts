@@ -141,10 +141,9 @@ function printSummary(searches: readonly RunningSearch[], seed: number): void {
 /** Whether the search of Raft covered every required situation and every transition. */
 async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
   const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
-  const { assertCampaignCovered } = await import(
+  const { assertCampaignCovered, NotCovered } = await import(
     '../../properties/testSupport/searches/raft/coverage.js'
   );
-  const { NotCovered } = await import('../../properties/laws/unreachableTransitions.js');
   try {
     assertCampaignCovered({ runs, transitions: raftTransitions.result });
   } catch (error) {

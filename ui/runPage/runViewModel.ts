@@ -23,8 +23,6 @@ export interface PageRun {
   readonly violation?: Violation;
   readonly seed: number;
   readonly digest: string;
-  /** The number of messages, timers and disk completions delivered to servers. */
-  readonly deliveryCount: number;
   readonly endMs: number;
   /** The schedule, as a file that `raftchart replay` reads. */
   readonly schedule: string;
@@ -74,7 +72,6 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
     ...(violation && { violation }),
     seed,
     digest: run.digest,
-    deliveryCount: run.events,
     endMs: run.virtualMs,
     schedule: scheduleText({ schedule, seed }),
     ...(command !== undefined && { command }),

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { mergeCoverage, TransitionCounter } from '../../../laws/transitionCounter.js';
-import { assertCovered, unreachable } from '../../../laws/unreachableTransitions.js';
+import { unreachable } from '../../../laws/unreachableTransitions.js';
 import { search } from '../../../search/assertLaws.js';
 import { drawn } from '../../../search/campaign.js';
 import { forMsDefault } from '../../../search/faultTemplates.js';
@@ -13,6 +13,7 @@ import { schedules } from '../../../search/schedules.js';
 import { targetedSchedules, targetedSeedCount } from '../../../search/targetedSchedules.js';
 import {
   assertCampaignCovered,
+  assertCovered,
   playTargeted,
   rareTransitions,
   runsToCover,

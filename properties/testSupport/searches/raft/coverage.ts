@@ -5,7 +5,7 @@
 
 import { allLaws } from '../../../laws/allLaws.js';
 import { TransitionCounter, type Transitions } from '../../../laws/transitionCounter.js';
-import { assertCovered, unreachableAreNotTaken } from '../../../laws/unreachableTransitions.js';
+import { unreachable, unreachableAreNotTaken } from '../../../laws/unreachableTransitions.js';
 import { play, withTransitionCounter } from '../../../search/play.js';
 import { targetedSchedules, targetedSeedCount } from '../../../search/targetedSchedules.js';
 
@@ -79,4 +79,40 @@ export function playTargeted(transition: string): TargetedResult {
     if (!transitions.untaken.includes(transition)) return { seed, transitions };
   }
   return { seed: undefined, transitions: counter.result };
+}
+
+/** Thrown by {@link assertCovered} if a transition was missed, or an unreachable one was taken. */
+export class NotCovered extends Error {
+  /** Transitions that the campaign should have taken and did not. */
+  readonly untaken: readonly string[];
+  /** Transitions that were taken although they are listed as unreachable. */
+  readonly impossible: readonly string[];
+  constructor(untaken: readonly string[], impossible: readonly string[]) {
+    const lines = [
+      ...untaken.map((transition) => `- never taken: ${transition}`),
+      ...impossible.map(
+        (transition) =>
+          `- taken, but listed as unreachable: ${transition}: ${unreachable[transition]}`,
+      ),
+    ];
+    super(`The charts were not covered:\n${lines.join('\n')}`);
+    this.name = 'NotCovered';
+    this.untaken = untaken;
+    this.impossible = impossible;
+  }
+}
+
+/**
+ * Throws {@link NotCovered} unless a campaign took all reachable transitions and no unreachable
+ * one. The transitions in `rare` may be missing.
+ */
+export function assertCovered(
+  { untaken }: Pick<Transitions, 'untaken'>,
+  rare: readonly string[] = [],
+): void {
+  const missed = untaken.filter(
+    (transition) => !(transition in unreachable) && !rare.includes(transition),
+  );
+  const impossible = Object.keys(unreachable).filter((transition) => !untaken.includes(transition));
+  if (missed.length > 0 || impossible.length > 0) throw new NotCovered(missed, impossible);
 }
