@@ -16,6 +16,7 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
+import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
 import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
@@ -30,7 +31,7 @@ import { CoverageCounter } from './coverage.js';
 import type { Edge, PathStep, SearchPath } from './explore.js';
 import { eventsText, messageOf } from './formatState.js';
 import { hasChildMachine } from './model/childActors.js';
-import { type ModelState, statesIn, transitionsOf } from './model/model.js';
+import { type ModelState, transitionsOf } from './model/model.js';
 import { ModelPlatform } from './model/modelPlatform.js';
 import {
   type ModelSearch,

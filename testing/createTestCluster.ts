@@ -3,6 +3,7 @@
  * and simulated disks, with faults that the test injects. It is deterministic: two runs of a test
  * are identical, whatever the speed of the machine.
  */
+
 import { map, NEVER, type Observable, type SchedulerLike, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
@@ -34,6 +35,7 @@ import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
 import { epochMs } from '../sim/time/localTime.js';
 import { IdleSkipping } from './idleSkipping.js';
+import { isThenable } from './systemUnderTest.js';
 import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> extends WarningOptions {
@@ -273,7 +275,8 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       } catch (error) {
         [result, cause] = [undefined, error];
       }
-      if (isPromise(result)) throw new TypeError('the condition returned a promise; use settled()');
+      if (isThenable(result))
+        throw new TypeError('the condition returned a promise; use settled()');
       return Boolean(result);
     };
     if (await this.#timeDriver.advance(withinMs, isConditionMet)) return result!;
@@ -331,10 +334,6 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
 function assertCount(name: string, count: number, min: number): void {
   if (Number.isInteger(count) && count >= min && count <= 7) return;
   throw new RangeError(`${name}: ${count} is not an integer from ${min} to 7`);
-}
-
-function isPromise(value: unknown): boolean {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
 }
 
 /** Encodes and decodes `value`, as happens to a result that is sent between servers. */

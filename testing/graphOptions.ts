@@ -5,8 +5,8 @@ import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import * as xstate from 'xstate';
 import type { StatePath, TestModelOptions } from 'xstate/graph';
 import { withoutLoops } from '../machines/xstate/loopDetector.js';
+import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
-import { statesIn } from './model/model.js';
 
 /** The options that only `@xstate/test` has. */
 export interface XStateTestOptions<S, E> {

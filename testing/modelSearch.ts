@@ -8,6 +8,7 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
+import { statesIn } from '../machines/xstate/stateNodes.js';
 import {
   activeNodes,
   activeStateNodes,
@@ -22,7 +23,7 @@ import { historyText, stateKeyText } from './formatState.js';
 import { toChildType } from './model/actorTreeModel.js';
 import { isGeneratedId } from './model/childActors.js';
 import { type ChildrenOptions, createModel } from './model/createModel.js';
-import { type ModelState, statesIn, transitionNames } from './model/model.js';
+import { type ModelState, transitionNames } from './model/model.js';
 import type { RunOptions, TestEvent } from './systemUnderTest.js';
 
 export interface SearchOptions<

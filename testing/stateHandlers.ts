@@ -1,4 +1,5 @@
 /** A system under test in the form of `xstate/graph`: a function for each state and each event. */
+
 import type {
   AnyMachineSnapshot,
   AnyStateMachine,
@@ -6,10 +7,10 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
+import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes, parseBuiltInEvent } from '../machines/xstate/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
 import { suggestion, type Warnings } from '../properties/warnings.js';
-import { statesIn } from './model/model.js';
 
 export interface Handlers<M extends AnyStateMachine> {
   /** The checks by state, such as `cart.empty` or `#id`. `*` checks a state that has no other. */

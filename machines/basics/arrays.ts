@@ -1,4 +1,4 @@
-/** Alternatives to calls like `push(...items)`, which overflow the stack at about 100,000 items. */
+/** Helpers for arrays. Calls like `push(...items)` overflow the stack at about 100,000 items. */
 
 export function pushAll<T>(target: T[], items: Iterable<T>): void {
   for (const item of items) target.push(item);
@@ -22,4 +22,20 @@ export function maxOf(values: Iterable<number>): number {
 export function filledArray<T>(length: number, value: T): T[] {
   // oxlint-disable-next-line unicorn/no-new-array
   return new Array<T>(length).fill(value);
+}
+
+/** Binary search for the end of the prefix of `items` that satisfies `isBefore`. */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean, from = 0) {
+  let low = from;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+export function isSameList<T>(items: readonly T[], others: readonly T[]): boolean {
+  return items.length === others.length && items.every((item, index) => item === others[index]);
 }

@@ -1,5 +1,7 @@
 /** Records the reached states and transitions of machines and their children. */
+
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { lineageOf } from '../../machines/xstate/stateNodes.js';
 import { childLogicsOf, isMachine } from '../../services/replicated/model/packing/childLogic.js';
 import { hostLogic } from '../../services/replicated/step/evaluation/hostedLogic.js';
 import {
@@ -110,11 +112,6 @@ export class ChartCoverage {
       if (isMachine(logic)) this.#add(logic, `${name}/${child}`);
     return root;
   }
-}
-
-/** Returns a state and its ancestors. */
-function lineageOf(state: AnyStateNode): AnyStateNode[] {
-  return state.parent === undefined ? [state] : [state, ...lineageOf(state.parent)];
 }
 
 /**

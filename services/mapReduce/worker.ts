@@ -6,11 +6,11 @@
  */
 
 import type { AnyStateMachine, SnapshotFrom } from 'xstate';
-import { RaftError } from '../../actors/raftError.js';
+import { errorMessageOf, RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../actors/time/retry.js';
 import type { ReplicatedLogic } from '../replicated/client/replicatedLogic.js';
-import { type Assignment, errorMessageOf, type Perform, RecordFailure } from './job/assignment.js';
+import { type Assignment, type Perform, RecordFailure } from './job/assignment.js';
 import type { Job, JobSnapshot } from './job/job.js';
 import type { JobContext, JobEvent, JobStage } from './job/jobContext.js';
 import { reasonLengthMax } from './job/jobFailures.js';

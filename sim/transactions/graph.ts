@@ -8,15 +8,10 @@
  * observed.
  */
 
+import { isSameList } from '../../machines/basics/arrays.js';
 import { isDone } from '../linearizability/operation.js';
 import type { AnomalyName, DependencyKind } from './anomaly.js';
-import {
-  accessesOf,
-  isSameList,
-  type ListValue,
-  listText,
-  type Transaction,
-} from './transaction.js';
+import { accessesOf, type ListValue, listText, type Transaction } from './transaction.js';
 
 /** Edge kinds as bits, so that a search can select several. */
 export const edgeKind: Readonly<Record<DependencyKind, number>> = {

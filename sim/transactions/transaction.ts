@@ -2,6 +2,7 @@
  * Defines transactions that append to and read lists, as clients observed them. Each read reveals
  * the order of all earlier appends to its list.
  */
+import { isSameList } from '../../machines/basics/arrays.js';
 import { isDone, type Operation } from '../linearizability/operation.js';
 
 export type ListStep =
@@ -49,10 +50,6 @@ export function accessesOf(transaction: Transaction): readonly KeyAccess[] | str
     access.seen = othersValues;
   }
   return [...accesses].map(([key, { seen, appended }]) => ({ key, seen, appended }));
-}
-
-export function isSameList(a: readonly ListValue[], b: readonly ListValue[]): boolean {
-  return a.length === b.length && a.every((value, i) => value === b[i]);
 }
 
 /** Formats a list, showing at most its last five values. */

@@ -1,5 +1,7 @@
 /** Names what a search takes for granted: the actions and actors that it met, but did not run. */
+
 import type { AnyActorRef, AnyStateMachine } from 'xstate';
+import { statesIn } from '../../machines/xstate/stateNodes.js';
 import {
   actionsOf,
   type BoundAction,
@@ -11,7 +13,6 @@ import {
   isIdleParent,
 } from '../../machines/xstate/xstateInternals.js';
 import { childName, isMachine, type PendingChild } from '../model/childActors.js';
-import { statesIn } from '../model/model.js';
 
 const { raise, sendTo } = builtInActionTypes;
 

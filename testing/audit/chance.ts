@@ -2,12 +2,14 @@
  * Decides whether a search depends on the clock or on random numbers, which it holds fixed. A chart
  * that only stores or logs them, as in a timestamp or an id, takes the same steps with any values.
  */
+
 import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes, evaluateGuard } from '../../machines/xstate/xstateInternals.js';
 import { isDescribed } from '../../properties/eventDescriptors.js';
 import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';
-import { type Model, type ModelState, statesIn, transitionsOf } from '../model/model.js';
+import { type Model, type ModelState, transitionsOf } from '../model/model.js';
 import { ModelPlatform, type PlatformOptions } from '../model/modelPlatform.js';
 import type { ModelSearch, SearchOptions } from '../modelSearch.js';
 import { replayOf, stepOf } from '../replay.js';

@@ -1,9 +1,11 @@
 /** The events that a search tries although the test does not list them. */
+
 import type { AnyStateMachine, EventObject } from 'xstate';
+import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
 import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
 import { isPromise, testIdOf } from '../model/childActors.js';
-import { type Model, type ModelState, statesIn } from '../model/model.js';
+import { type Model, type ModelState } from '../model/model.js';
 import type { AuditedModel } from './auditedModel.js';
 
 /** Replaces the `*` of a wildcard, to stand for the events that the chart does not name. */

@@ -15,6 +15,7 @@ import {
   fromTransition,
 } from 'xstate';
 import { LoopDetector } from '../../machines/xstate/loopDetector.js';
+import { statesIn } from '../../machines/xstate/stateNodes.js';
 import {
   type BoundAction,
   builtInActionTypes,
@@ -46,7 +47,6 @@ import {
   type ModelClock,
   type ModelHooks,
   type ModelState,
-  statesIn,
   throwIfFailed,
   transitionNames,
   withoutTimer,

@@ -13,6 +13,7 @@ import type {
   EventObject,
 } from 'xstate';
 import { LoopDetector } from '../../machines/xstate/loopDetector.js';
+import { statesIn } from '../../machines/xstate/stateNodes.js';
 import {
   activeNodes,
   allowRepeatedSystemIds,
@@ -389,10 +390,6 @@ export function transitionNames(
   const nameOf = ({ key, id }: StateNode) =>
     states.filter((other) => other.key === key).length > 1 ? id : key;
   return new Map(states.flatMap((state) => namedTransitionsIn(state, nameOf(state))));
-}
-
-export function statesIn(state: StateNode): readonly StateNode[] {
-  return [state, ...Object.values(state.states as Record<string, StateNode>).flatMap(statesIn)];
 }
 
 export function transitionsOf({ transitions, always = [] }: StateNode): AnyTransitionDefinition[] {

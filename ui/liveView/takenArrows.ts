@@ -8,8 +8,9 @@
  *
  * Limit: where guards or computed events allow several routes, the arrows in doubt are left out.
  */
+import { matchesEvent } from '../../machines/xstate/stateNodes.js';
 import type { HistoryEntry } from '../../services/operations/admin/actorAdmin.js';
-import { acceptsEvent, type ChartOutline } from '../../services/operations/admin/chartOutline.js';
+import { type ChartOutline } from '../../services/operations/admin/chartOutline.js';
 import { isWithin, type TakenArrow } from '../components/chartLayout.js';
 import { labelOf } from './columnLayout.js';
 import { pathsOf } from './statePaths.js';
@@ -78,7 +79,7 @@ export function takenArrows(
 function selectionOf({ rules = [] }: ChartOutline, active: ReadonlySet<string>, type?: string) {
   const enabled = rules.filter((it) => active.has(it.from));
   if (type === undefined) return { selectable: enabled, unguarded: [] };
-  const matching = enabled.filter((it) => acceptsEvent(it.type, type));
+  const matching = enabled.filter((it) => matchesEvent(it.type, type));
   const unguarded = matching.filter((it) => !it.isGuarded && it.type === type);
   const shadows = (a: Rule, b: Rule) =>
     a.from === b.from

@@ -1,5 +1,7 @@
 /** Runs a scenario to its end, and records everything that the playground shows. */
+
 import type { ServerStep } from '../../actors/serverActor.js';
+import { partitionPoint } from '../../machines/basics/arrays.js';
 import { withGuardOutcomes } from '../../machines/guardOutcomes.js';
 import { server as serverMachine } from '../../machines/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
@@ -21,7 +23,6 @@ import type { FaultEvent, GuardAnswer, TraceEvent } from '../../sim/trace.js';
 import type { LogTail } from '../logTail.js';
 import { clientName, faultText, operationText, requestText } from './faultText.js';
 import {
-  countBefore,
   lostAtReceiver,
   lostAtSender,
   type RecordedEvent,
@@ -298,7 +299,7 @@ class Recorder {
   }
 
   #insertRefusal({ server: id, code, at }: Refusal): void {
-    const index = countBefore(this.#events, (event) => event.at <= at);
+    const index = partitionPoint(this.#events, (event) => event.at <= at);
     const { servers } = this.#events[index - 1]!;
     const text = withServerNames(`${id} detects a damaged disk, and refuses to start (${code}).`);
     this.#events.splice(index, 0, { at, server: serverNumber(id), text, isIdle: false, servers });
@@ -394,5 +395,5 @@ function failureMs(history: readonly Operation[]): number {
     });
     return linearizationOf(prefix, runningSum).verdict === 'linearizable';
   };
-  return times[countBefore(times, isLinearizableAt)] ?? times.at(-1) ?? 0;
+  return times[partitionPoint(times, isLinearizableAt)] ?? times.at(-1) ?? 0;
 }

@@ -125,14 +125,3 @@ export function leaderAmong(servers: readonly ServerState[]): number | undefined
   }
   return leader;
 }
-
-/** Returns the number of items at the start of a sorted list for which `isBefore` holds. */
-export function countBefore<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

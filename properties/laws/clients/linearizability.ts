@@ -13,6 +13,7 @@ import {
   withoutAbsentResults,
 } from '../../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../../sim/linearizability/model.js';
+import { isDone } from '../../../sim/linearizability/operation.js';
 import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
 import { LogWitness } from './logWitness.js';
@@ -92,10 +93,6 @@ function decidabilityLaw(verdictOf: VerdictOf): Law {
     if (verdict.verdict !== 'undecided') return undefined;
     return `the check gave up after ${verdict.states} states`;
   });
-}
-
-function isDone({ outcome, returned }: Operation): boolean {
-  return outcome === 'done' && returned !== undefined;
 }
 
 function hasOverlap(history: readonly Operation[]): boolean {

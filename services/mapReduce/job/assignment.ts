@@ -1,4 +1,5 @@
 /** The task that a worker receives, and the error with which the worker reports a failure. */
+import { errorMessageOf } from '../../../actors/raftError.js';
 import type { JobStage } from './jobContext.js';
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
@@ -31,8 +32,4 @@ export class RecordFailure extends Error {
     this.name = 'RecordFailure';
     this.record = record;
   }
-}
-
-export function errorMessageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
 }

@@ -2,9 +2,11 @@
  * The entry point of a worker process. It runs the tasks that its parent sends, one at a time. The
  * parent talks to the cluster, so this process needs only files and starts quickly.
  */
+
 import process from 'node:process';
+import { errorMessageOf } from '../../../actors/raftError.js';
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
-import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
+import { type Assignment, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
 import type { TaskRunnerOptions } from '../tasks/nodeTaskRunner.js';

@@ -1,10 +1,11 @@
 /** Loads an app's module and validates its exports. */
+
 import { existsSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { errorMessageOf } from '../../../actors/raftError.js';
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import { importModule } from '../../loading/nodeImportModule.js';
 import { type MakeApp, type MapReduceApp, type Parameters, validateApp } from '../job/app.js';
-import { errorMessageOf } from '../job/assignment.js';
 
 export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
 

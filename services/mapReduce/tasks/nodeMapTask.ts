@@ -1,10 +1,12 @@
 /** A map task: turns an input split into one sorted intermediate file per reduce task. */
+
 import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { errorMessageOf } from '../../../actors/raftError.js';
 import { addErrorLocation } from '../../loading/nodeErrorLocation.js';
 import type { MapReduceApp } from '../job/app.js';
-import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
+import { type Assignment, RecordFailure } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
 import {
   fileOf,

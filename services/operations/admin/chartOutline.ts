@@ -40,9 +40,3 @@ export interface ChartOutline {
   /** Every transition. Those of one state and event are in the order in which they are tried. */
   readonly rules?: readonly TransitionRule[];
 }
-
-/** Whether a transition for `descriptor`, such as `mouse.*`, accepts an event of this type. */
-export function acceptsEvent(descriptor: string, type: string): boolean {
-  if (descriptor === type || descriptor === '*') return true;
-  return descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1));
-}

@@ -2,8 +2,10 @@
  * The table of metrics. `docs/3-reference/api/metrics.md` is generated from it, so a description
  * also names the labels that its metric adds.
  */
+
 import { maxOf } from '../../../machines/basics/arrays.js';
 import type { Shards } from '../../sharding/shardable/shardRanges.js';
+import { countShards } from '../../sharding/shardable/shardRanges.js';
 import type { HistogramData } from './histogram.js';
 import type { InstanceStatistics } from './machineOverview.js';
 import type {
@@ -431,10 +433,6 @@ function samplesOf(labels: Labels, values: Values): Sample[] {
   return Object.entries(values.values).flatMap(([text, value]) =>
     samplesOf({ ...labels, [values.label]: text }, value),
   );
-}
-
-function countShards(ranges: readonly Shards[]): number {
-  return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
 function oldestAgeSeconds(items: readonly { readonly at: number }[], nowMs: number): number {

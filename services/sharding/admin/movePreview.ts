@@ -2,6 +2,7 @@
 
 import {
   clipRanges,
+  countShards,
   reassignRange,
   type ShardRange,
   type Shards,
@@ -17,7 +18,6 @@ import {
   withTimeout,
 } from './fetchGroupStates.js';
 import { currentOwners, silentGroups } from './planRequests.js';
-import { slotCountOf } from './shardsReport.js';
 
 /** The reply of RAFTCHART PREVIEW. */
 export interface MovesPreview {
@@ -98,7 +98,7 @@ function movesBetween(
   }
   return [...moves.values()].map(({ from, to, ranges }) => {
     const isLost = Object.hasOwn(lost, from);
-    return { from, to, slots: slotCountOf(ranges), ranges, keys: null, bytes: null, isLost };
+    return { from, to, slots: countShards(ranges), ranges, keys: null, bytes: null, isLost };
   });
 }
 

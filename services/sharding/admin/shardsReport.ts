@@ -2,7 +2,13 @@
 
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { clipRanges, isWithin, type Shards, subtractRange } from '../shardable/shardRanges.js';
+import {
+  clipRanges,
+  countShards,
+  isWithin,
+  type Shards,
+  subtractRange,
+} from '../shardable/shardRanges.js';
 import {
   addressesOf,
   incarnationsOf,
@@ -135,7 +141,7 @@ export function unsettledSlots({ groups }: ShardsReport): number {
     error === null ? ranges.reduce(subtractRange, rangesPlanned) : [],
   );
   const sumSlots = (moves: typeof outgoing) => moves.reduce((sum, { slots }) => sum + slots, 0);
-  return Math.max(sumSlots(outgoing), slotCountOf(missing) + sumSlots(movesToSilent));
+  return Math.max(sumSlots(outgoing), countShards(missing) + sumSlots(movesToSilent));
 }
 
 function groupReport(
@@ -148,7 +154,7 @@ function groupReport(
     .filter(({ group }) => group === name)
     .map(({ first, last }) => ({ first, last }));
   const isLeaving = plan.number > 0 && !Object.hasOwn(plan.groups, name);
-  const plannedFields = { isLeaving, slotsPlanned: slotCountOf(planned), rangesPlanned: planned };
+  const plannedFields = { isLeaving, slotsPlanned: countShards(planned), rangesPlanned: planned };
   const commonFields = { name, servers: addressesOf(plan, name), ...plannedFields };
   if ('error' in response) {
     const unknownFields = {
@@ -163,7 +169,7 @@ function groupReport(
   }
   const { status, keys, members } = response;
   const { owned: ranges } = status;
-  const slots = slotCountOf(ranges);
+  const slots = countShards(ranges);
   const voters = members?.members.filter(({ role }) => role === 'voter');
   return {
     ...commonFields,
@@ -197,13 +203,9 @@ function outgoingSlots(
     // Count migrating slots once, whether or not the plan assigns them to this destination.
     const settledRanges = openMoves.reduce<readonly Shards[]>(subtractRange, owned);
     const dueRanges = plannedRanges.flatMap((range) => clipRanges(settledRanges, range));
-    const now = slotCountOf(openMoves);
-    const slots = now + slotCountOf(dueRanges);
+    const now = countShards(openMoves);
+    const slots = now + countShards(dueRanges);
     const reason = blocked.find((moves) => moves.to === to)?.reason;
     return slots === 0 ? [] : { to, slots, now, ...(reason !== undefined && { paused: reason }) };
   });
-}
-
-export function slotCountOf(shards: readonly Shards[]): number {
-  return shards.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

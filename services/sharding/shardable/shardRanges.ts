@@ -168,3 +168,7 @@ export function coalesceRanges<T extends Shards & { readonly group?: string }>(
   }
   return merged;
 }
+
+export function countShards(ranges: readonly Shards[]): number {
+  return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}

@@ -1,7 +1,7 @@
 /** The cursor in a recording, and the playback that moves it. Seeking never runs the simulator. */
+import { partitionPoint } from '../../../machines/basics/arrays.js';
 import type { Interval } from '../../components/timelineTypes.js';
 import {
-  countBefore,
   type RecordedEvent,
   type RecordedFault,
   type RecordedMessage,
@@ -64,7 +64,7 @@ export class Player {
   seek(ms: number, { index = -1, keepsRange = false } = {}): void {
     const { events, endMs } = this.recording;
     this.ms = Math.min(endMs, Math.max(0, ms));
-    this.index = index >= 0 ? index : countBefore(events, ({ at }) => at <= this.ms) - 1;
+    this.index = index >= 0 ? index : partitionPoint(events, ({ at }) => at <= this.ms) - 1;
     if (!keepsRange)
       this.#keepCursorVisible(this.range.fromMs, this.range.toMs - this.range.fromMs);
     this.#onChange();

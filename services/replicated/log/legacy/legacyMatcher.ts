@@ -2,9 +2,11 @@
  * How an upgrade matches states and work below feature level 6. Every server runs such an upgrade,
  * also in a replay, so its results must never change. Where names do not decide, positions do.
  */
+
 import type { AnyStateNode } from 'xstate';
+import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import { defaultInvokeId, isInline } from '../../../../machines/xstate/xstateInternals.js';
-import { statesIn, unpaired } from '../../step/adapting/matchStates.js';
+import { unpaired } from '../../step/adapting/matchStates.js';
 import {
   type Delayed,
   type Invoked,

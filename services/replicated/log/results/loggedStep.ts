@@ -6,6 +6,7 @@
 import type { EventObject } from 'xstate';
 import type { RejectionReason } from '../../../../actors/raftError.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
+import { isSameList } from '../../../../machines/basics/arrays.js';
 import { limits } from '../../model/limits.js';
 import { packErrorData, withErrorData } from '../../model/packing/errorData.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
@@ -185,10 +186,6 @@ export function decodeStep(step: Step, logged: LoggedStep, own?: Draft): StepOut
     edit: isChanged ? { before: base.text, after: text, patch } : undefined,
   };
   return { hasThrown: false, value: draft };
-}
-
-function isSameList<T>(items: readonly T[], before: readonly T[]): boolean {
-  return items.length === before.length && items.every((item, index) => item === before[index]);
 }
 
 function encodeList<T extends Timer | Activity>(items: readonly T[], before: readonly T[]) {

@@ -2,6 +2,7 @@
  * What stored charts say about the meaning of work in flight. Servers, groups and workers compare
  * these values, and need no code for that. `docs/internals/replicated-actors.md` has the rules.
  */
+import { matchesEvent } from '../../../../machines/xstate/stateNodes.js';
 import { defaultInvokeId, isInline } from '../../../../machines/xstate/xstateInternals.js';
 import { digestOf, formatDigest } from './instance.js';
 import type { ChartSkeleton, InlineSite, StateConfig, StoredChart } from './storedCharts.js';
@@ -120,12 +121,6 @@ function withoutTexts(skeleton: ChartSkeleton): ChartSkeleton {
     typeof it === 'object' ? withoutTexts(it) : it,
   ]);
   return { ...skeleton, inline: Object.fromEntries(inline), actors: Object.fromEntries(actors) };
-}
-
-/** Whether a key of `on` matches an event type. */
-export function matchesEvent(descriptor: string, type: string): boolean {
-  if (descriptor === type || descriptor === '*') return true;
-  return descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1));
 }
 
 /**

@@ -2,6 +2,7 @@
  * The indexes behind listing and counting: the addresses in sorted order, and the number of
  * instances in each state. They are derived from the instances, and are not part of snapshots.
  */
+import { partitionPoint } from '../../../../machines/basics/arrays.js';
 import type { InstanceCondition } from '../../../operations/admin/actorAdmin.js';
 import { IdleInstance } from './idleInstances.js';
 import { conditionOf, type Instance } from './instance.js';
@@ -68,18 +69,6 @@ export class SortedAddresses {
 
 function positionIn(leaf: readonly string[], address: string): number {
   return partitionPoint(leaf, (other) => other < address);
-}
-
-/** Binary search for the end of the prefix of `items` that satisfies `isBefore`. */
-export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean, from = 0) {
-  let low = from;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (isBefore(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Counts the instances of one machine that share a state, a condition, a version and a layout. */

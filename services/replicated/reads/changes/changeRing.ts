@@ -11,6 +11,7 @@
  */
 
 import type { EventObject } from 'xstate';
+import { partitionPoint } from '../../../../machines/basics/arrays.js';
 import { invariant } from '../../../../machines/basics/invariant.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { limits } from '../../model/limits.js';
@@ -18,7 +19,6 @@ import { pack } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import type { InstanceChange } from '../../model/state/instanceCommand.js';
-import { partitionPoint } from '../../model/state/instanceIndex.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { readText, type StoredText, storedFormOf } from '../../model/state/textSegments.js';
 import type { StateDelta } from './stateDelta.js';

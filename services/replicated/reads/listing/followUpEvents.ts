@@ -1,5 +1,7 @@
 /** Finds the events that a machine may handle within the step of another event. */
+
 import type { AnyStateNode } from 'xstate';
+import { matchesEvent, statesIn } from '../../../../machines/xstate/stateNodes.js';
 import {
   actionsOf,
   builtInActionTypes,
@@ -7,7 +9,6 @@ import {
   invokedSources,
   parseBuiltInEvent,
 } from '../../../../machines/xstate/xstateInternals.js';
-import { acceptsEvent } from '../../../operations/admin/chartOutline.js';
 
 /** The properties of XState's built-in actions, and of a reference to a named action. */
 interface Action {
@@ -26,7 +27,7 @@ const sendingActions = new Set<string>([enqueueActions, sendTo, spawnChild]);
  */
 export function followUpEventsOf(root: AnyStateNode): (descriptor: string) => boolean {
   const { actions: named, actors } = implementationsOf(root.machine);
-  const nodes = nodesOf(root);
+  const nodes = statesIn(root);
   const actions = nodes.flatMap(actionsOf).map((action): Action => {
     if (typeof action === 'function') return action as Action;
     return (named[typeof action === 'string' ? action : (action as Action).type!] ?? {}) as Action;
@@ -42,12 +43,8 @@ export function followUpEventsOf(root: AnyStateNode): (descriptor: string) => bo
     if (/^(?:$|\*|xstate\.(?:done\.state|snapshot|.*\*$))/u.test(descriptor)) return true;
     if (parseBuiltInEvent(descriptor)?.kind === 'after') return false;
     if (descriptor.startsWith('xstate.')) return hasChildMachine;
-    return maySendAny || raised.some((type) => acceptsEvent(descriptor, type!));
+    return maySendAny || raised.some((type) => matchesEvent(descriptor, type!));
   };
-}
-
-function nodesOf(node: AnyStateNode): AnyStateNode[] {
-  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(nodesOf)];
 }
 
 /** Whether an action sends events, or its code mentions the means to. */

@@ -1,5 +1,7 @@
 /** Decides which state of a new chart continues which state of the old one. */
+
 import type { AnyStateNode } from 'xstate';
+import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import type { PackedMachineState } from '../../model/packing/packedState.js';
 import { contains } from '../evaluation/finishedWork.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
@@ -83,10 +85,6 @@ export function areRelated(old: AnyStateNode, node: AnyStateNode, matches: State
 
 function stateAt(from: AnyStateNode | undefined, path: readonly string[]) {
   return path.reduce<AnyStateNode | undefined>((node, key) => node?.states[key], from);
-}
-
-export function statesIn(node: AnyStateNode): AnyStateNode[] {
-  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(statesIn)];
 }
 
 /** Gives the values of history states their ids in the new chart. Throws if one would be lost. */

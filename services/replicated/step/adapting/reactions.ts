@@ -2,19 +2,19 @@
  * Describes how a chart reacts without an event from outside: by `always`, `after`, `onDone` and
  * `onError`. A deploy compares two charts by this, to find new reactions to what is already past.
  */
+
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { matchesEvent, statesIn } from '../../../../machines/xstate/stateNodes.js';
 import {
   parseBuiltInEvent,
   type TransitionDefinition,
   transitionsByEvent,
 } from '../../../../machines/xstate/xstateInternals.js';
 import { inlineUsesOf } from '../../model/packing/childLogic.js';
-import { matchesEvent } from '../../model/state/codeIdentity.js';
 import { type Reactions, reach } from '../../model/state/storedCharts.js';
 import { contains } from '../evaluation/finishedWork.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
 import { hashOfConfig, hashOfUse, inlineSitesOf } from './inlineLogic.js';
-import { statesIn } from './matchStates.js';
 
 /** A machine from a skeleton has its stored reactions, or else the reach that is assumed. */
 export const reactionsByMachine = new WeakMap<AnyStateMachine, Reactions | number>();

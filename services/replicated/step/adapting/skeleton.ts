@@ -13,6 +13,7 @@ import {
   fromTransition,
 } from 'xstate';
 import { linkDefinitionOf } from '../../../../machines/xstate/replicatedParts.js';
+import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import {
   implementationsOf,
   parseBuiltInEvent,
@@ -40,7 +41,6 @@ import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
-import { statesIn } from './matchStates.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
 
 const setsByRelease = new WeakMap<MachineRelease, ChartSet>();

@@ -7,6 +7,7 @@
  * same holds for the initial transition of a root. Whether an event takes the fast path is decided
  * before any guard runs, so no user code runs twice.
  */
+
 import {
   type AnyActorLogic,
   type AnyActorScope,
@@ -17,6 +18,7 @@ import {
   assign,
   type EventObject,
 } from 'xstate';
+import { lineageOf } from '../../../../machines/xstate/stateNodes.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -115,7 +117,7 @@ function planStart(machine: AnyStateMachine): Plan | undefined {
 }
 
 function planState(state: AnyStateNode): PlansByType {
-  const active = selfAndAncestors(state);
+  const active = lineageOf(state);
   const candidates = active.flatMap((node) => [...node.transitions]);
   const plansByType = new Map<string, Map<AnyTransitionDefinition, Plan>>();
   if (!hasNoParallelOrAlways(active) || candidates.some(([type]) => type.endsWith('*')))
@@ -145,14 +147,14 @@ function planTransition(
   const { machine } = source;
   const [target] = targets;
   if (target === undefined) return planOf(machine, { exited: [], actions, entered: [] });
-  const lineage = selfAndAncestors(target);
+  const lineage = lineageOf(target);
   const isPlainTarget = target.type === 'atomic' || isPlainEnd(target);
   if (targets.length > 1 || !isPlainTarget || !hasNoParallelOrAlways(lineage)) return undefined;
   // The transition's domain, as SCXML defines it: the innermost state that it does not exit.
   const domain =
     !reenter && lineage.includes(source)
       ? source
-      : lineage.slice(1).find((node) => node !== source && selfAndAncestors(source).includes(node));
+      : lineage.slice(1).find((node) => node !== source && lineageOf(source).includes(node));
   if (domain === undefined) return undefined;
   return planOf(machine, {
     exited: active.slice(0, active.indexOf(domain)),
@@ -236,9 +238,4 @@ const simpleActionTypes = new Set<unknown>([
 
 function hasNoParallelOrAlways(nodes: readonly AnyStateNode[]): boolean {
   return nodes.every(({ type, always }) => type !== 'parallel' && always === undefined);
-}
-
-/** Returns a state and its ancestors, innermost first. */
-function selfAndAncestors(node: AnyStateNode): readonly AnyStateNode[] {
-  return node.parent === undefined ? [node] : [node, ...selfAndAncestors(node.parent)];
 }

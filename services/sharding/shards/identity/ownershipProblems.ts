@@ -3,6 +3,7 @@
 import {
   clipRanges,
   coalesceRanges,
+  countShards,
   type ShardRange,
   type Shards,
   subtractRange,
@@ -142,8 +143,4 @@ function intersect<T extends Shards>(left: readonly T[], right: readonly Shards[
 
 function boundsOnly(ranges: readonly Shards[]): readonly Shards[] {
   return coalesceRanges(ranges.map(({ first, last }) => ({ first, last })));
-}
-
-function countShards(ranges: readonly Shards[]): number {
-  return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
