@@ -1,11 +1,14 @@
-/** Implements `raftchart actors start`, `send`, `retry`, `pause`, `resume` and `forget`. */
+/** Implements `raftchart actors start`, `send`, `retry`, `pause`, `resume`, `forget`, `erase`. */
+
 import type {
   ActorAdmin,
   AdminEvent,
+  EraseRequest,
   RepairOperation,
   RepairOutcome,
   RepairRequest,
 } from '../../services/operations/admin/actorAdmin.js';
+import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import {
@@ -94,4 +97,27 @@ function outcomeLines(instances: readonly RepairOutcome[], isDryRun: boolean): s
     ...(instances.length > rowsMax ? [`and ${instances.length - rowsMax} more`] : []),
     `${totals}${isDryRun ? '; this dry run has changed nothing' : ''}`,
   ];
+}
+
+/** How long the command waits for servers that are at work, in ms. */
+const waitMsMax = 30 * 60_000;
+
+/** Implements `raftchart actors erase`. */
+export async function eraseActors(request: EraseRequest, options: AdminOptions): Promise<void> {
+  const endMs = performance.now() + waitMsMax;
+  const { isComplete, problems } = await withAdmin(options, async (admin) => {
+    let result = await admin.erase!(request).catch(async (error: unknown) => {
+      if (!(error instanceof AdminHttpError) || ![404, 405].includes(error.status)) throw error;
+      // This fails too if the server has no actors.
+      await admin.machines();
+      throw new CliError(`${options.http} runs a release of raftchart that cannot erase`);
+    });
+    while (result.cursor !== undefined && performance.now() < endMs)
+      result = await admin.erase!({ cursor: result.cursor });
+    return result;
+  });
+  const success = 'Erased from the files of all servers. Earlier backups still have the data.';
+  printInstances(options, { isComplete, problems }, isComplete ? [success] : problems);
+  if (!isComplete)
+    throw new CliError('the erasure is not complete; remove the cause, and repeat it');
 }

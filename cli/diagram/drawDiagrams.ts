@@ -6,10 +6,13 @@
  * renders one chart. `loading/` runs an application's modules in a process of their own, in which
  * `services/loading/charts` finds the machines.
  */
-import { statSync } from 'node:fs';
+
+import { existsSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChartOptions } from '../../diagram/chart.js';
+import { diffCharts } from '../../diagram/chartDiff.js';
 import { elkSource } from '../../diagram/drawing/layeredLayout.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -20,7 +23,6 @@ import {
   renderDiagram,
   renderParts,
 } from './diagram.js';
-import { diffSource } from './diagramDiff.js';
 import {
   baseFolderOf,
   expandPatterns,
@@ -38,7 +40,7 @@ import {
   otherDiagramsIn,
   writeOutput,
 } from './diagramOutput.js';
-import { type DiagramSource, diagramSource, type Loading } from './diagramSource.js';
+import { type DiagramSource, diagramSource, type Loading, splitSource } from './diagramSource.js';
 import { print, printNote } from './diagramTerminal.js';
 import { type ChartLoader, withLoader } from './loading/chartLoader.js';
 import { fileVersionOf } from './loading/loadingProtocol.js';
@@ -243,4 +245,33 @@ async function watch(
     do await sleep(watchIntervalMs);
     while (!isStopped() && !hasChanged());
   }
+}
+
+/** `raftchart diagram diff OLD NEW`: one chart with the differences between two versions. */
+async function diffSource(
+  args: readonly string[],
+  options: ChartOptions,
+  loading: Loading,
+): Promise<DiagramSource> {
+  if (args.length !== 2) throw badInput('diff: name two machines, as in diagram diff OLD NEW');
+  // Both versions take the same loader, so that no difference comes from the compiler.
+  const load = (version: string) =>
+    loadVersion(version, options, { ...loading, purpose: 'diff', triesNode: false });
+  const [before, after] = [await load(args[0]!), await load(args[1]!)];
+  const { chart, differences } = diffCharts(before.chart, after.chart);
+  for (const line of differences) loading.note(line);
+  if (differences.length === 0) loading.note('the two charts do not differ');
+  return { chart, title: `The changes of ${after.chart.name}`, isSimulated: false };
+}
+
+/** Loads a machine, or with `REVISION:FILE` its version in git, whose imports are as old. */
+function loadVersion(
+  version: string,
+  options: ChartOptions,
+  loading: Loading,
+): Promise<DiagramSource> {
+  const [, revision, source = version] = /^([^-:][^:]*):(.+)$/u.exec(version) ?? [];
+  if (revision === undefined || path.isAbsolute(version) || existsSync(splitSource(version).file))
+    return diagramSource(version, options, loading);
+  return diagramSource(source, options, { ...loading, revision });
 }

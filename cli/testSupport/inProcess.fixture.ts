@@ -5,8 +5,7 @@
 import { expect, vi } from 'vitest';
 import type { Actions } from '../actions.js';
 import { checkActors } from '../actors/checkActors.js';
-import { eraseActors } from '../actors/eraseActors.js';
-import { repairActors } from '../actors/repairActors.js';
+import { eraseActors, repairActors } from '../actors/repairActors.js';
 import { listActors, showActor, showActorHistory } from '../actors/showActors.js';
 import { CliError } from '../cliError.js';
 import { getKey, setKey } from '../cluster/admin/keyCommands.js';

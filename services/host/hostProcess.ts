@@ -47,7 +47,6 @@ import {
   type ShardConfiguration,
   supersedes,
 } from '../sharding/shards/shardConfiguration.js';
-import { instrumentPort } from './commandTiming.js';
 import { GroupConnections } from './connections/groupConnections.js';
 import { groupNamesOf } from './connections/hostedGroup.js';
 import type { AdminCallback } from './group/adminCommands.js';
@@ -59,6 +58,7 @@ import { ProcessBackups } from './processBackups.js';
 import { processPort } from './processCommandPort.js';
 import { checkRedisAuth, loadRedisUsers } from './redis/checkRedisAuth.js';
 import type { CommandPort } from './redis/commandPort.js';
+import { instrumentPort } from './redis/commandPort.js';
 import { clientBytesMaxFor, defaultRedisLimits } from './redis/limits.js';
 import { RedisServer } from './redis/redisServer.js';
 import { SlowLog } from './redis/slowLog.js';

@@ -6,7 +6,6 @@
  *   which slows down deep pipelines and closes nothing.
  * - Above the limit, the connections that hold the most are closed, until the sum is below it.
  */
-import { PipelineShares } from './pipelineShares.js';
 
 /** The size of a connection's queue, and of its unsent replies, while memory is tight. */
 const tightBufferBytes = 256 * 1024;
@@ -93,5 +92,27 @@ export class ClientMemory {
     const marginBytes = this.#bytesMax * evictionMargin;
     this.#evictAboveBytes = Math.max(this.#bytesMax, this.#usedBytes + marginBytes);
     if (count > 0) this.#onEvicted(count);
+  }
+}
+
+const sharedCountMax = 16_384;
+/** Every connection may have this many pending commands. With fewer, it takes no share. */
+const shareMin = 16;
+
+/**
+ * Divides a server's pending commands among the connections with deep pipelines. Hundreds of full
+ * pipelines would be seconds of work: parsing them would delay heartbeats, and their commands would
+ * time out. So the rest waits in the sockets (backpressure).
+ */
+class PipelineShares {
+  #deepCount = 0;
+  /** How many pending commands a connection may have. */
+  countMax = sharedCountMax;
+
+  /** Notes that the number of a connection's pending commands has changed. */
+  update(before: number, after: number): void {
+    if (before < shareMin === after < shareMin) return;
+    this.#deepCount += after > before ? 1 : -1;
+    this.countMax = Math.max(shareMin, Math.floor(sharedCountMax / Math.max(1, this.#deepCount)));
   }
 }

@@ -3,7 +3,11 @@
  * queries read the state, and every call completes exactly once. `commandPortContract` tests
  * implementations.
  */
+
+import { RequestTimer } from '../../../actors/observing/requestTimer.js';
+import type { Clock } from '../../../actors/time/clock.js';
 import type { RequestOutcome } from '../../../machines/state/outcome.js';
+import { firstQueryOpcode } from '../protocol/commandEncoding.js';
 import type { SlotMap } from './slotMap.js';
 import type { SlowLog } from './slowLog.js';
 
@@ -214,4 +218,20 @@ export interface ReadState {
   readonly logName: string | undefined;
   readonly firstIndex: number;
   readonly lastIndex: number;
+}
+
+/**
+ * Wraps the methods of `port` with timing, and returns the timer. The port is patched in place, so
+ * that a process without a monitor has no overhead.
+ */
+export function instrumentPort(port: CommandPort, clock: Clock): RequestTimer {
+  const timer = new RequestTimer(clock);
+  const [execute, query] = [port.execute.bind(port), port.query.bind(port)];
+  port.execute = (command, done, connection) => {
+    // A read that follows a write in a pipeline also goes through `execute`.
+    const kind = command[0]! < firstQueryOpcode ? 'write' : 'read';
+    execute(command, timer.time(kind, done), connection);
+  };
+  port.query = (bytes, done, whenWritable) => query(bytes, timer.time('read', done), whenWritable);
+  return timer;
 }

@@ -1,7 +1,7 @@
 /** Monotonic reads within a connection, and backpressure for long replies. */
 
 import { describe, expect, it } from 'vitest';
-import { storeTraits } from '../../kv/redis/kvRedisService.js';
+import { storeTraits } from '../../kv/service/kvFrontEnd.js';
 import { operation } from '../../kv/store/kvCommand.js';
 import { encodeCommand } from '../protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';

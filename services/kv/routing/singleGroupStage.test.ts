@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { slow } from '../../../properties/testSupport/sampling.js';
-import { instrumentPort } from '../../host/commandTiming.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
+import { instrumentPort } from '../../host/redis/commandPort.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';
 import { testFrontEnd } from '../testSupport/testClient.fixture.js';
 

@@ -2,9 +2,23 @@
 
 import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import type { ServiceFrontEnd } from '../../host/groupService.js';
-import { kvRedisService } from '../redis/kvRedisService.js';
+import type { RedisServiceHost } from '../../host/redis/redisServer.js';
+import type { CommandTraits } from '../../host/redis/session.js';
+import { Waiters } from '../redis/blocking/waiters.js';
+import { findCommand } from '../redis/commands/commandTable.js';
+import { busyErrorFor } from '../redis/commands/scriptCommands.js';
+import { subscriberModeReply } from '../redis/commands/subscribeCommands.js';
+import { PubSub } from '../redis/pubSub/pubSub.js';
+import type { KvRedisService } from '../redis/storeSession.js';
+import { WatchPlacement } from '../redis/watchPlacement.js';
 import { GroupsPort } from '../routing/groupsPort.js';
 import { outcomeWithReply } from '../routing/slotRouter.js';
+import {
+  examinesManyKeys,
+  isExclusive,
+  mayBeLogged,
+  mayHaveLongReply,
+} from '../store/commands/commandTraits.js';
 import { encodeRedirect, slotsOf } from '../store/slots.js';
 
 export const kvFrontEnd: ServiceFrontEnd = {
@@ -29,5 +43,28 @@ function redirectingIfLost(group: GroupAccess, isLost: () => boolean): GroupAcce
         if (slots === 'all' || slots.length === 0) group.query(query, done);
         else done(outcomeWithReply(encodeRedirect('moved', slots[0]!, '')));
       }),
+  };
+}
+
+/** What the store adds to the host's Redis front end: data commands, blocking and pub/sub. */
+export const storeTraits: CommandTraits = {
+  examinesManyKeys,
+  isExclusive,
+  mayBeLogged,
+  mayHaveLongReply,
+  watchPlacement: (port) => new WatchPlacement(port),
+};
+
+export function kvRedisService({ port, clock, random, report }: RedisServiceHost): KvRedisService {
+  const { groupLogs } = port;
+  const pubSub = groupLogs && new PubSub({ groupLogs, clock, random, report });
+  return {
+    findCommand,
+    traits: storeTraits,
+    subscriberModeReply,
+    busyErrorFor,
+    pubSub,
+    waiters: new Waiters(port, clock),
+    stop: () => pubSub?.stop(),
   };
 }

@@ -9,7 +9,7 @@ import { groupNumber } from '../../sharding/admin/groupName.js';
 import { rangeContaining, type Shards } from '../../sharding/shardable/shardRanges.js';
 import type { ProbeDestination } from '../../sharding/shards/moves/destinations.js';
 import { sharded } from '../../sharding/shards/sharded.js';
-import { requestKindOf } from '../store/commands/commandTraits.js';
+import { isClientWrite, requestKindOf } from '../store/commands/commandTraits.js';
 import { describeStoreCommand } from '../store/describeCommand.js';
 import { defaultEntryLimits, type EntryLimits } from '../store/entryLimits.js';
 import { encodeScriptLimit, inheritedFlag } from '../store/groupState/groupSettings.js';
@@ -17,14 +17,13 @@ import { bytesCodec, type LimitedStore, shardableKvStateMachine } from '../store
 import { longWorkMinDefault } from '../store/storeSlicing.js';
 import { creationTrackingHooks } from './creationTracking.js';
 import { DataCeiling } from './dataCeiling.js';
-import { EntryLimiter } from './entryLimiter.js';
+import { decodeStep, EntryLimiter } from './entryLimiter.js';
 import { GrowingEntries } from './growingEntries.js';
 import { keyWatchHooks } from './keyWatches.js';
 import { kvAdminCodec } from './kvAdminCodec.js';
 import { kvFrontEnd } from './kvFrontEnd.js';
 import { levelAdoptionHooks } from './levelAdoption.js';
 import { messageFeedHooks } from './messageFeed.js';
-import { needsSession } from './needsSession.js';
 import { trackScripts } from './scriptTracker.js';
 import { SlowCommands } from './slowCommands.js';
 
@@ -176,4 +175,16 @@ function shardedStore(
       );
   };
   return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
+}
+
+/**
+ * Whether a repeat of the command would take effect again, or would lack the first result. Of a
+ * transaction's steps, `begin` and `run` are not idempotent, and `close` returns its results once.
+ */
+function needsSession(command: Uint8Array): boolean {
+  const step = decodeStep(command);
+  if (step === undefined) return isClientWrite(command);
+  // An empty `run` is a liveness probe.
+  if (step.order === 'run') return step.commands.length > 0;
+  return step.order === 'begin' || step.order === 'close';
 }

@@ -1,7 +1,7 @@
 /** The store's Redis front end on real sockets, without a cluster. */
 import { nodeRedisPlatform } from '../../host/redis/nodeRedisServer.js';
 import { RedisServer, type RedisServerOptions } from '../../host/redis/redisServer.js';
-import { kvRedisService } from '../redis/kvRedisService.js';
+import { kvRedisService } from '../service/kvFrontEnd.js';
 
 export function redisServer(options: Omit<RedisServerOptions, 'createService'>): RedisServer {
   return new RedisServer(nodeRedisPlatform(), { createService: kvRedisService, ...options });

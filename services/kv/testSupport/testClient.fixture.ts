@@ -17,7 +17,7 @@ import { defaultRedisLimits, type RedisLimits } from '../../host/redis/limits.js
 import { ReplyWriter } from '../../host/redis/respReply.js';
 import { type ClientState, type FrontEnd, zeroTotals } from '../../host/redis/session.js';
 import { ConfigSettings } from '../../host/redis/settings.js';
-import { kvRedisService } from '../redis/kvRedisService.js';
+import { kvRedisService } from '../service/kvFrontEnd.js';
 
 export interface FrontEndOptions {
   readonly password?: string;

@@ -4,7 +4,6 @@
  */
 
 import { maxOf } from '../../../machines/basics/arrays.js';
-import type { Shards } from '../../sharding/shardable/shardRanges.js';
 import { countShards } from '../../sharding/shardable/shardRanges.js';
 import type { HistogramData } from './histogram.js';
 import type { InstanceStatistics } from './machineOverview.js';

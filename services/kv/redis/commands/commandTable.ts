@@ -10,8 +10,7 @@ import { hostCommands } from '../../../host/redis/commands/hostCommands.js';
 import type { RedisCommand } from '../../../host/redis/session.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import { blockingCommands } from './blockingCommands.js';
-import { scriptCommands } from './scriptCommands.js';
-import { scriptLimitCommand } from './scriptLimitCommand.js';
+import { scriptCommands, scriptLimitCommand } from './scriptCommands.js';
 import { slotKeyCommands } from './slotKeyCommands.js';
 import { subscribeCommands } from './subscribeCommands.js';
 

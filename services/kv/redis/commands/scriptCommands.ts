@@ -1,5 +1,5 @@
 /**
- * The front end's handling of long scripts: the BUSY error and SCRIPT KILL.
+ * The front end's handling of long scripts: the BUSY error, SCRIPT KILL and their limit.
  *
  * A script is a committed log entry, so every server must run it to the same end. No client can
  * stop it earlier: a faster server may have finished it already. SCRIPT KILL therefore waits until
@@ -14,14 +14,21 @@ import { keyIndexes } from '../../../host/protocol/keyPositions.js';
 import { keySlot } from '../../../host/protocol/keySlot.js';
 import { errorReply, ok, type Reply } from '../../../host/protocol/reply.js';
 import type { Request } from '../../../host/protocol/request.js';
-import type { RunningScript, ScriptOutcome } from '../../../host/redis/commandPort.js';
+import { argumentText } from '../../../host/protocol/request.js';
+import type { PortOutcome, RunningScript, ScriptOutcome } from '../../../host/redis/commandPort.js';
 import { command, container, noKeys } from '../../../host/redis/commands/command.js';
+import { asyncSubcommand } from '../../../host/redis/commands/raftchartCommands.js';
 import type {
   ClientState,
   CommandHandler,
   RedisCommand,
   RedisSession,
 } from '../../../host/redis/session.js';
+import {
+  encodeScriptLimit,
+  invalidScriptLimit,
+  isScriptLimit,
+} from '../../store/groupState/groupSettings.js';
 import { slotsOf } from '../../store/slots.js';
 
 const busy = errorReply(
@@ -105,3 +112,35 @@ export const scriptCommands: readonly RedisCommand[] = [
     ),
   ]),
 ];
+
+/** Each group logs the limit, so a failed call can be repeated. */
+const setScriptLimit: CommandHandler = (request, session) => {
+  const { groupLogs } = session.frontEnd.port;
+  if (groupLogs === undefined) return session.reply(errorReply('ERR this server runs no scripts'));
+  const text = argumentText(request, 2);
+  if (!/^\d+$/u.test(text) || !isScriptLimit(Number(text)))
+    return session.reply(invalidScriptLimit);
+  const resume = session.suspend();
+  const pending = new Set(groupLogs.names());
+  const failures: string[] = [];
+  for (const group of groupLogs.names()) {
+    const onOutcome = session.guard((outcome: PortOutcome) => {
+      if (outcome.type !== 'done') failures.push(`${group}: ${outcome.reason}`);
+      else if (outcome.value[0] !== ok[0]) failures.push(`${group}: it needs feature level 6`);
+      pending.delete(group);
+      if (pending.size > 0) return;
+      resume();
+      const error = `ERR not every group has confirmed the limit; ${failures.join('; ')}`;
+      session.reply(failures.length === 0 ? ok : errorReply(error));
+    });
+    groupLogs.execute(group, encodeScriptLimit(Number(text)), onOutcome);
+  }
+};
+
+/** RAFTCHART SCRIPT-LIMIT steps. */
+export const scriptLimitCommand: RedisCommand = asyncSubcommand(
+  'script-limit steps',
+  3,
+  'Sets the most steps of a script in all groups. 0 restores the default.',
+  setScriptLimit,
+);

@@ -1,12 +1,14 @@
 /** The HTTP routes of the live view: the page, the stream of frames, and those of actors. */
+
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
+import { asError, RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import type { ActorAdmin } from '../../admin/actorAdmin.js';
+import { changeOperations, readOperations } from '../../admin/actorAdmin.js';
 import type { Monitor } from '../monitor.js';
 import type { Route, RouteRequest, RouteResponse, Routes } from '../routes.js';
 import { LiveFeed, type Viewer, viewersMax } from './liveFeed.js';
-import { actorRoutes } from './nodeActorRoutes.js';
 import { type AccessOptions, LiveAccess } from './nodeLiveAccess.js';
 
 export interface LiveViewOptions extends AccessOptions {
@@ -89,4 +91,46 @@ function streamResponse(
   });
   exchange.onDisconnect(() => feed.remove(viewer));
   return { status: 200, headers, body };
+}
+
+const bodyBytesMax = 1024 * 1024;
+
+/** Serves the administration interface of replicated actors as `POST /actors/<operation>`. */
+function actorRoutes(admin: ActorAdmin, access: LiveAccess): [string, Route][] {
+  const routeOf = (operation: keyof ActorAdmin, isRepair: boolean): [string, Route] => {
+    const route = (request: RouteRequest) =>
+      access.rejectionOf(request) ??
+      access.originRejectionOf(request.exchange.request) ??
+      (isRepair ? access.repairRejectionOf(request.exchange.request) : undefined) ??
+      serve(request, (body) => admin[operation]!(body as never));
+    return [`/actors/${operation}`, Object.assign(route, { isPost: true as const })];
+  };
+  return [
+    ...readOperations
+      .filter((operation) => admin[operation] !== undefined)
+      .map((operation) => routeOf(operation, false)),
+    ...changeOperations
+      .filter((operation) => admin[operation] !== undefined)
+      .map((operation) => routeOf(operation, true)),
+  ];
+}
+
+async function serve(
+  { exchange }: RouteRequest,
+  call: (body: unknown) => Promise<unknown>,
+): Promise<RouteResponse> {
+  // A browser lets a page of another origin send this type only after a preflight request, which
+  // these routes reject. That prevents request forgery also if a proxy has removed `Origin`.
+  if (!/^application\/json\s*(?:;|$)/iu.test(exchange.request.header('content-type') ?? ''))
+    return { status: 415, body: 'send the content type application/json\n' };
+  const text = await exchange.readBody(bodyBytesMax);
+  if (text === undefined) return { status: 413, body: `the limit is ${bodyBytesMax} bytes\n` };
+  try {
+    const body = JSON.stringify(await call(JSON.parse(text || '{}')));
+    return { status: 200, headers: { 'content-type': 'application/json' }, body };
+  } catch (error) {
+    const isInvalid = error instanceof RangeError || error instanceof SyntaxError;
+    if (!isInvalid && !(error instanceof RaftError)) throw error;
+    return { status: isInvalid ? 400 : 503, body: `${asError(error).message}\n` };
+  }
 }

@@ -5,11 +5,12 @@
  * Each override reads the log's rules when it is called, because the entry that adopts newer rules
  * ends under them. Old logs must replay with the same result, so no behaviour here may change.
  */
+
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import { type Capability, supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
-import { currentEncoding, setEncoding } from '../../model/packing/pack.js';
-import { withBuffers } from '../../model/packing/tagPaths.js';
+import { currentEncoding, type Encoding, setEncoding } from '../../model/packing/pack.js';
+import { withBuffers, withoutBuffers } from '../../model/packing/tagPaths.js';
 import { storedKindOf } from '../../model/state/commandCodec.js';
 import { earlierReleaseReason, invalidStartReason } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
@@ -18,7 +19,6 @@ import { Entries } from '../applying/entries.js';
 import type { EntryContext } from '../applying/entryContext.js';
 import { createParts } from '../applying/semantics.js';
 import type { DigestChecks } from './divergenceDetection.js';
-import { legacyEncodingOf } from './legacyEncodings.js';
 import { legacySemantics } from './legacySemantics.js';
 
 /** The commands that an earlier release rejects before it fires any timer. */
@@ -112,4 +112,21 @@ export class LegacyEntries extends Entries {
   #supports(capability: Capability): boolean {
     return supports(this.parts.context.store.semanticsLevel, capability);
   }
+}
+
+/** Below level 7, an object without a prototype becomes an ordinary one. */
+const withPrototypes: Encoding = { ...currentEncoding, isBare: () => false, toBare: (it) => it };
+
+/** Below level 5, a subclass such as `Buffer` also becomes its built-in base class. */
+const withBaseClasses: Encoding = {
+  ...withPrototypes,
+  isArray: Array.isArray,
+  isOfClass: <T>(value: object, type: new () => T): value is T & object => value instanceof type,
+  bufferTag: undefined,
+  adapt: withoutBuffers,
+};
+
+/** How the entries of earlier feature levels keep the classes of values. */
+export function legacyEncodingOf(semanticsLevel: number): Encoding {
+  return supports(semanticsLevel, 'exactClasses') ? withPrototypes : withBaseClasses;
 }

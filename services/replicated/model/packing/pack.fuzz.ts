@@ -11,7 +11,7 @@ import {
   times,
   withLimits,
 } from '../../../../properties/testSupport/searches/components/draws.js';
-import { legacyEncodingOf } from '../../log/legacy/legacyEncodings.js';
+import { legacyEncodingOf } from '../../log/legacy/legacyEntries.js';
 import { decodeStep, recordStep } from '../../log/results/loggedStep.js';
 import { clipEvent } from '../../reads/listing/instanceSummary.js';
 import { Backpressure, MissingState, StepTimeout } from '../../step/stepRunner.js';

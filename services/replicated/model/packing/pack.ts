@@ -133,7 +133,7 @@ function isKnownPlain(value: unknown, depth: number): value is Packed {
 /** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
-/** How the classes of values are kept. `legacy/legacyEncodings.ts` has the earlier ways. */
+/** How the classes of values are kept. `legacy/legacyEntries.ts` has the earlier ways. */
 export interface Encoding {
   isArray(value: object): value is unknown[];
   isOfClass<T>(value: object, type: new () => T): value is T & object;

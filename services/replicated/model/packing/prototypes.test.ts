@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { createTestCluster } from '../../../../testing/createTestCluster.js';
-import { legacyEncodingOf } from '../../log/legacy/legacyEncodings.js';
+import { legacyEncodingOf } from '../../log/legacy/legacyEntries.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { copyJson, pack, setEncoding, unpack } from './pack.js';
