@@ -14,6 +14,7 @@
  * Limits: an invariant does not see states between the steps of one log entry. Shrinking removes
  * events and faults, but does not simplify generated values. No group is lost.
  */
+
 import * as fc from 'fast-check';
 import { DirectBatcher } from '../../services/replicated/client/directConnection.js';
 import { actorRouting } from '../../services/replicated/client/shardedConnection.js';
@@ -41,7 +42,13 @@ import type { Run } from '../../sim/run.js';
 import { eventDescriptorsIn, isDescribed } from '../eventDescriptors.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
-import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
+import {
+  brokenLaw,
+  commonOptionNames,
+  runSearch,
+  type Search,
+  type SearchResult,
+} from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import { MachineWorkload, type MachineWorkloadOptions } from '../shards/machineWorkload.js';
@@ -122,15 +129,7 @@ const defaultSettleMs = 15_000;
 const outcomeDelayMs = 100;
 
 const optionNames: OptionNames<ActorSearch<MachinesByName>> = {
-  runs: true,
-  seed: true,
-  failuresMax: true,
-  shrinkRunsMax: true,
-  reportDirectory: true,
-  servers: true,
-  faults: true,
-  command: true,
-  laws: true,
+  ...commonOptionNames,
   machines: true,
   activities: true,
   invariants: true,

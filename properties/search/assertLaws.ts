@@ -115,7 +115,8 @@ export interface SearchResult<C = number> {
   readonly transitions: Transitions | undefined;
 }
 
-const optionNames: OptionNames<Search> = {
+/** The options of every search. */
+export const commonOptionNames = {
   runs: true,
   seed: true,
   failuresMax: true,
@@ -125,6 +126,10 @@ const optionNames: OptionNames<Search> = {
   faults: true,
   command: true,
   laws: true,
+} as const;
+
+const optionNames: OptionNames<Search> = {
+  ...commonOptionNames,
   forMs: true,
   windowsMax: true,
   loadMax: true,

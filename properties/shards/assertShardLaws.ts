@@ -4,6 +4,7 @@
  * queries through the router of `ShardedClient`: alone, as transactions, and as reads across
  * groups.
  */
+
 import * as fc from 'fast-check';
 import type { Shardable } from '../../services/sharding/shardable/shardable.js';
 import { sharded } from '../../services/sharding/shards/sharded.js';
@@ -19,7 +20,13 @@ import {
 import type { Model } from '../../sim/linearizability/model.js';
 import { moveLaws, statusView } from '../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../laws/shards/perGroupLaws.js';
-import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
+import {
+  brokenLaw,
+  commonOptionNames,
+  runSearch,
+  type Search,
+  type SearchResult,
+} from '../search/assertLaws.js';
 import { rejectingAsyncActivities } from '../search/asyncActivities.js';
 import type { Case } from '../search/campaign.js';
 import { type OptionNames, Warnings } from '../warnings.js';
@@ -73,15 +80,7 @@ const clientCount = 5;
 const busyShardsMax = 64;
 
 const optionNames: OptionNames<AnySearch> = {
-  runs: true,
-  seed: true,
-  failuresMax: true,
-  shrinkRunsMax: true,
-  reportDirectory: true,
-  servers: true,
-  faults: true,
-  command: true,
-  laws: true,
+  ...commonOptionNames,
   stateMachine: true,
   query: true,
   model: true,

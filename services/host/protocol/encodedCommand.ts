@@ -35,3 +35,11 @@ export function encodedCommand(
 ): EncodedCommand {
   return { ...describeCommand(definition), encode: definition.encode };
 }
+
+type Definition = Parameters<typeof encodedCommand>[0];
+
+/** Returns {@link encodedCommand} for the commands of one group, with their usual keys. */
+export function encodedCommandsOf(group: Definition['group'], keys: Definition['keys']) {
+  return (definition: Omit<Definition, 'group' | 'keys'> & Partial<Definition>): EncodedCommand =>
+    encodedCommand({ group, keys, ...definition });
+}

@@ -1,7 +1,7 @@
 /** The commands that work on keys of any type, such as EXPIRE, TTL and RENAME. */
 
 import { commandFromRequest, encodeCommand } from '../../../host/protocol/commandEncoding.js';
-import { type Encoder, encodedCommand } from '../../../host/protocol/encodedCommand.js';
+import { type Encoder, encodedCommandsOf } from '../../../host/protocol/encodedCommand.js';
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { errorReply, ok, type Reply, replyType } from '../../../host/protocol/reply.js';
@@ -113,172 +113,147 @@ const { seconds, absolute } = expiryFlag;
 const expiryConditions = '[NX|XX|GT|LT]';
 const conditionsHint = 'NX, XX, GT and LT add conditions.';
 
+const define = encodedCommandsOf('generic', oneKey);
+
 export const keyCommands: readonly StoreCommand[] = [
-  encodedCommand({
+  define({
     name: 'del',
     arity: -2,
     flags: 'write',
-    group: 'generic',
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Removes keys.',
     encode: passThroughEncoder(operation.remove),
   }),
-  encodedCommand({
+  define({
     name: 'unlink',
     arity: -2,
     flags: 'write fast',
-    group: 'generic',
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Removes keys.',
     encode: passThroughEncoder(operation.remove),
   }),
-  encodedCommand({
+  define({
     name: 'exists',
     arity: -2,
     flags: 'readonly fast',
-    group: 'generic',
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Counts the keys that exist.',
     encode: passThroughEncoder(operation.exists),
   }),
-  encodedCommand({
+  define({
     name: 'touch',
     arity: -2,
     flags: 'readonly fast',
-    group: 'generic',
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Counts the keys that exist.',
     encode: passThroughEncoder(operation.exists),
   }),
-  encodedCommand({
+  define({
     name: 'type',
     arity: 2,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Returns the type of a key.',
     encode: passThroughEncoder(operation.type),
   }),
-  encodedCommand({
+  define({
     name: 'expire',
     arity: -3,
     flags: 'write fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: `key seconds ${expiryConditions}`,
     summary: `Sets a time to live in seconds; ${conditionsHint}`,
     encode: expireEncoder('expire', 1000, true),
   }),
-  encodedCommand({
+  define({
     name: 'pexpire',
     arity: -3,
     flags: 'write fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: `key milliseconds ${expiryConditions}`,
     summary: `Sets a time to live in ms; ${conditionsHint}`,
     encode: expireEncoder('pexpire', 1, true),
   }),
-  encodedCommand({
+  define({
     name: 'expireat',
     arity: -3,
     flags: 'write fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: `key unix-time-seconds ${expiryConditions}`,
     summary: `Sets the expiry as a Unix time in seconds; ${conditionsHint}`,
     encode: expireEncoder('expireat', 1000, false),
   }),
-  encodedCommand({
+  define({
     name: 'pexpireat',
     arity: -3,
     flags: 'write fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: `key unix-time-milliseconds ${expiryConditions}`,
     summary: `Sets the expiry as a Unix time in ms; ${conditionsHint}`,
     encode: expireEncoder('pexpireat', 1, false),
   }),
-  encodedCommand({
+  define({
     name: 'persist',
     arity: 2,
     flags: 'write fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Removes the expiry of a key.',
     encode: passThroughEncoder(operation.persist),
   }),
-  encodedCommand({
+  define({
     name: 'ttl',
     arity: 2,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Seconds until a key expires.',
     encode: ttlEncoder(seconds),
   }),
-  encodedCommand({
+  define({
     name: 'pttl',
     arity: 2,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Ms until a key expires.',
     encode: ttlEncoder(0),
   }),
-  encodedCommand({
+  define({
     name: 'expiretime',
     arity: 2,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'When a key expires, in seconds since 1970.',
     encode: ttlEncoder(seconds | absolute),
   }),
-  encodedCommand({
+  define({
     name: 'pexpiretime',
     arity: 2,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: oneKey,
     syntax: 'key',
     summary: 'When a key expires, in ms since 1970.',
     encode: ttlEncoder(absolute),
   }),
-  encodedCommand({
+  define({
     name: 'rename',
     arity: 3,
     flags: 'write',
-    group: 'generic',
     keys: twoKeys,
     syntax: 'key newkey',
     summary: 'Renames a key.',
     encode: rename,
   }),
-  encodedCommand({
+  define({
     name: 'renamenx',
     arity: 3,
     flags: 'write fast',
-    group: 'generic',
     keys: twoKeys,
     syntax: 'key newkey',
     summary: 'Renames a key unless the new name exists.',
     encode: passThroughEncoder(operation.rename, renameFlag.ifAbsent),
   }),
-  encodedCommand({
+  define({
     name: 'copy',
     arity: -3,
     flags: 'write denyoom',
-    group: 'generic',
     keys: twoKeys,
     syntax: 'source destination [DB destination-db] [REPLACE]',
     summary: 'Copies a value to another key.',

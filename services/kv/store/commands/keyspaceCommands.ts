@@ -1,7 +1,7 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
 
 import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
-import { type Encoder, encodedCommand } from '../../../host/protocol/encodedCommand.js';
+import { type Encoder, encodedCommandsOf } from '../../../host/protocol/encodedCommand.js';
 import { notAnInteger, syntaxError } from '../../../host/protocol/errors.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import {
@@ -116,66 +116,56 @@ const flushAll: Encoder = (request, caller) => {
 
 const flushModes = '[ASYNC|SYNC]';
 
+const define = encodedCommandsOf('generic', noKeys);
+
 export const keyspaceCommands: readonly StoreCommand[] = [
-  encodedCommand({
+  define({
     name: 'scan',
     arity: -2,
     flags: 'readonly',
-    group: 'generic',
-    keys: noKeys,
     syntax: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
     summary: 'Iterates over the keys with a cursor.',
     encode: scan,
   }),
-  encodedCommand({
+  define({
     name: 'keys',
     arity: 2,
     flags: 'readonly',
-    group: 'generic',
     categories: 'dangerous',
-    keys: noKeys,
     syntax: 'pattern',
     summary: 'Returns all keys that match a pattern.',
     encode: keys,
   }),
-  encodedCommand({
+  define({
     name: 'randomkey',
     arity: 1,
     flags: 'readonly',
-    group: 'generic',
-    keys: noKeys,
     syntax: '',
     summary: 'Returns a random key.',
     encode: randomKey,
   }),
-  encodedCommand({
+  define({
     name: 'dbsize',
     arity: 1,
     flags: 'readonly fast',
-    group: 'generic',
-    keys: noKeys,
     syntax: '',
     summary: 'Returns the number of keys.',
     encode: countKeys,
   }),
-  encodedCommand({
+  define({
     name: 'flushall',
     arity: -1,
     flags: 'write',
-    group: 'generic',
     categories: 'dangerous',
-    keys: noKeys,
     syntax: flushModes,
     summary: 'Removes all keys.',
     encode: flushAll,
   }),
-  encodedCommand({
+  define({
     name: 'flushdb',
     arity: -1,
     flags: 'write',
-    group: 'generic',
     categories: 'dangerous',
-    keys: noKeys,
     syntax: flushModes,
     summary: 'Removes all keys.',
     encode: flushAll,

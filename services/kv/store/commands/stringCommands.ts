@@ -4,7 +4,7 @@ import { commandFromRequest, encodeCommand } from '../../../host/protocol/comman
 import {
   type Encoded,
   type Encoder,
-  encodedCommand,
+  encodedCommandsOf,
 } from '../../../host/protocol/encodedCommand.js';
 import {
   notAFloat,
@@ -198,213 +198,176 @@ function encodeAsGet(key: Uint8Array, replyFor: (value: Reply) => Reply): Encode
 
 const setNxFlags = setFlag.ifAbsent | setFlag.integerReply;
 
+const define = encodedCommandsOf('string', oneKey);
+
 export const stringCommands: readonly StoreCommand[] = [
-  encodedCommand({
+  define({
     name: 'set',
     arity: -3,
     flags: 'write denyoom',
-    group: 'string',
-    keys: oneKey,
     syntax: `key value [NX|XX] [GET] [${expirySyntax}|KEEPTTL]`,
     summary: 'Sets a key to a string.',
     encode: set,
   }),
-  encodedCommand({
+  define({
     name: 'get',
     arity: 2,
     flags: 'readonly fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Returns the value of a key.',
     encode: passThroughEncoder(operation.get),
   }),
-  encodedCommand({
+  define({
     name: 'append',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key value',
     summary: 'Appends to a string.',
     encode: passThroughEncoder(operation.append),
   }),
-  encodedCommand({
+  define({
     name: 'strlen',
     arity: 2,
     flags: 'readonly fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Returns the length of a string.',
     encode: passThroughEncoder(operation.length),
   }),
-  encodedCommand({
+  define({
     name: 'mget',
     arity: -2,
     flags: 'readonly fast',
-    group: 'string',
     keys: allArgumentsKeys,
     syntax: 'key...',
     summary: 'Returns several values.',
     encode: passThroughEncoder(operation.getAll),
   }),
-  encodedCommand({
+  define({
     name: 'mset',
     arity: -3,
     flags: 'write denyoom',
-    group: 'string',
     keys: keysAndValues,
     syntax: '{key value}...',
     summary: 'Sets several keys at once.',
     encode: msetEncoder('mset', operation.setAll),
   }),
-  encodedCommand({
+  define({
     name: 'msetnx',
     arity: -3,
     flags: 'write denyoom',
-    group: 'string',
     keys: keysAndValues,
     syntax: '{key value}...',
     summary: 'Sets several keys at once, if none of them exists.',
     encode: msetEncoder('msetnx', operation.setAllIfAbsent),
   }),
-  encodedCommand({
+  define({
     name: 'getex',
     arity: -2,
     flags: 'write fast',
-    group: 'string',
-    keys: oneKey,
     syntax: `key [${expirySyntax}|PERSIST]`,
     summary: 'Returns the value of a key, and sets or removes its expiry.',
     encode: getExEncoder,
   }),
-  encodedCommand({
+  define({
     name: 'getrange',
     arity: 4,
     flags: 'readonly',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key start end',
     summary: 'A part of a string.',
     encode: getRange,
   }),
-  encodedCommand({
+  define({
     name: 'substr',
     arity: 4,
     flags: 'readonly',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key start end',
     summary: 'A part of a string, as GETRANGE.',
     encode: getRange,
   }),
-  encodedCommand({
+  define({
     name: 'setrange',
     arity: 4,
     flags: 'write denyoom',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key offset value',
     summary: 'Overwrites a part of a string, from an offset on.',
     encode: setRange,
   }),
-  encodedCommand({
+  define({
     name: 'setnx',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key value',
     summary: 'Sets a key that does not exist.',
     encode: passThroughEncoder(operation.set, setNxFlags),
   }),
-  encodedCommand({
+  define({
     name: 'setex',
     arity: 4,
     flags: 'write denyoom',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key seconds value',
     summary: 'Sets a key with a time to live in seconds.',
     encode: setExEncoder('setex', 1000),
   }),
-  encodedCommand({
+  define({
     name: 'psetex',
     arity: 4,
     flags: 'write denyoom',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key milliseconds value',
     summary: 'Sets a key with a time to live in ms.',
     encode: setExEncoder('psetex', 1),
   }),
-  encodedCommand({
+  define({
     name: 'getset',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key value',
     summary: 'Sets a key and returns its old value.',
     encode: passThroughEncoder(operation.set, setFlag.returnOld),
   }),
-  encodedCommand({
+  define({
     name: 'getdel',
     arity: 2,
     flags: 'write fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Returns a value and deletes its key.',
     encode: passThroughEncoder(operation.getAndRemove),
   }),
-  encodedCommand({
+  define({
     name: 'incr',
     arity: 2,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Adds one.',
     encode: incrementByOne('1'),
   }),
-  encodedCommand({
+  define({
     name: 'decr',
     arity: 2,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key',
     summary: 'Subtracts one.',
     encode: incrementByOne('-1'),
   }),
-  encodedCommand({
+  define({
     name: 'incrby',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key increment',
     summary: 'Adds a number.',
     encode: incrementBy,
   }),
-  encodedCommand({
+  define({
     name: 'incrbyfloat',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key amount',
     summary: 'Adds a decimal number, exactly.',
     encode: incrementByDecimal,
   }),
-  encodedCommand({
+  define({
     name: 'decrby',
     arity: 3,
     flags: 'write denyoom fast',
-    group: 'string',
-    keys: oneKey,
     syntax: 'key decrement',
     summary: 'Subtracts a number.',
     encode: decrementBy,

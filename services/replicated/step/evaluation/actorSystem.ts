@@ -25,6 +25,7 @@ import {
   createActor,
   type EventObject,
 } from 'xstate';
+import { copyParts } from '../../../../actors/copyValue.js';
 import { asError } from '../../../../actors/raftError.js';
 import { withLazyFields } from '../../../../actors/wire/lazyFields.js';
 import { linkDefinitionOf, replyType } from '../../../../machines/xstate/replicatedParts.js';
@@ -907,17 +908,12 @@ function isolatedReducer(logic: AnyActorLogic): AnyActorLogic {
   return {
     ...logic,
     transition: (snapshot, event, scope) => logic.transition(snapshot, event, scope),
-    getInitialSnapshot: (scope, input) => copyPlainParts(logic.getInitialSnapshot(scope, input)),
+    getInitialSnapshot: (scope, input) =>
+      copyParts(
+        logic.getInitialSnapshot(scope, input),
+        (it) => [Map, Set].find((type) => it instanceof type)?.name,
+      ),
   };
-}
-
-/** Deep-copies arrays, plain objects, Maps and Sets. Other values are kept by reference. */
-function copyPlainParts<T>(value: T): T {
-  if (Array.isArray(value)) return value.map(copyPlainParts) as T;
-  if (value instanceof Map) return new Map(copyPlainParts([...value])) as T;
-  if (value instanceof Set) return new Set(copyPlainParts([...value])) as T;
-  if (typeof value !== 'object' || value?.constructor !== Object) return value;
-  return Object.fromEntries(copyPlainParts(Object.entries(value))) as T;
 }
 
 /** Adds a property whose value is computed when it is first read. */
