@@ -355,7 +355,7 @@ describe('after a move', () => {
   ])('from version %i, other watchers lose the buffered changes: %s', (release, isCompacted) => {
     const source = new Log(counter);
     const target = new Log(counter, { version: 2, before: replicate({ m: counter }) });
-    source.instances[attachSearch]().store.release = release;
+    source.instances[attachSearch]().store.machinesVersion = release;
     for (let n = 0; n < 2; n++) target.send(add);
     target.instances.take(source.instances.give({ first: 0, last: 0 }, undefined, 1).piece, 3);
     expect('compacted' in changesOf(target, 1)).toBe(isCompacted);

@@ -243,10 +243,11 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       plan: () => deployment.plan(),
       activate: (activation, { stampMs }) => {
         const { store, watchers } = this.#context;
-        const { release, version } = store;
+        const { machinesVersion, version } = store;
         deployment.beforeActivation(stampMs);
         real.upgrader.activate(activation);
-        if (release !== 0 && release !== activation.release) watchers.recent.reset(version);
+        if (machinesVersion !== 0 && machinesVersion !== activation.release)
+          watchers.recent.reset(version);
       },
     });
     [this.#log, this.#gates, this.#deployment] = [log, gates, deployment];
@@ -432,7 +433,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   versions(snapshotIndex: number): VersionStatus {
     const deployed = this.#options.releases.newest.version;
-    const active = this.#context.store.release;
+    const active = this.#context.store.machinesVersion;
     const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
     const chartSets = this.#options.releases.all().map((release) => chartSetOf(release).id);
     const wantsToLead = this.#interruptions.count === 0 && !this.#isDraining;
@@ -503,7 +504,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const { store } = this.#context;
     // A new group does not wait for its last server, or its first events would need deterministic
     // machines.
-    const isNew = store.semanticsLevel === 1 && store.release === 0;
+    const isNew = store.semanticsLevel === 1 && store.machinesVersion === 0;
     const knownLevel = this.#log?.lowestKnownLevel();
     const startsAhead = isNew && supports(knownLevel, 'loggedResults');
     const semanticsLevel = startsAhead ? knownLevel! : Math.min(level, this.#semanticsLevelMax);
@@ -617,12 +618,13 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#lastIndex = index;
     this.#gates?.onOtherChange();
     const { store, watchers } = this.#context;
-    const { release } = store;
+    const { machinesVersion } = store;
     const arrival = importShards(store, chunk, index);
     this.#versionUse.update(store, index);
     this.#fitIntoBudget();
     this.#replica.upgrader.rescan();
-    if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
+    if (machinesVersion !== 0 && machinesVersion !== store.machinesVersion)
+      watchers.recent.reset(store.version);
     watchers.recent.addArrival({ ...arrival, version: store.version });
   }
 

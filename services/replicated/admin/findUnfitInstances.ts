@@ -95,6 +95,7 @@ export async function findUnfitInstances(
     };
     const set = recordedAt(page.rules, chartSetOf(release));
     const charts = page.charts?.packed.active.id === set.id ? page.charts : page.charts?.with(set);
+    const group = { ...page, machinesVersion: page.release };
     for (const instance of page.instances) {
       // An instance in a moving shard can be in two groups, and must fit in both.
       if (check.unfit.has(instance.address)) continue;
@@ -103,7 +104,7 @@ export async function findUnfitInstances(
         addresses.add(address);
         const parked = page.parked?.[address] as readonly ParkedEvent[] | undefined;
         const adapted = withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
-          adaptCopy(instance, parked, page, { releases, release }, options),
+          adaptCopy(instance, parked, group, { releases, release }, options),
         );
         const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
         if (isFirst) plan.add(instance, isKept ? undefined : adapted, at);

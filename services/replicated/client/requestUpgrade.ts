@@ -17,12 +17,12 @@ import { rejectionTextOf, sendRequest } from './sendRequest.js';
  */
 export async function upgrade(
   connection: ActorConnection,
-  release: number,
+  target: number,
   options?: CallOptions,
 ): Promise<void> {
   const callOptions = { ...options };
   const query = (group: ActorConnection, page: number): Promise<UpgradeCheckResult> =>
-    sendRequest(group, 'query', { upgrade: release, page } satisfies UpgradeQuery, callOptions);
+    sendRequest(group, 'query', { upgrade: target, page } satisfies UpgradeQuery, callOptions);
   const check = new FitCheck();
   const checkedVersions = new Map<ActorConnection, number>();
   for (const group of await groupsOf(connection)) {
@@ -32,11 +32,11 @@ export async function upgrade(
     while (slice.next !== undefined) check.addFindings((slice = await query(group, slice.next)));
     check.endGroup(slice.room);
   }
-  const refusal = check.refusalOf(release);
+  const refusal = check.refusalOf(target);
   if (refusal !== undefined) throw decodeRejection({ error: refusal, reason: 'unfit' });
   for (const [group, since] of checkedVersions) {
     // Each repetition of the command adapts another batch of instances.
-    const command = toStored({ kind: 'upgrade', release, since });
+    const command = toStored({ kind: 'upgrade', release: target, since });
     do await sendRequest(group, 'execute', command, callOptions).catch(rethrowUpgradeError);
     while ((await query(group, 0)).isAdapting === true);
   }

@@ -60,7 +60,7 @@ export class LeaderTasks {
     this.#options = options;
     // An empty log starts at the newest version of the machines. A group that has no shards yet
     // waits, and adopts the version of the first shards that migrate to it.
-    if (views.store.release === 0 && version > 1 && views.store.servesAnyShard)
+    if (views.store.machinesVersion === 0 && version > 1 && views.store.servesAnyShard)
       leaderContext.propose({ kind: 'upgrade', release: version });
     options.memoryGuard.lead(leaderContext.clock, (wait) => route?.(wait, () => {}));
     this.runner = new ActivityRunner({
@@ -73,7 +73,7 @@ export class LeaderTasks {
       memoryGuard: options.memoryGuard,
       isDraining: options.isDraining,
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
-      getCode: () => releases.codeFor(views.store.release),
+      getCode: () => releases.codeFor(views.store.machinesVersion),
       interrupter: options.interrupter,
       hasCode: () => !deployment.lacksCode,
       getLogTimeMs: () => views.logTimeMs,
@@ -119,7 +119,7 @@ export class LeaderTasks {
   onHeartbeat(heartbeat: Heartbeat): void {
     const { replica, diagnostics } = this.#options;
     const [{ store, releases }, { worker }] = [replica.context, heartbeat];
-    const active = `${store.semanticsLevel} ${store.release} ${store.charts?.hash}`;
+    const active = `${store.semanticsLevel} ${store.machinesVersion} ${store.charts?.hash}`;
     this.runner.workers.onHeartbeat(heartbeat);
     if (heartbeat.hasLeft || this.#comparedWorkers.get(worker) === active) return;
     if (this.#comparedWorkers.size >= workerLimits.workersMax) this.#comparedWorkers.clear();
@@ -152,9 +152,11 @@ export class LeaderTasks {
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */
   #runActions(address: string, actions: readonly LeaderAction[]): void {
-    const { release } = this.#options.replica.context.store;
+    const { machinesVersion } = this.#options.replica.context.store;
     const send = (delivery: Delivery) =>
-      runDetached(() => this.leaderContext.propose({ kind: 'relay', address, delivery, release }));
+      runDetached(() =>
+        this.leaderContext.propose({ kind: 'relay', address, delivery, release: machinesVersion }),
+      );
     const onError = (error: unknown) => this.#options.onActionError?.(error, address);
     this.leaderContext.clock.defer(() => {
       for (const action of actions) {

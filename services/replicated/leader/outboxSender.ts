@@ -194,11 +194,11 @@ export class OutboxSender {
     group: string | undefined,
     done: (received: readonly Watermark[] | undefined, isPartial: boolean) => void,
   ): void {
-    const { release, charts } = this.#getStore();
+    const { machinesVersion, charts } = this.#getStore();
     const command = {
       kind: messages.some(isExtended) ? 'deliverExtended' : 'deliver',
       messages,
-      release,
+      release: machinesVersion,
       charts: charts?.packed.active.id,
       isDivisible: true,
     } as const;

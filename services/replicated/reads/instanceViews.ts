@@ -105,14 +105,15 @@ export class InstanceViews {
 
   /** Returns the tag for an instance's state, which has its own version unless it is migrated. */
   tagOf(instance: Instance | undefined): ReleaseTag {
-    if (instance === undefined || instance.release >= this.#store.release) return this.releaseTag;
+    if (instance === undefined || instance.release >= this.#store.machinesVersion)
+      return this.releaseTag;
     return { ...this.storedTagOf(instance), ...(this.code.migratesReads && this.releaseTag) };
   }
 
   /** Returns the tag for the result of `storedStateOf`. */
   storedTagOf({ release, failure }: Instance): ReleaseTag {
     const isAwaiting =
-      release < this.#store.release &&
+      release < this.#store.machinesVersion &&
       !this.isInEntry &&
       this.#store.logsResults &&
       failure?.refusedBy === undefined;
@@ -125,8 +126,8 @@ export class InstanceViews {
 
   /** The tag that is added to responses. It says which version of the machines the log uses. */
   get releaseTag(): ReleaseTag {
-    const { release } = this.#store;
-    return release > 1 ? { release } : {};
+    const { machinesVersion } = this.#store;
+    return machinesVersion > 1 ? { release: machinesVersion } : {};
   }
 
   viewOf(instance: Instance): InstanceView {
@@ -139,14 +140,14 @@ export class InstanceViews {
 
   /** Whether states that were produced by machine version `version` need migrating before use. */
   needsMigration(version: number): boolean {
-    if (version >= this.#store.release || !this.code.migratesReads) return false;
+    if (version >= this.#store.machinesVersion || !this.code.migratesReads) return false;
     return migrationsFrom(this.release(), version).length > 0;
   }
 
   /** Returns an instance if watchers see its text as it is: without an error or a migration. */
   shownAsStored(address: string): Instance | undefined {
     const instance = this.#store.get(address);
-    const isCurrent = instance?.release === this.#store.release;
+    const isCurrent = instance?.release === this.#store.machinesVersion;
     return isCurrent && instance.reason === undefined ? instance : undefined;
   }
 

@@ -50,12 +50,12 @@ export class MachineCode {
 
   /** Only earlier semantics start a log at the version of its first command's sender. */
   release(_senderVersion?: number): MachineRelease {
-    return this.host.releases.codeFor(this.host.store.release);
+    return this.host.releases.codeFor(this.host.store.machinesVersion);
   }
 
   /** Whether a read shows migrated states. No result of an entry may depend on a server's code. */
   get migratesReads(): boolean {
-    return !this.host.isInEntry && this.release().version === this.host.store.release;
+    return !this.host.isInEntry && this.release().version === this.host.store.machinesVersion;
   }
 
   /** Whether a step's result may end its batch; see `asLastStep`. */

@@ -130,7 +130,7 @@ export class InstantGroup {
       machine: 'm',
       key,
       event: { type, ...fields },
-      release: this.store.release || 1,
+      release: this.store.machinesVersion || 1,
     });
     this.clock.advance(0);
   }

@@ -133,10 +133,10 @@ export class PeerObserver {
     const changeableKeys = new Set([...this.servedKeys, ...(this.#keysByGroup.get(group) ?? [])]);
     this.#keysByGroup.set(group, this.servedKeys);
     this.changes = [...changeableKeys].flatMap((key) => {
-      const { release, charts } = inspect.store();
+      const { machinesVersion, charts } = inspect.store();
       const instance = inspect.store().get(`peer/${key}`);
       const line = instance && instanceLine(instance);
-      this.releases.set(group, release);
+      this.releases.set(group, machinesVersion);
       this.charts.set(group, charts);
       if (instance === undefined) return [];
       const parked = inspect.store().outbox.parkedOf(instance.address);

@@ -30,7 +30,7 @@ export function neededCodeOf(store: InstanceStore, invoked: InvokedActivity): Ne
   return {
     machine: parseAddress(invoked.instance.address).machine,
     name: logicNameOf(invoked.activity.source),
-    release: store.release,
+    release: store.machinesVersion,
     key,
     placedKey: key && placedKeyOf(chartOfActivity(store, invoked)!, key, invoked.activity.source),
     hasCheckpoint: invoked.activity.checkpoint !== undefined,
@@ -60,7 +60,7 @@ export function isResponsible(heartbeat: Heartbeat, needed: NeededCode): boolean
 
 /** Lists what a worker cannot run of the machines that it has, as `machine/activity`. */
 export function activitiesLackedBy(heartbeat: Heartbeat, store: InstanceStore): string[] {
-  const { release, charts, semanticsLevel } = store;
+  const { machinesVersion: release, charts, semanticsLevel } = store;
   const lackedIn = (chart: StoredChart): string[] =>
     [...activityKeysOf(chart).keys()].flatMap((source) => {
       const key = supports(semanticsLevel, 'codeIdentity')

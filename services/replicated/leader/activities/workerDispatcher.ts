@@ -289,7 +289,7 @@ export class WorkerDispatcher {
   #candidates(): readonly Candidate[] {
     const store = this.#options.getStore();
     return [...this.#leases.byWorker].flatMap(([id, { heartbeat, isSilent }]) => {
-      if (!heartbeat || heartbeat.hasLeft || isSilent || heartbeat.release < store.release)
+      if (!heartbeat || heartbeat.hasLeft || isSilent || heartbeat.release < store.machinesVersion)
         return [];
       const slots = new WorkerSlots(heartbeat);
       for (const number of store.activities.byWorker.get(id) ?? [])

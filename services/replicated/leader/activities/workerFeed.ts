@@ -51,7 +51,7 @@ export class WorkerFeed {
 
   read({ claimsOf, after, known }: ClaimsQuery): ClaimChanges {
     const store = this.#getStore();
-    const { version, release } = store;
+    const { version, machinesVersion } = store;
     // This comes first, so that a malformed query throws at once, and never during an entry.
     const knownClaims = new Map(
       known.map(([number, token, reports]) => [
@@ -59,7 +59,8 @@ export class WorkerFeed {
         { token, reports, key: `${number} ${token}` },
       ]),
     );
-    if (version < after) return { version: after, release, changed: [], ended: [] };
+    if (version < after)
+      return { version: after, release: machinesVersion, changed: [], ended: [] };
     const held = store.activities.byWorker.get(claimsOf) ?? new Set();
     const changed: ClaimChanges['changed'][number][] = [];
     let length = 0;
@@ -79,7 +80,7 @@ export class WorkerFeed {
       const code = this.#codes.get(key) ?? this.#olderCodes.get(key);
       if (code !== undefined) codes[number] = code;
     }
-    return { version, release, changed, ended, codes };
+    return { version, release: machinesVersion, changed, ended, codes };
   }
 
   /** Like `read`, but waits for a difference. Calls `respond` at most once. */

@@ -97,7 +97,7 @@ export class WorkerReport {
   #inferWait(pending: PendingActivity): ActivityWait {
     const { store, releases, isSimulated } = this.#views;
     const [{ activity }, needed] = [pending, neededCodeOf(store, pending)];
-    const machine = releases.codeFor(store.release).machines.get(needed.machine);
+    const machine = releases.codeFor(store.machinesVersion).machines.get(needed.machine);
     // During a deploy, this server may lack the logic.
     const logic = machine?.activityLogic(activity.source);
     const live = [...this.#known.values()].filter((it) => !this.#isLost(it.heartbeat.worker));

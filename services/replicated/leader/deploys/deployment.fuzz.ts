@@ -230,7 +230,7 @@ class RollingDeploy {
       checkEqual(
         `the migrations of ${address}`,
         JSON.parse(text).context.migrations,
-        failure ? 0 : store.release - 1,
+        failure ? 0 : store.machinesVersion - 1,
       );
     }
     checkEqual('the version that awaits adaptation', store.upgradedFrom, 0);

@@ -329,7 +329,7 @@ it('a log without stored charts refuses a version that converts payloads', () =>
 it('old code is needed until a snapshot covers its last entry, or replaces the state', () => {
   let use = new VersionUse();
   const storeOf = (release: number, logsResults: boolean, upgradedFrom = 0) =>
-    ({ release, logsResults, upgradedFrom, version: 1 }) as InstanceStore;
+    ({ machinesVersion: release, logsResults, upgradedFrom, version: 1 }) as InstanceStore;
   [
     storeOf(1, false),
     storeOf(1, true),
@@ -501,7 +501,7 @@ describe('a server with other charts', () => {
 
   it('is ready at once while the log has no version', () => {
     const { store, statusAfter, clock } = startServer();
-    store.release = 0;
+    store.machinesVersion = 0;
     expect([statusAfter(0), clock.timers]).toEqual([{ summary: '' }, 0]);
   });
 
@@ -594,7 +594,7 @@ it.each([
 );
 
 it('a log that has only logged results needs no old code, also after a restore', () => {
-  const [use, store] = [new VersionUse(), { release: 1, logsResults: true, version: 0 }];
+  const [use, store] = [new VersionUse(), { machinesVersion: 1, logsResults: true, version: 0 }];
   use.update(store as InstanceStore, 1);
   expect([use.needsSnapshot(0), use.replaysWithCode(0)]).toEqual([false, false]);
   use.update({ ...store, logsResults: false } as InstanceStore, 0);

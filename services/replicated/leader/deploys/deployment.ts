@@ -74,9 +74,12 @@ const lagMax = 1_024;
 const holdMsMax = 4_000;
 
 /** Whether the code in `releases` has the charts that are active in `store`. */
-export function hasCodeFor({ charts, release }: InstanceStore, releases: Releases): boolean {
-  const code = releases.codeFor(release);
-  const isSameVersion = release === 0 || release === code.version;
+export function hasCodeFor(
+  { charts, machinesVersion }: InstanceStore,
+  releases: Releases,
+): boolean {
+  const code = releases.codeFor(machinesVersion);
+  const isSameVersion = machinesVersion === 0 || machinesVersion === code.version;
   return isSameVersion && charts?.packed.active.id === chartSetOf(code).id;
 }
 
@@ -106,7 +109,9 @@ export class Deployment {
   /** Whether the log needs other machines than this server has. */
   get lacksCode(): boolean {
     const store = this.#host.getStore();
-    return store.logsResults && store.release > 0 && !hasCodeFor(store, this.#host.releases);
+    return (
+      store.logsResults && store.machinesVersion > 0 && !hasCodeFor(store, this.#host.releases)
+    );
   }
 
   /** The instances that do not fit, once the check has covered the current state. */
@@ -128,7 +133,7 @@ export class Deployment {
   get #blockedBy(): string | undefined {
     if (!this.lacksCode) return undefined;
     if (!this.#isOutdated) return this.#levelProblem ?? this.#obstacle;
-    const [active, own] = [this.#host.getStore().release, this.#code.version];
+    const [active, own] = [this.#host.getStore().machinesVersion, this.#code.version];
     const remedy = `deploy version ${active}, or give these machines a higher version`;
     return `the log is at version ${active} of the machines, and this server has ${own}: ${remedy}`;
   }
@@ -209,9 +214,14 @@ export class Deployment {
     const { log, releases, assumedCharts } = this.#host;
     const store = this.#host.getStore();
     if (hasCodeFor(store, releases)) return undefined;
-    const set = recordedAt(store.semanticsLevel, chartSetOf(releases.codeFor(store.release)));
-    if (store.release === 0) return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
-    if (store.charts === undefined) return this.#activationOf(assumedCharts ?? set, store.release);
+    const set = recordedAt(
+      store.semanticsLevel,
+      chartSetOf(releases.codeFor(store.machinesVersion)),
+    );
+    if (store.machinesVersion === 0)
+      return this.#activationOf(set, store.servesAnyShard ? set.version : 0);
+    if (store.charts === undefined)
+      return this.#activationOf(assumedCharts ?? set, store.machinesVersion);
     const search = this.#pollMembers();
     const fit = this.#fitCheck();
     fit?.update(true);
@@ -237,7 +247,7 @@ export class Deployment {
     // No member may have the active code, so a migration that has fitted before gets the reserve.
     const room = roomFor(store, this.#host.getMemory(), log.clock.wallMs(), reserveFraction);
     if (describeShortage(fit.totalGrowth, room) !== undefined) return undefined;
-    const isSafe = (hasMajority || set.version === store.release) && (fits || !holder);
+    const isSafe = (hasMajority || set.version === store.machinesVersion) && (fits || !holder);
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
     if (fits && !hasPassed) return 'wait';
     return hasPassed && isSafe ? activation : undefined;
@@ -246,7 +256,9 @@ export class Deployment {
   /** The machines to which this server would switch the log. */
   get #code(): MachineRelease {
     const { releases } = this.#host;
-    return this.#isUpgradeDue ? releases.newest : releases.codeFor(this.#host.getStore().release);
+    return this.#isUpgradeDue
+      ? releases.newest
+      : releases.codeFor(this.#host.getStore().machinesVersion);
   }
 
   /** Whether `autoUpgrade` awaits only the check of the instances. */
@@ -254,30 +266,32 @@ export class Deployment {
     const { version, autoUpgrade } = this.#host.releases.newest;
     const servers = this.#search?.servers;
     if (!this.#isStaging || !autoUpgrade || !servers || this.lacksCode) return false;
-    const { release, isBounded, upgradedFrom } = this.#host.getStore();
-    const isPending = release > 0 && release < version && isBounded && upgradedFrom === 0;
+    const { machinesVersion, isBounded, upgradedFrom } = this.#host.getStore();
+    const isPending =
+      machinesVersion > 0 && machinesVersion < version && isBounded && upgradedFrom === 0;
     return isPending && [...servers.values()].every((it) => it?.deployed === version);
   }
 
   get #isOutdated(): boolean {
     const { releases } = this.#host;
-    return !releases.isDevelopment && this.#code.version < this.#host.getStore().release;
+    return !releases.isDevelopment && this.#code.version < this.#host.getStore().machinesVersion;
   }
 
   get #levelProblem(): string | undefined {
-    const { semanticsLevel, release } = this.#host.getStore();
-    const isEarly = this.#code.version > release && !supports(semanticsLevel, 'codeIdentity');
+    const { semanticsLevel, machinesVersion } = this.#host.getStore();
+    const isEarly =
+      this.#code.version > machinesVersion && !supports(semanticsLevel, 'codeIdentity');
     return isEarly ? payloadLevelProblem(this.#code) : undefined;
   }
 
   #hasActiveCode({ chartSets, deployed }: ServerVersions): boolean {
-    const { charts, release } = this.#host.getStore();
+    const { charts, machinesVersion } = this.#host.getStore();
     // Shards from a group of an earlier release can bring a version without its charts.
-    if (charts!.version !== release) return this.#isOutdated && deployed >= release;
+    if (charts!.version !== machinesVersion) return this.#isOutdated && deployed >= machinesVersion;
     return chartSets?.includes(charts!.packed.active.id) === true;
   }
 
-  #activationOf(set: ChartSet, release: number): Activation {
+  #activationOf(set: ChartSet, machinesVersion: number): Activation {
     const { index, charts, failed } = this.#host.getStore();
     const isEdited = (machine: string): boolean => {
       const layout = set.charts.find(({ name }) => name === machine)?.layout;
@@ -286,7 +300,7 @@ export class Deployment {
     const adapts =
       failed.size > 0 ||
       index.buckets().some((bucket) => bucket.release !== set.version || isEdited(bucket.machine));
-    return { set, release, adapts };
+    return { set, release: machinesVersion, adapts };
   }
 
   /** Starts the check once the server has caught up, since a replay passes through older charts. */

@@ -32,10 +32,11 @@ export function describeOutdated(
   const lacked = activitiesLackedBy(heartbeat, store);
   if (lacked.length > 0) {
     const names = lacked.slice(0, namedMax).join(', ') + (lacked.length > namedMax ? ', …' : '');
-    const problem = `of version ${heartbeat.release} lacks ${names} of version ${store.release}`;
+    const active = store.machinesVersion;
+    const problem = `of version ${heartbeat.release} lacks ${names} of version ${active}`;
     const remedy = "finish the deploy, or restart it with the servers' code";
     const compilers = 'If only its compiler differs, give each piece of inline logic an id';
-    return `${problem}; ${remedy}${heartbeat.release === store.release ? `. ${compilers}` : ''}`;
+    return `${problem}; ${remedy}${heartbeat.release === active ? `. ${compilers}` : ''}`;
   }
   if (!isDevelopment) return undefined;
   const { startedAtMs = editedAtMs, texts } = heartbeat;

@@ -12,10 +12,13 @@ export class VersionUse {
   #lastEvaluatedIndex = 0;
 
   /** Call it whenever the entry at `index` may have changed the versions; with 0 for a snapshot. */
-  update({ upgradedFrom, release, logsResults, version }: InstanceStore, index: number): void {
+  update(
+    { upgradedFrom, machinesVersion, logsResults, version }: InstanceStore,
+    index: number,
+  ): void {
     if (logsResults && !this.#logsResults && version > 0) this.#lastEvaluatedIndex = index;
     this.#logsResults = logsResults;
-    const oldest = upgradedFrom || release;
+    const oldest = upgradedFrom || machinesVersion;
     if (oldest === this.#current) return;
     if (this.#current > 0) this.#lastIndexes.set(this.#current, index);
     this.#current = oldest;

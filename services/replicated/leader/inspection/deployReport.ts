@@ -39,7 +39,7 @@ export function reportDeploy(
     if (isCancelled) return;
     const store = getStore();
     respond({
-      version: store.release,
+      version: store.machinesVersion,
       charts: store.charts?.packed.active.id,
       chartsInUse: chartsInUse(store),
       hasLeader: log.role() !== 'leaderless',
@@ -61,7 +61,7 @@ function countInstances(store: InstanceStore): DeployReport['instances'] {
   const counts = { total: store.instanceCount, pending: 0, refused: 0 };
   for (const { machine, release, layout, condition, count } of store.index.buckets()) {
     const hasLayout = store.charts?.hasActiveLayout({ address: `${machine}/`, layout }) ?? true;
-    if (release === store.release && hasLayout) continue;
+    if (release === store.machinesVersion && hasLayout) continue;
     counts[condition === 'failed' && store.upgradedFrom === 0 ? 'refused' : 'pending'] += count;
   }
   return counts;

@@ -18,7 +18,7 @@ function setUp(activities: any[] = []) {
 it('a dump ends at 512 KiB with its parked events, and its last page has the free memory', () => {
   const [{ views, read }, room] = [setUp(), { bytes: 1, heapBytes: 2 }];
   views.getRoom = () => room;
-  views.store.release = 2;
+  views.store.machinesVersion = 2;
   const dump = (page = 0) => read({ inspect: 'dump', page });
   const parked = { event: { type: '' }, from: 1 };
   parked.event.type = 'x'.repeat(

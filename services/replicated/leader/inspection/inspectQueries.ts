@@ -107,13 +107,13 @@ function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: num
     }
     page = next;
   }
-  const { release, upgradedFrom, semanticsLevel: rules, lastNumber } = store;
+  const { machinesVersion, upgradedFrom, semanticsLevel: rules, lastNumber } = store;
   const charts = store.charts && { charts: store.charts.packed };
   const room = page === undefined && getRoom();
   const cursor = page === undefined ? {} : { cursor: String(page) };
   return {
     lines,
-    release,
+    release: machinesVersion,
     upgradedFrom,
     rules,
     lastNumber,

@@ -102,7 +102,7 @@ export class MemoryGuard {
   /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
   assertFits(draft: Draft, base: DraftBase, source: StepSource): void {
     const { store, isFromClient } = source;
-    const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.release;
+    const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.machinesVersion;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
     if (reserveUsed > (isFromClient ? 0 : 1) && !this.#admits(draft, base, source, reserveUsed))

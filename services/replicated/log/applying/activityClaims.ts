@@ -154,7 +154,7 @@ export function keyOfActivity(
   invoked: InvokedActivity | PendingActivity,
 ): string | undefined {
   const chart = chartOfActivity(store, invoked);
-  return chart && activityKeyOf(chart, store.release, invoked.activity.source);
+  return chart && activityKeyOf(chart, store.machinesVersion, invoked.activity.source);
 }
 
 export function chartOfActivity({ charts }: InstanceStore, { instance }: InvokedActivity) {
@@ -167,7 +167,9 @@ export function isClaimOutdated(store: InstanceStore, pending: PendingActivity):
   const { instance, activity } = pending;
   if (activity.claim!.release !== undefined) return true;
   if (store.upgradedFrom === 0 || !supports(store.semanticsLevel, 'codeIdentity')) return false;
-  return instance.release < store.release || store.charts?.hasActiveLayout(instance) === false;
+  return (
+    instance.release < store.machinesVersion || store.charts?.hasActiveLayout(instance) === false
+  );
 }
 
 /** Returns the activity with a claim by the leader that has appended the entry. */

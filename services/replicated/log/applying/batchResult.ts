@@ -1,7 +1,7 @@
 /** Builds the results of events as JSON from the stored states, so that no server parses them. */
 import { JsonText, rawJson } from '../../../../actors/wire/rawJson.js';
 import type { BatchResult, InstanceResult } from '../../model/state/instanceCommand.js';
-import type { StoreCounters } from '../../model/state/instanceStore.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
 import type { Draft } from '../../model/stepResult.js';
 
 export class BatchResultBuilder {
@@ -27,10 +27,12 @@ export class BatchResultBuilder {
   /** Adds the `InstanceResult` of the event that has made the store's latest change. */
   addChange(
     { text, handled, replyJson }: Draft,
-    { version, release }: Pick<StoreCounters, 'version' | 'release'>,
+    { version, machinesVersion }: Pick<InstanceStore, 'version' | 'machinesVersion'>,
   ): void {
     const view = `,"version":${version}${snapshotJson(text)}${replyFieldOf(replyJson)}`;
-    this.#append(`${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(release)}`);
+    this.#append(
+      `${this.#indexJson}${view}${this.#atJson},"handled":${handled}${endOf(machinesVersion)}`,
+    );
   }
 
   finish(): BatchResult {
@@ -46,13 +48,13 @@ export class BatchResultBuilder {
 /** Like `addChange`, outside a batch. The result can only be encoded as JSON. */
 export function changeResultOf(
   { text, handled, replyJson }: Draft,
-  { version, release }: Pick<StoreCounters, 'version' | 'release'>,
+  { version, machinesVersion }: Pick<InstanceStore, 'version' | 'machinesVersion'>,
   index: number,
   at: number,
 ): InstanceResult {
   const view = `{"index":${index},"version":${version}${snapshotJson(text)},"at":${at}`;
   return new JsonText(
-    `${view},"handled":${handled}${replyFieldOf(replyJson)}${endOf(release)}`,
+    `${view},"handled":${handled}${replyFieldOf(replyJson)}${endOf(machinesVersion)}`,
   ) as never;
 }
 
@@ -60,8 +62,8 @@ function replyFieldOf(replyJson: string | undefined): string {
   return replyJson === undefined ? '' : `,"replyJson":${JSON.stringify(replyJson)}`;
 }
 
-function endOf(release: number): string {
-  return release > 1 ? `,"release":${release}}` : '}';
+function endOf(machinesVersion: number): string {
+  return machinesVersion > 1 ? `,"release":${machinesVersion}}` : '}';
 }
 
 function snapshotJson(text: string): string {

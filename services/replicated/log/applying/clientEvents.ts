@@ -181,10 +181,12 @@ export class ClientEvents {
 
   viewAfter(draft: Draft): InstanceView {
     const { context } = this.parts;
-    const { version, release } = context.store;
+    const { version, machinesVersion } = context.store;
     if (!draft.isChanged) return context.viewOf(context.store.get(draft.address)!);
     const snapshot = wholeStateOf(draft);
-    return release > 1 ? { version, snapshot, release } : { version, snapshot };
+    return machinesVersion > 1
+      ? { version, snapshot, release: machinesVersion }
+      : { version, snapshot };
   }
 
   /** Where new receipts go. */
@@ -207,11 +209,11 @@ export class ClientEvents {
 
   /** Throws if the payloads have a meaning that the active version does not know yet. */
   protected assertVersion({ releaseMin = 0 }: SenderVersion): void {
-    const { release } = this.parts.context.store;
-    if (!(releaseMin > release)) return;
+    const { machinesVersion } = this.parts.context.store;
+    if (!(releaseMin > machinesVersion)) return;
     const problem = `the call needs version ${releaseMin} of the machines`;
     throw new Backpressure(
-      `${problem}, and the group runs version ${release}; finish the deploy`,
+      `${problem}, and the group runs version ${machinesVersion}; finish the deploy`,
       'unfit',
     );
   }
@@ -256,7 +258,7 @@ export class ClientEvents {
   #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const { context, timers, steps } = this.parts;
     const catalog = context.catalog(command.release ?? 1);
-    context.store.release ||= catalog.version;
+    context.store.machinesVersion ||= catalog.version;
     timers.fireDue(logTimeMs, limits.firedPerCommandMax);
     steps.setCause(command.trace, true);
     const { machine, key } = resolveAddress(command, catalog.machines);

@@ -284,7 +284,7 @@ describe('a step', () => {
 describe('a call', () => {
   it.each([1, 2])('at version %i gets the same view alone, in a list and in a batch', (release) => {
     const { send, sendAll, apply, store } = setUp();
-    store.release = release;
+    store.machinesVersion = release;
     const target = { machine: 'm', key: 'k' };
     const commands = [
       { ...target, event: { type: 'note' } },
@@ -541,7 +541,7 @@ it('versions never fall, and unknown rules stop the server', () => {
   const { apply, store } = setUp();
   const upgrade = (release: number, rules: number) =>
     apply({ duty: 'upgrade', release: encodeRelease({ release, rules }) }).reason;
-  store.release = 2;
+  store.machinesVersion = 2;
   expect([
     upgrade(1, 1),
     upgrade(2, 1),

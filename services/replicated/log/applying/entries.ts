@@ -157,7 +157,7 @@ export class Entries {
         return activities.settleAll(command.outcomes);
       case 'deliver':
       case 'deliverExtended': {
-        store.release ||= context.catalog(command.release ?? 1).version;
+        store.machinesVersion ||= context.catalog(command.release ?? 1).version;
         const received = messages.accept(command.messages, command);
         if (received.length === command.messages.length) return undefined;
         const isDivisible = command.isDivisible === true && supports(store.semanticsLevel, 'turns');
@@ -200,11 +200,11 @@ export class Entries {
     if (rules > 1) return this.adoptSemantics(rules);
     const { context, upgrader } = this.parts;
     const { store } = context;
-    if (version < store.release) {
-      const state = `the log is at version ${store.release} of the machines`;
+    if (version < store.machinesVersion) {
+      const state = `the log is at version ${store.machinesVersion} of the machines`;
       throw new Rejection('invalid', `${state}: it cannot go back to ${version}`);
     }
-    const isNewer = version > store.release;
+    const isNewer = version > store.machinesVersion;
     if (isNewer) upgrader.begin(version, since);
     // A server that needs the code of this version stops here if it lacks it.
     context.release();

@@ -214,10 +214,10 @@ export class InstanceSteps {
   }
 
   #begin(address: string, input: MachineStep['input'], seed: number, isImplicit = false): Draft {
-    const { instanceCount, release, lastNumber } = this.context.store;
+    const { instanceCount, machinesVersion, lastNumber } = this.context.store;
     if (instanceCount >= limits.instancesMax)
       throw new Rejection('overloaded', `the limit of ${limits.instancesMax} instances is reached`);
-    const base = { address, text: '', timers: [], activities: [], release };
+    const base = { address, text: '', timers: [], activities: [], release: machinesVersion };
     const step = {
       address,
       event: initEvent,

@@ -129,7 +129,7 @@ export class InstanceWriter {
       this.#outgoing.send(address, emitted.filter(isMessageEvent));
       emitted = emitted.filter((event) => !isMessageEvent(event));
     }
-    const { release } = store;
+    const { machinesVersion } = store;
     const before = store.get(address);
     const { version: previous, pause, parent = draft.parent } = before ?? {};
     const hasOutcome =
@@ -148,7 +148,7 @@ export class InstanceWriter {
       pause,
       parent,
       lastNumber,
-      release,
+      release: machinesVersion,
       layout,
     };
     const instance = store.change(next, store.reserveVersion(), draft.speculated);

@@ -19,7 +19,7 @@ export function startChild(
   message: Message,
 ): boolean {
   const { store, logTimeMs } = context;
-  const { from, to: address, event, link, release = store.release } = message;
+  const { from, to: address, event, link, release = store.machinesVersion } = message;
   const senders = message.senders && { senders: message.senders };
   const child = { address, parent: { address: from, id: link!.id, ...senders } };
   const onRetry = { from, to: address, event, link: link!, release, ...senders };

@@ -264,8 +264,8 @@ export class MessageDelivery {
    * the receiver with other transitions than the sender had expected, ignoring it returns it.
    */
   protected admit(message: Message, senderCharts: string | undefined): Message | undefined {
-    const { release, charts } = this.parts.context.store;
-    if (senderCharts !== undefined && (message.release ?? 1) > release) return undefined;
+    const { machinesVersion, charts } = this.parts.context.store;
+    if (senderCharts !== undefined && (message.release ?? 1) > machinesVersion) return undefined;
     if (message.handlers === undefined) return message;
     const handlers = this.#handlersFor(message);
     if (handlers === message.handlers) return message;

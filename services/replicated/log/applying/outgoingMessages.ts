@@ -76,7 +76,7 @@ export class OutgoingMessages {
     const { store } = this.context;
     const messages = events.map((sent) => {
       const message = encodeMessage(from, sent, this.context.catalog());
-      return this.withRelease(this.withReturnFields(message, sent), store.release);
+      return this.withRelease(this.withReturnFields(message, sent), store.machinesVersion);
     });
     for (const message of messages) store.work += lengthOf(message);
     if (
@@ -112,7 +112,9 @@ export class OutgoingMessages {
   #report({ address, parent }: Child, outcome: LinkOutcome, fields?: Partial<Message>): void {
     const message = createMessage(address, parent!.address, outcome as unknown as Packed);
     const link = { kind: 'outcome', id: parent!.id } as const;
-    this.#add(this.withRelease({ ...message, link, ...fields }, this.context.store.release));
+    this.#add(
+      this.withRelease({ ...message, link, ...fields }, this.context.store.machinesVersion),
+    );
   }
 
   /**
@@ -156,8 +158,10 @@ export class OutgoingMessages {
   }
 
   /** Adds the version that has made a message, unless the message names it already. */
-  withRelease<M extends Message>(message: M, release: number | undefined): M {
-    return message.release !== undefined || !release ? message : { ...message, release };
+  withRelease<M extends Message>(message: M, machinesVersion: number | undefined): M {
+    return message.release !== undefined || !machinesVersion
+      ? message
+      : { ...message, release: machinesVersion };
   }
 
   /** Returns what a parent needs for an output that arrives after it has stopped the child. */

@@ -31,7 +31,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
 }
 
 function refuse({ context, writer }: StepsParts, instance: Instance, error: Error): void {
-  const { release: refusedBy, charts } = context.store;
+  const { machinesVersion: refusedBy, charts } = context.store;
   const delivery = { event: upgradeEvent, to: noActor };
   const failed = markFailed(instance, { delivery, error, activity: undefined });
   const hasTimedOut = error.cause instanceof StepTimeout || undefined;

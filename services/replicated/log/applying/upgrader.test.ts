@@ -248,7 +248,7 @@ describe('the second check of an upgrade', () => {
       getStore: () => store,
       draftOptions: () => ({}),
     } as never).begin(2, 0);
-    return store.release;
+    return store.machinesVersion;
   }
 
   it('accepts an ended instance of a removed machine', () => {

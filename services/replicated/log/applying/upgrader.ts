@@ -12,7 +12,7 @@ import type { MemorySize } from '../../../operations/memory/processMemory.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Instance, parseAddress } from '../../model/state/instance.js';
-import { type InstanceStore, type StoreCounters, workOf } from '../../model/state/instanceStore.js';
+import { type InstanceStore, workOf } from '../../model/state/instanceStore.js';
 import {
   type Activation,
   type Catalog,
@@ -107,7 +107,7 @@ export class Upgrader {
   check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const [store, check] = [this.host.getStore(), new FitCheck()];
     const { version } = store;
-    if (upgrade <= store.release)
+    if (upgrade <= store.machinesVersion)
       return { unfit: {}, version, ...(this.isAdapting && { isAdapting: true }) };
     const target = this.targetOf(upgrade);
     const trial = (instance: Instance): MemorySize => this.tryInstance(instance, target);
@@ -167,10 +167,10 @@ export class Upgrader {
   /** Switches the log to other charts. */
   activate({ set, release, adapts }: Activation): void {
     const store = this.host.getStore();
-    const isInUse = store.upgradedFrom === 0 && [0, set.version].includes(store.release);
+    const isInUse = store.upgradedFrom === 0 && [0, set.version].includes(store.machinesVersion);
     store.charts = store.charts?.with(set) ?? StoredCharts.first(set, isInUse);
-    if (adapts) store.upgradedFrom ||= store.release;
-    store.release = release;
+    if (adapts) store.upgradedFrom ||= store.machinesVersion;
+    store.machinesVersion = release;
     this.rescan();
   }
 
@@ -225,7 +225,9 @@ export class Upgrader {
       return false;
     const { charts } = store;
     // Without stored charts, a server that lacks one of the two versions must stop here.
-    const release = charts ? releases.codeFor(store.release) : releases.get(store.release);
+    const release = charts
+      ? releases.codeFor(store.machinesVersion)
+      : releases.get(store.machinesVersion);
     if (charts === undefined) previousReleaseOf(instance, store, releases);
     if (isLeftBehind(instance, charts ?? release)) {
       this.host.forget(instance);
@@ -240,22 +242,24 @@ export class Upgrader {
       this.host.store(this.#runStep(instance, upgrade, instance, isSweep));
       const { refusedBy, event } = instance.failure ?? {};
       const hasNoOtherFailure = Object(event).type === upgradeEvent.type;
-      if (refusedBy === store.release && hasNoOtherFailure) this.host.restore(store.get(address)!);
+      if (refusedBy === store.machinesVersion && hasNoOtherFailure)
+        this.host.restore(store.get(address)!);
     } catch (cause) {
       if (cause === endOfSpeculation || (charts && cause instanceof Backpressure)) throw cause;
       const problem = reasonOf(cause) ?? 'the new chart lacks its state';
-      const reason = `version ${store.release} cannot take it over: ${problem}`;
+      const reason = `version ${store.machinesVersion} cannot take it over: ${problem}`;
       this.host.fail(instance, new Rejection('unfit', reason, { cause }));
     }
     return true;
   }
 
   #isOutdated(instance: Instance): boolean {
-    const { release, charts } = this.host.getStore();
+    const { machinesVersion, charts } = this.host.getStore();
     const { refusedBy, refusedByCharts } = instance.failure ?? {};
-    if (charts === undefined) return instance.release < release && refusedBy !== release;
+    if (charts === undefined)
+      return instance.release < machinesVersion && refusedBy !== machinesVersion;
     if (refusedBy !== undefined) return refusedByCharts !== charts.packed.active.id;
-    return instance.release !== release || !charts.hasActiveLayout(instance);
+    return instance.release !== machinesVersion || !charts.hasActiveLayout(instance);
   }
 
   protected tryAdapting(instance: Instance, release: MachineRelease): Draft | undefined {
@@ -283,7 +287,7 @@ function isLeftBehind({ address, text }: StoredInstance, catalog: Catalog): bool
 export function adaptCopy(
   instance: StoredInstance,
   parked: readonly ParkedEvent[] | undefined,
-  group: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  group: Pick<InstanceStore, 'upgradedFrom' | 'machinesVersion' | 'charts'>,
   { releases, release }: { readonly releases: Releases; readonly release: MachineRelease },
   options: DraftOptions,
 ): ComputedDraft | undefined {

@@ -23,7 +23,9 @@ export class LegacyCode extends Level7Code {
   /** Throws `CannotApply` if this server lacks the version. */
   override release(senderVersion = this.host.releases.newest.version): MachineRelease {
     const { store, releases } = this.host;
-    return store.logsResults ? super.release() : releases.get(store.release || senderVersion);
+    return store.logsResults
+      ? super.release()
+      : releases.get(store.machinesVersion || senderVersion);
   }
 
   override get mayEndBatches(): boolean {

@@ -127,14 +127,14 @@ it('conversions of payloads stop an upgrade, but not a new log or one at their v
   expect(check).toThrow('needs feature level 7');
   store.remove(instance);
   for (const release of [0, 2]) {
-    store.release = release;
+    store.machinesVersion = release;
     expect(check()).toEqual({});
   }
 });
 
 it.each([5, 6])('a step under rules %i converts its event only from rules 6 on', (rules) => {
   const { store, code, instance: base } = upgradeTo(rules, { on: { converted: {} } }, { payloads });
-  store.release = 2;
+  store.machinesVersion = 2;
   const step = { base, delivery: { event: go, from: 1 }, seed: 0, lastNumber: 0 };
   expect(code.compute(step as never).handled).toBe(rules === 6);
 });

@@ -13,13 +13,13 @@ import { olderServerReason } from './singleActorStepper.js';
 
 export class LegacyUpgrader extends Upgrader {
   override check(query: UpgradeQuery): UpgradeCheckResult {
-    const { release, semanticsLevel } = this.host.getStore();
-    const isMigration = release > 0 && query.upgrade > release;
+    const { machinesVersion, semanticsLevel } = this.host.getStore();
+    const isMigration = machinesVersion > 0 && query.upgrade > machinesVersion;
     const problem = isMigration && payloadLevelProblem(this.targetOf(query.upgrade));
     if (problem) throw new Error(problem);
     if (supports(semanticsLevel, 'versionedOptions') || !isMigration) return super.check(query);
     const { machines } = this.targetOf(query.upgrade);
-    for (const name of this.host.releases.codeFor(release).machines.keys()) {
+    for (const name of this.host.releases.codeFor(machinesVersion).machines.keys()) {
       if (!machines.has(name))
         throw new Error(`the machine ${name} cannot be removed while ${olderServerReason}`);
     }
@@ -32,8 +32,8 @@ export class LegacyUpgrader extends Upgrader {
     // Release 0.1.0 has no check.
     if (since !== undefined && supports(store.semanticsLevel, 'failedInstances'))
       this.recheck(this.host.releases.get(version), version, since);
-    if (store.hasActorSystems) store.upgradedFrom ||= store.release;
-    store.release = version;
+    if (store.hasActorSystems) store.upgradedFrom ||= store.machinesVersion;
+    store.machinesVersion = version;
     this.rescan();
   }
 

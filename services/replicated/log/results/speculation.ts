@@ -137,7 +137,7 @@ export class Speculation {
     const limitMs =
       step.event === upgradeEvent
         ? releases.upgradeTimeoutMs
-        : releases.codeFor(this.store.release).stepTimeoutMs;
+        : releases.codeFor(this.store.machinesVersion).stepTimeoutMs;
     this.#lastStepStartMs = nowMs;
     this.running = { step, limitMs };
     // The speculation is over unless the step returns.

@@ -15,12 +15,12 @@ export interface ChartsInUse {
 
 /** Returns undefined for a group that has never had shards, or whose log records no charts. */
 export function chartsInUse(store: InstanceStore): ChartsInUse | undefined {
-  const { charts, release, instanceCount } = store;
-  if (charts === undefined || release === 0) return undefined;
+  const { charts, machinesVersion, instanceCount } = store;
+  if (charts === undefined || machinesVersion === 0) return undefined;
   const layouts = charts.packed.active.charts.map(
     ({ name, layout }) => [name, baseLayoutOf(layout)] as const,
   );
-  return { version: release, layouts, hasInstances: instanceCount > 0 };
+  return { version: machinesVersion, layouts, hasInstances: instanceCount > 0 };
 }
 
 /** Describes the destination's charts if instances could fail by the move. */

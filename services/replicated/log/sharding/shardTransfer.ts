@@ -80,7 +80,7 @@ export function exportShards(
   const {
     version,
     lastNumber,
-    release,
+    machinesVersion,
     semanticsLevel: rules,
     upgradedFrom,
     tokenOffset,
@@ -90,7 +90,7 @@ export function exportShards(
     shards: { first: shards.first, last: shards.last },
     version,
     lastNumber,
-    release,
+    release: machinesVersion,
     // Each group switches to logged results by itself, once all its own servers can.
     rules: Math.min(rules, capabilities.boundedSteps),
     upgradedFrom,
@@ -247,7 +247,7 @@ export function importShards(
     const layout = charts?.fieldFor(instance.address, source?.layoutOf(instance) ?? unknownLayout);
     const stored = store.change(renumberInstance({ ...instance, layout }, store.lastNumber));
     if (charts && (!charts.hasActiveLayout(stored) || stored.failure?.refusedBy !== undefined))
-      store.upgradedFrom ||= store.release;
+      store.upgradedFrom ||= store.machinesVersion;
   }
   return { shards: header.shards, sourceVersions };
 }
@@ -282,8 +282,9 @@ function decodeLines(chunk: Uint8Array): string[] {
 function adoptCharts(store: InstanceStore, { charts, release }: ChunkHeader): void {
   if (charts === undefined || !store.logsResults) return;
   const own = store.charts ?? StoredCharts.first(charts.active, store.instanceCount === 0);
-  const active = release > store.release ? charts.active : own.packed.active;
-  if (store.charts === undefined && store.instanceCount > 0) store.upgradedFrom ||= store.release;
+  const active = release > store.machinesVersion ? charts.active : own.packed.active;
+  if (store.charts === undefined && store.instanceCount > 0)
+    store.upgradedFrom ||= store.machinesVersion;
   store.charts = own.with(active, [...charts.earlier, ...charts.active.charts]);
 }
 
@@ -295,15 +296,15 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
   store.semanticsLevel = Math.max(store.semanticsLevel, source.rules);
   // The two groups use different machine versions only while an upgrade is rolling through the
   // groups. The newer version wins, and older instances are adapted as in any upgrade.
-  const release = Math.max(store.release, source.release);
-  const ownRelease = store.instanceCount > 0 ? store.release : 0;
+  const machinesVersion = Math.max(store.machinesVersion, source.release);
+  const ownRelease = store.instanceCount > 0 ? store.machinesVersion : 0;
   const olderVersions = [
     store.upgradedFrom,
     source.upgradedFrom,
     ownRelease,
     source.release,
-  ].filter((version) => version > 0 && version < release);
-  store.release = release;
+  ].filter((version) => version > 0 && version < machinesVersion);
+  store.machinesVersion = machinesVersion;
   // With stored charts, instances are also adapted within one version.
   const ongoing = store.charts === undefined ? 0 : store.upgradedFrom;
   store.upgradedFrom = olderVersions.length === 0 ? ongoing : minOf(olderVersions);

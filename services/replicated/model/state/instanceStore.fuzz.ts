@@ -231,7 +231,7 @@ function checkDamage(dice: Dice, text: string): void {
 function checkArrival(dice: Dice, source: InstanceStore): void {
   const target = emptyStore(dice.pick([4, 7]));
   const [sourceIndex, index, isUsed] = [dice.between(0, 9), dice.between(0, 9), dice.oneIn(2)];
-  const [theirs, own] = ([source.release, target.release] = [
+  const [theirs, own] = ([source.machinesVersion, target.machinesVersion] = [
     dice.between(1, 3),
     dice.between(1, 3),
   ]);
@@ -250,7 +250,7 @@ function checkArrival(dice: Dice, source: InstanceStore): void {
   checkEqual('the moved ids', [...target.receipts.freeze()], [...source.receipts.freeze()]);
   checkEqual(
     'the versions',
-    [target.release, target.upgradedFrom],
+    [target.machinesVersion, target.upgradedFrom],
     [Math.max(own, theirs), theirs < own || (own < theirs && isUsed) ? Math.min(own, theirs) : 0],
   );
   check(

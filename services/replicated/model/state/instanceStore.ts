@@ -318,7 +318,7 @@ export class InstanceStore {
    */
   tokenOffset: number;
   /** The version of the machines that the log uses; 0 before the log's first command. */
-  release: number;
+  machinesVersion: number;
   /** The version of the step semantics; see `semanticsVersions.ts`. */
   semanticsLevel: number;
   /** The structure of the charts. Undefined until the first step at feature level 6. */
@@ -349,7 +349,7 @@ export class InstanceStore {
     this.outbox.lastNumber = counters.lastMessage ?? 0;
     this.#version = version;
     this.#lastNumber = lastNumber;
-    this.release = release;
+    this.machinesVersion = release;
     this.semanticsLevel = rules;
     this.charts = counters.charts;
   }
@@ -570,7 +570,7 @@ export class InstanceStore {
     return {
       version: this.#version,
       lastNumber: this.#lastNumber,
-      release: this.release,
+      release: this.machinesVersion,
       rules: this.semanticsLevel,
       charts: this.charts,
       upgradedFrom: this.upgradedFrom,

@@ -131,7 +131,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     .filter((bucket) => machine === undefined || bucket.machine === machine);
   const isMigrating =
     (store.upgradedFrom > 0 || !store.logsResults) &&
-    buckets.some((it) => it.release < store.release);
+    buckets.some((it) => it.release < store.machinesVersion);
   const matchingBuckets = buckets.filter((it) => scan.match(it.label, it.condition) !== undefined);
   const result = {
     shards,

@@ -325,7 +325,7 @@ export async function playSingleEdits(dice: Dice): Promise<void> {
     if (unfit.length > 0) return;
     await clock.pass(30);
   }
-  checkEqual('the version', group.store.release, migrates && unfit.length === 0 ? 2 : 1);
+  checkEqual('the version', group.store.machinesVersion, migrates && unfit.length === 0 ? 2 : 1);
   check(!group.instances.deployment()!.lacksCode, 'a deploy that fits does not finish');
   for (const it of group.store.table.instances())
     check(

@@ -174,7 +174,7 @@ export async function playPayloadChains(dice: Dice): Promise<void> {
     }
     group.restart(code);
     await (hasBefore ? clock.finish(code.upgrade(connection)) : clock.pass(30));
-    checkEqual('the version', group.store.release, version);
+    checkEqual('the version', group.store.machinesVersion, version);
   }
   for (const [route, deliver] of deliveries) {
     const trail = changes.get(routes[route])!.filter((it) => it > madeBy.get(route)!);

@@ -107,11 +107,11 @@ export interface ParkedEvent {
 
 /** Returns the events of earlier versions that wait in the inbox of an instance. */
 export function parkedEventsOf(
-  { outbox, release }: InstanceStore,
+  { outbox, machinesVersion: active }: InstanceStore,
   address: string,
 ): readonly ParkedEvent[] {
-  return outbox.parkedOf(address).flatMap(({ event: json, release: from = release, isBounce }) => {
-    if (from >= release) return [];
+  return outbox.parkedOf(address).flatMap(({ event: json, release: from = active, isBounce }) => {
+    if (from >= active) return [];
     const { type, machine, event } = JSON.parse(json) as Record<
       'type' | 'machine' | 'event',
       Packed

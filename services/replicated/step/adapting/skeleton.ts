@@ -27,7 +27,7 @@ import {
   placedKeyOf,
 } from '../../model/state/codeIdentity.js';
 import { digestOf, formatDigest, type Instance } from '../../model/state/instance.js';
-import type { StoreCounters } from '../../model/state/instanceStore.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
 import {
   type ChartSet,
   type ChartSkeleton,
@@ -182,11 +182,12 @@ function skeletonOf(
  */
 export function previousReleaseOf(
   instance: Omit<Instance, 'digest'>,
-  { upgradedFrom, release, charts }: Pick<StoreCounters, 'upgradedFrom' | 'release' | 'charts'>,
+  group: Pick<InstanceStore, 'upgradedFrom' | 'machinesVersion' | 'charts'>,
   releases: Releases,
 ): MachineRelease {
+  const { upgradedFrom, machinesVersion, charts } = group;
   // The state of the instance may be even older than this version.
-  const version = Math.max(instance.release, upgradedFrom || release);
+  const version = Math.max(instance.release, upgradedFrom || machinesVersion);
   if (charts === undefined) return releases.get(version);
   const code = releases.has(version) ? releases.get(version) : releases.newest;
   const stored = charts.chartOf(instance);
