@@ -47,7 +47,6 @@ export async function packageModules(modules: string): Promise<ReadonlyMap<strin
     external: (name) =>
       !name.startsWith('.') && !path.isAbsolute(name) && !bundledPackages.includes(name),
     plugins: [loadSourceMaps(), keepLocations(modules), checkXstateFirst()],
-    experimental: { attachDebugInfo: 'none' },
     checks: { pluginTimings: false },
     onLog(level, log, handle) {
       handle(level === 'warn' ? 'error' : level, log);

@@ -48,7 +48,7 @@ export function assertFolderOwner(folder: string, actual: FolderOwner, expected:
   if (actual.cluster === expected.cluster && actual.id === expected.id) return;
   throw new CliError(
     `${folder} belongs to server ${actual.id} of cluster ${actual.cluster}, not to server ` +
-      `${expected.id} of cluster ${expected.cluster}; choose another folder with --data`,
+      `${expected.id} of cluster ${expected.cluster}; check --id, --cluster and --data`,
   );
 }
 

@@ -93,7 +93,7 @@ describe('folders that were swapped', () => {
     swap();
     const errorLine = (id: TestServerId, owner: TestServerId): string =>
       `raftchart: ${cluster.folder(id)} belongs to server ${owner} of cluster faulty, ` +
-      `not to server ${id} of cluster faulty; choose another folder with --data\n`;
+      `not to server ${id} of cluster faulty; check --id, --cluster and --data\n`;
     expect(await expectStartupError(cluster.start(follower))).toBe(
       errorLine(follower, otherFollower),
     );

@@ -534,7 +534,7 @@ function deploy(
   const charts = StoredCharts.first(JSON.parse(JSON.stringify(chartSetOf(instance.release))), true);
   const previous = previousReleaseOf(
     instance.stored as never,
-    { release: version, charts },
+    { upgradedFrom: 0, machinesVersion: version, charts },
     new Releases([release]),
   );
   const options = {

@@ -34,7 +34,7 @@ it('a stored chart stands in for its code, with its states, delays, events and c
   const instance = { address: 'order/1', release: 1 } as never;
   const placeholder = previousReleaseOf(
     instance,
-    { release: 1, charts },
+    { upgradedFrom: 0, machinesVersion: 1, charts },
     releasesWith({ waitMs: 9 }),
   );
   expect(chartSetOf(placeholder).charts).toEqual([
@@ -57,7 +57,7 @@ it('a stored chart keeps an initial transition, and a machine that invokes itsel
     config: { initial: 'leaf' },
     actors: { self: 0 },
   });
-  const group = { release: 1, charts: StoredCharts.first(set, true) };
+  const group = { upgradedFrom: 0, machinesVersion: 1, charts: StoredCharts.first(set, true) };
   const placeholder = previousReleaseOf(
     { address: 'm/1', release: 1 } as never,
     group,
@@ -79,7 +79,7 @@ it('a stored chart tells which events have other transitions', () => {
 it('a server that has the code of a stored chart uses that code', () => {
   const [releases, charts] = [releasesWith(), StoredCharts.first(original, true)];
   const instance = { address: 'order/1', release: 1 } as never;
-  expect(previousReleaseOf(instance, { release: 1, charts }, releases)).toBe(releases.newest);
+  expect(previousReleaseOf(instance, { upgradedFrom: 0, machinesVersion: 1, charts }, releases)).toBe(releases.newest);
 });
 
 it('the charts of a version are computed once', () => {
