@@ -95,7 +95,11 @@ export async function findUnfitInstances(
     };
     const set = recordedAt(page.rules, chartSetOf(release));
     const charts = page.charts?.packed.active.id === set.id ? page.charts : page.charts?.with(set);
-    const group = { charts, machinesVersion: page.release, upgradedFrom: page.upgradedFrom ?? 0 };
+    const group = {
+      charts: page.charts,
+      machinesVersion: page.release,
+      upgradedFrom: page.upgradedFrom ?? 0,
+    };
     for (const instance of page.instances) {
       // An instance in a moving shard can be in two groups, and must fit in both.
       if (check.unfit.has(instance.address)) continue;

@@ -19,15 +19,16 @@ import { serverStatus } from './describeVersions.js';
 import { VersionUse } from './versionUse.js';
 
 /** Returns a leader whose charts differ from the active ones, which are of version 1. */
-function setUp(release: number, peer: object | undefined, hasUnfit = false) {
+function setUp(release: number, peer: object | undefined, hasUnfit = false, third?: object) {
   const [store, clock] = [new InstanceStore(), new ManualClock()];
   const charts = StoredCharts.first(chartSetOf(releaseOf(createMachine({ id: 'old' }))), true);
-  Object.assign(store, { release, semanticsLevel: newestSemantics, charts });
+  Object.assign(store, { machinesVersion: release, semanticsLevel: newestSemantics, charts });
   const releases = new Releases([releaseOf(createMachine({ id: 'new' }))]);
   const servers = new Map([
     ['s1', { deployed: 1 }],
     ['s2', peer],
   ]);
+  if (third) servers.set('s3', third);
   const log = {
     clock,
     term: () => 1,
@@ -76,6 +77,11 @@ it('a check that has passed in the middle of a replay permits no switch', () => 
 it('an outdated leader hands over to a server with the version that shards have brought', () => {
   const { plans, log } = setUp(2, { deployed: 2 });
   expect([plans, log.handOver.mock.lastCall]).toEqual([['wait', undefined], ['s2']]);
+});
+
+it('an outdated leader prefers a successor that would not hand back', () => {
+  const { log } = setUp(2, { deployed: 2, wantsToLead: false }, false, { deployed: 2 });
+  expect(log.handOver.mock.calls[0]).toEqual(['s3']);
 });
 
 it('a check of the instances ends at the first timeout, until that instance is removed', () => {

@@ -79,7 +79,9 @@ it('a stored chart tells which events have other transitions', () => {
 it('a server that has the code of a stored chart uses that code', () => {
   const [releases, charts] = [releasesWith(), StoredCharts.first(original, true)];
   const instance = { address: 'order/1', release: 1 } as never;
-  expect(previousReleaseOf(instance, { upgradedFrom: 0, machinesVersion: 1, charts }, releases)).toBe(releases.newest);
+  expect(
+    previousReleaseOf(instance, { upgradedFrom: 0, machinesVersion: 1, charts }, releases),
+  ).toBe(releases.newest);
 });
 
 it('the charts of a version are computed once', () => {
