@@ -101,7 +101,7 @@ export const deployMutants: readonly Mutant[] = [
     'message-ignores-version',
     'A group applies a message of a newer version.',
     [version],
-    ['log/applying/messageDelivery.ts', '(message.release ?? 1) > release', 'false'],
+    ['log/applying/messageDelivery.ts', '(message.release ?? 1) > machinesVersion', 'false'],
     'log/applying/entries',
   ),
   mutant(
@@ -137,7 +137,7 @@ export const deployMutants: readonly Mutant[] = [
     'newer-event-accepted',
     'A group applies the event of a client with a newer version.',
     [version],
-    ['log/applying/clientEvents.ts', 'releaseMin > release', 'false'],
+    ['log/applying/clientEvents.ts', 'releaseMin > machinesVersion', 'false'],
   ),
   mutant(
     'event-not-converted',

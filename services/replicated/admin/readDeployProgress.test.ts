@@ -114,7 +114,7 @@ it.each([
       { release: 1, count: 4, condition: 'failed' },
     ];
     const store = {
-      release: 2,
+      machinesVersion: 2,
       upgradedFrom,
       index: { buckets },
       outbox: { destinations: () => [] },

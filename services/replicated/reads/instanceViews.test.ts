@@ -16,7 +16,7 @@ function setUp(code = migrating, rules = newestSemantics) {
   const replica = new Replica({ releases: new Releases([code]), interrupter });
   replica.install(emptyStore());
   replica.chooseSemantics();
-  replica.install(Object.assign(store, { release: 2 }));
+  replica.install(Object.assign(store, { machinesVersion: 2 }));
   return { views: replica.context, store, interrupter, instance: put(store, 'm/k') };
 }
 

@@ -120,7 +120,7 @@ describe('the leader of an automatic upgrade to version 2', () => {
   function lead(release: number, peer: object, code = [second, releaseOf(machine)]) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
     const [propose, tryInstance] = [vi.fn(), vi.fn(() => false)];
-    Object.assign(store, { release, semanticsLevel: 5 });
+    Object.assign(store, { machinesVersion: release, semanticsLevel: 5 });
     const text = '{"status":"active","value":{},"context":{}}';
     for (let n = 0; n < 300; n++)
       store.change({ address: `m/${n}`, text, timers: [], activities: [], release, lastNumber: 0 });
@@ -327,7 +327,7 @@ it('a log without stored charts refuses a version that converts payloads', () =>
     { ...releaseOf(machine, 2), payloads: new Map([['m', {}]]) },
     releaseOf(machine),
   ]);
-  const store = Object.assign(new InstanceStore(), { release: 1, semanticsLevel: 5 });
+  const store = Object.assign(new InstanceStore(), { machinesVersion: 1, semanticsLevel: 5 });
   const upgrader = new LegacyUpgrader({ releases, getStore: () => store } as never);
   expect(() => upgrader.check({ upgrade: 2, page: 0 })).toThrow('needs feature level 7');
 });
@@ -386,7 +386,11 @@ describe('a server with other charts', () => {
   function startServer(code: object = {}) {
     const [store, clock] = [new InstanceStore(), new ManualClock()];
     const activate = (id: string) => (store.charts = StoredCharts.first(setOf(id), true));
-    Object.assign(store, { release: 1, semanticsLevel: newestSemantics, charts: activate('old') });
+    Object.assign(store, {
+      machinesVersion: 1,
+      semanticsLevel: newestSemantics,
+      charts: activate('old'),
+    });
     const text = '{"status":"active","value":{},"context":{}}';
     const change = () =>
       store.change({ address: 'm/a', text, timers: [], activities: [], release: 1, lastNumber: 0 });
@@ -519,7 +523,7 @@ describe('a server with other charts', () => {
 
   it('needs no feature level for the conversions of the active version', () => {
     const { store, statusAfter } = startServer({ version: 2, payloads: new Map([['m', {}]]) });
-    Object.assign(store, { semanticsLevel: 6, release: 2 });
+    Object.assign(store, { semanticsLevel: 6, machinesVersion: 2 });
     expect(statusAfter(250).notReady).toBeUndefined();
   });
 
@@ -580,7 +584,7 @@ describe('a server with other charts', () => {
 
   it.each([0, 1])('records them at once in a log of version %i that has none', (release) => {
     const { deployment, store, activate } = startServer();
-    Object.assign(store, { release, charts: undefined });
+    Object.assign(store, { machinesVersion: release, charts: undefined });
     expect(deployment.plan()).toEqual({ set: setOf('new'), release: 1, adapts: false });
     activate('new');
     expect(deployment.plan()).toBeUndefined();

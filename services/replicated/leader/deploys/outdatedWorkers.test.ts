@@ -66,7 +66,7 @@ it.each([
       startedAtMs,
     };
     const store = {
-      release: 1,
+      machinesVersion: 1,
       semanticsLevel: newestSemantics,
       charts: StoredCharts.first(chartSetOf(releases.newest), true),
     };

@@ -267,7 +267,7 @@ describe('the view of an instance of an earlier version', () => {
       release: 1,
       lastNumber: 0,
     });
-    Object.assign(views.store, { semanticsLevel: rules, release: 2 });
+    Object.assign(views.store, { semanticsLevel: rules, machinesVersion: 2 });
     views.isInEntry = true;
     return { views, instance };
   }

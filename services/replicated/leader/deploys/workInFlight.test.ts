@@ -267,7 +267,7 @@ describe('a message from another group', () => {
     const set = chartSetOf(definitionOf(editions[name]).releases.newest);
     const charts = StoredCharts.first(set, true);
     const { store } = log.instances[attachSearch]();
-    Object.assign(store, { semanticsLevel: newestSemantics, release: set.version, charts });
+    Object.assign(store, { semanticsLevel: newestSemantics, machinesVersion: set.version, charts });
     log.instances.whenServing((shard) => shard === shardOfAddress(address));
     return { log, outbox: store.outbox, id: set.id };
   }

@@ -198,7 +198,7 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
 
   it('keeps from clients what the rest of a migration will need', () => {
     const { guard, store, admits } = startGuard(99_000);
-    Object.assign(store, { release: 2, upgradedFrom: 1 });
+    Object.assign(store, { machinesVersion: 2, upgradedFrom: 1 });
     const adapted = { ...instanceOf('m/9', 'a', 20_000), release: 2 };
     for (let n = 0; n < 64; n++) guard.onAdapted(adapted as never, instanceOf('m/9'), store);
     const draft = instanceOf('m/1', 'b', 1_000);
@@ -238,7 +238,7 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
   it('estimates each migration from 64 of its own instances, and none within a version', () => {
     const { guard, store, admits } = startGuard(99_000);
     const admitsAfter = (count: number, release: number, bytes: number, upgradedFrom = 1) => {
-      Object.assign(store, { release, upgradedFrom });
+      Object.assign(store, { machinesVersion: release, upgradedFrom });
       const adapted = { ...instanceOf('m/9', 'a', bytes), release };
       for (let n = 0; n < count; n++) guard.onAdapted(adapted as never, instanceOf('m/9'), store);
       return admits('client', instanceOf('m/3'));

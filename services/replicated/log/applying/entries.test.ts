@@ -1027,7 +1027,7 @@ describe('the bookkeeping', () => {
   it('tries only once in an entry to adapt the instance of a due timer', () => {
     const group = setUp();
     group.send(arm('note'));
-    Object.assign(group.store, { release: 2, upgradedFrom: 1 });
+    Object.assign(group.store, { machinesVersion: 2, upgradedFrom: 1 });
     const runStep = refuseSteps(group);
     group.parts.timers.fireDue(10, 5);
     expect(runStep).toHaveBeenCalledTimes(1);

@@ -322,7 +322,7 @@ describe('in a table with one instance on each page', () => {
     }));
     const pagesFrom = vi.fn((n: number) => ({ instances: [all[n]], next: all[n + 1]?.version }));
     const store = {
-      release: 2,
+      machinesVersion: 2,
       upgradedFrom: 1,
       work: 0,
       hasActorSystems: true,

@@ -9,7 +9,7 @@ import { type ScanQuery, scanInstances } from './scanInstances.js';
 /** Stores the instances `m/0`, `m/1` and so on, with these contexts and states of this length. */
 function setUp(contexts: readonly object[], options: object = {}, length = 0) {
   const views = new InstanceViews(definitionOf(replicate({ m: createMachine({}) }, options)));
-  const store = Object.assign(views.store, { release: 1, semanticsLevel: newestSemantics });
+  const store = Object.assign(views.store, { machinesVersion: 1, semanticsLevel: newestSemantics });
   for (const [n, context] of contexts.entries()) {
     const text = JSON.stringify({ status: 'active', value: {}, context }).padEnd(length);
     store.change({
@@ -79,7 +79,7 @@ it('a scan reports no migration during an edit within one version', () => {
 it('a scan previews migrations for 10 ms, unless it is asked for the stored states', () => {
   const migrate = (old: object) => ({ ...old, context: { isNew: true } });
   const { views, store, scan } = setUp([{}, {}, {}], { version: 2, migrate });
-  Object.assign(store, { release: 2, upgradedFrom: 1 });
+  Object.assign(store, { machinesVersion: 2, upgradedFrom: 1 });
   let nowMs = 0;
   Object.assign(views, { nowMs: () => (nowMs += 10) });
   const contextsOf = (isStored: boolean) =>
