@@ -72,9 +72,7 @@ describe('raftchart playground', () => {
 
   it('says why it cannot listen or write', async () => {
     const { port } = new URL(await serve());
-    expect(raftchart('playground', '--port', port).stderr).toContain(
-      'another program listens there',
-    );
+    expect(raftchart('playground', '--port', port).stderr).toContain('that port is already in use');
     expect(raftchart('playground', '--out', folder).stderr).toContain('it is a folder');
   });
 

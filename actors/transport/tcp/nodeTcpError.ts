@@ -31,7 +31,7 @@ function explainListenError(error: NodeJS.ErrnoException, host: string, port: nu
   const location = `port ${port} on ${host}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${location} is taken by another program; free it or choose another with --listen`;
+      return `${location} is already in use; free it or choose another with --listen`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${host} is not an address of this machine; choose one that is with --listen`;

@@ -39,7 +39,7 @@ describe('opening and closing', () => {
     );
     expect(error.code).toBe('EADDRINUSE');
     expect(error.message).toBe(
-      `port ${ports.a} on ${loopback} is taken by another program; ` +
+      `port ${ports.a} on ${loopback} is already in use; ` +
         'free it or choose another with --listen',
     );
     await closeRawServer(blocker);

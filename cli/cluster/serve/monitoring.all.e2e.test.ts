@@ -95,7 +95,7 @@ describe('--http', () => {
 
     const second = workspace.run('serve', '--id=x', '--data=x', args[2]!, '--log-format=json');
     expect(await second.ended).toBe(1);
-    const message = expect.stringContaining('another program listens there');
+    const message = expect.stringContaining('that port is already in use');
     expect(JSON.parse(second.stderr)).toMatchObject({ level: 'error', server: 'x', message });
 
     await run.kill('SIGTERM');

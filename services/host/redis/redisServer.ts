@@ -160,7 +160,7 @@ export class RedisServer {
 }
 
 function listenErrorFor(address: string, cause: Error & { readonly code?: string }): Error {
-  const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
+  const reason = cause.code === 'EADDRINUSE' ? 'that port is already in use' : cause.message;
   const message = `Cannot serve clients on ${address}: ${reason}.`;
   return new Error(`${message} Choose another port or address.`, { cause });
 }

@@ -373,7 +373,7 @@ describe('redisServer', () => {
     const other = redisServer({ port: localPort(), tcpPort });
     const error = await new Promise<Error | undefined>((resolve) => other.listen(resolve));
     expect(error?.message).toBe(
-      `Cannot serve clients on 127.0.0.1:${tcpPort}: another program listens there. ` +
+      `Cannot serve clients on 127.0.0.1:${tcpPort}: that port is already in use. ` +
         'Choose another port or address.',
     );
     await closeServer(other);

@@ -34,8 +34,7 @@ export class HttpListener {
     return new Promise((resolve, reject) => {
       // This listener is never removed, because a failed `accept` must not end the process.
       server.on('error', (cause: NodeJS.ErrnoException) => {
-        const reason =
-          cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
+        const reason = cause.code === 'EADDRINUSE' ? 'that port is already in use' : cause.message;
         const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
         reject(new Error(`${problem}; ${remedy}`, { cause }));
       });
