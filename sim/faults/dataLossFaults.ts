@@ -20,13 +20,10 @@ import type { FaultContext, FaultOf, FaultRules, FaultTable } from './faultConte
 
 type SwapContext = Pick<FaultContext<FaultOf<'swap'>>, 'fault' | 'host' | 'hosts'>;
 
-const detectedDescription = 'the server detected it, and stopped or refused to start';
-
 export const dataLossFaults = {
   wipe: {
     ids: ['P10', 'D13'],
     expected: 'detected',
-    effectiveWhen: 'always',
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, mattered }) => {
       mattered();
@@ -37,7 +34,6 @@ export const dataLossFaults = {
   rejoin: {
     ids: ['P10', 'D13'],
     expected: 'masked',
-    effectiveWhen: 'always',
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, mattered }) => {
       mattered();
@@ -48,7 +44,6 @@ export const dataLossFaults = {
   swap: {
     ids: ['N20', 'P10', 'D13'],
     expected: 'detected',
-    effectiveWhen: 'the two servers were different',
     destroysStateOf: (context) => [context.host!, swapPartner(context)],
     begin: (context) => {
       const [first, second] = [context.host!, swapPartner(context)];
@@ -67,7 +62,6 @@ export const dataLossFaults = {
   restoreCopy: {
     ids: ['P11'],
     expected: 'outside',
-    effectiveWhen: 'always',
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, mattered }) => {
       const copy = host!.folder.copy();
@@ -81,7 +75,6 @@ export const dataLossFaults = {
   secondProcess: {
     ids: ['P1'],
     expected: 'detected',
-    effectiveWhen: 'a first process was running',
     begin: ({ host, mattered }) => {
       host!.startSecondProcess(mattered);
       return noopHeal;
@@ -99,7 +92,6 @@ export const dataLossFaults = {
   damageSnapshot: {
     ids: ['D7', 'D9'],
     expected: 'masked',
-    effectiveWhen: 'the server detected it',
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const { actor, disk, folder } = host!;
@@ -133,7 +125,6 @@ function overwriteRules<F extends Fault>(
   return {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    effectiveWhen: detectedDescription,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const randomBits = draw(seed, purposes.harm, host!.number, number);
@@ -152,7 +143,6 @@ function alterFilesRules<F extends Fault>(
   return {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    effectiveWhen: detectedDescription,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const heal = host!.kill();

@@ -42,8 +42,6 @@ export interface FaultRules<F extends Fault = Fault> {
   /** The ids of the entries in `catalogue.fixture.ts` that this fault kind implements. */
   readonly ids: readonly string[];
   readonly expected: ExpectedResult;
-  /** Describes when the fault counts as having had an effect. */
-  readonly effectiveWhen: string;
   /** Returns the hosts that would lose durable state. A majority must stay intact. */
   destroysStateOf?(
     context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>,

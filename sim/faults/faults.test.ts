@@ -92,11 +92,10 @@ describe('a fault', () => {
     expect(mattered()).toBe(1);
   });
 
-  it('has catalogue ids and a description of when it matters', () => {
-    for (const { ids, effectiveWhen } of Object.values(faultRules)) {
+  it('has catalogue ids', () => {
+    for (const { ids } of Object.values(faultRules)) {
       expect(ids.length).toBeGreaterThan(0);
       for (const id of ids) expect(id).toMatch(/^[A-Z]\d+$/u);
-      expect(effectiveWhen).not.toBe('');
     }
   });
 });

@@ -8,23 +8,18 @@ import { addFaultCallback, type Heal, noopHeal } from '../heal.js';
 import type { Fault } from './fault.js';
 import type { FaultRules, FaultTable } from './faultContext.js';
 
-const runningDescription = 'the process was running';
-const clockReadDescription = 'the server read its wall clock while it was wrong';
-
 export const hostFaults = {
   // ---- Processes
 
   crash: {
     ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
     expected: 'masked',
-    effectiveWhen: runningDescription,
     begin: ({ host, mattered }) => host!.crash(mattered),
   },
 
   crashLoop: {
     ids: ['P3', 'P1', 'S2'],
     expected: 'masked',
-    effectiveWhen: runningDescription,
     begin: ({ host, clock, fault: { everyMs }, mattered }) => {
       let heal = host!.crash(mattered);
       let isHealed = false;
@@ -49,7 +44,6 @@ export const hostFaults = {
   crashAll: {
     ids: ['P4'],
     expected: 'masked',
-    effectiveWhen: runningDescription,
     begin: ({ hosts, clock, fault: { everyMs }, mattered }) => {
       const heals: Heal[] = [];
       let isHealed = false;
@@ -73,49 +67,42 @@ export const hostFaults = {
   kill: {
     ids: ['P1', 'P2'],
     expected: 'masked',
-    effectiveWhen: runningDescription,
     begin: ({ host, mattered }) => host!.kill(mattered),
   },
 
   pause: {
     ids: ['P6', 'P8', 'C5', 'K7'],
     expected: 'masked',
-    effectiveWhen: 'a timer or a message had to wait',
     begin: ({ host, mattered }) => host!.scheduler.pause(mattered),
   },
 
   sluggish: {
     ids: ['P7'],
     expected: 'masked',
-    effectiveWhen: 'an input or timer was delayed',
     begin: ({ host, fault: { extraMs }, mattered }) => host!.scheduler.slow(extraMs, mattered),
   },
 
   stall: {
     ids: ['P8', 'P2'],
     expected: 'masked',
-    effectiveWhen: 'an input or output of the server had to wait',
     begin: ({ host, mattered }) => host!.stall(mattered),
   },
 
   longEntry: {
     ids: ['P8'],
     expected: 'masked',
-    effectiveWhen: 'the server applied an entry',
     begin: ({ host, dur, mattered }) => host!.blockInNextEntry(dur, mattered),
   },
 
   cpuLoad: {
     ids: ['P7'],
     expected: 'masked',
-    effectiveWhen: 'the server measured the load',
     begin: ({ host, fault, mattered }) => host!.time.addLoad(fault.tasks, mattered),
   },
 
   outOfMemory: {
     ids: ['P13', 'P2'],
     expected: 'masked',
-    effectiveWhen: 'the server applied a command',
     begin: ({ host, mattered }) => host!.exhaustMemory(mattered),
   },
 
@@ -124,14 +111,12 @@ export const hostFaults = {
   slowDisk: {
     ids: ['D10', 'P7'],
     expected: 'masked',
-    effectiveWhen: 'a sync took longer',
     begin: ({ host, fault, mattered }) => host!.diskFaults.addSlowdown(fault.extraMs, mattered),
   },
 
   stallDisk: {
     ids: ['D10'],
     expected: 'masked',
-    effectiveWhen: 'a sync had to wait',
     begin: ({ host, mattered }) => host!.diskFaults.addStall(mattered),
   },
 
@@ -144,7 +129,6 @@ export const hostFaults = {
   fullDisk: {
     ids: ['D6'],
     expected: 'masked',
-    effectiveWhen: 'a write found no space',
     begin: ({ host, mattered }) => host!.diskFaults.makeDiskFull(host!.disk, mattered),
   },
 
@@ -153,28 +137,24 @@ export const hostFaults = {
   clockJump: {
     ids: ['C1', 'C3', 'K5'],
     expected: 'masked',
-    effectiveWhen: clockReadDescription,
     begin: ({ host, fault, mattered }) => host!.time.jump(fault.ms, mattered),
   },
 
   strobe: {
     ids: ['C4', 'C3'],
     expected: 'masked',
-    effectiveWhen: clockReadDescription,
     begin: ({ host, fault: { ms, everyMs }, mattered }) => host!.time.strobe(ms, everyMs, mattered),
   },
 
   drift: {
     ids: ['C2'],
     expected: 'masked',
-    effectiveWhen: 'the server set a timer during the drift',
     begin: ({ host, fault, mattered }) => host!.time.drift(fault.percent, mattered),
   },
 
   impatient: {
     ids: ['C5', 'B2'],
     expected: 'masked',
-    effectiveWhen: 'a timer would have been longer',
     begin: ({ host, mattered }) => addFaultCallback(host!.shortTimerFaults, mattered),
   },
 
@@ -183,7 +163,6 @@ export const hostFaults = {
   transfer: {
     ids: ['M6', 'B2'],
     expected: 'masked',
-    effectiveWhen: 'the server was leader and accepted the request',
     begin: ({ host, mattered }) => {
       if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
       return noopHeal;
@@ -193,7 +172,6 @@ export const hostFaults = {
   reconfigure: {
     ids: ['C5'],
     expected: 'masked',
-    effectiveWhen: runningDescription,
     begin: ({ host, fault: { electionTimeoutMs, leaseReads }, mattered }) => {
       const heartbeatMs = Math.floor(Math.min(50, electionTimeoutMs / 4));
       host!.ownSettings = {
@@ -210,7 +188,6 @@ export const hostFaults = {
   change: {
     ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
     expected: 'masked',
-    effectiveWhen: 'the change began',
     begin: ({ fault, requestMembers, mattered }) => requestMembers(fault, mattered),
   },
 } satisfies Partial<FaultTable>;
@@ -222,7 +199,6 @@ function failureRules<F extends Fault>(
   return {
     ids,
     expected: 'detected',
-    effectiveWhen: `a ${operation} failed`,
     begin: ({ host, mattered }) => {
       const repair = host!.failDisk(operation, mattered);
       // A running server rarely reads its disk, so restart it to make it read everything.

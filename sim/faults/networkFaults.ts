@@ -10,8 +10,6 @@ import type { FaultContext, FaultRules, FaultTable } from './faultContext.js';
 
 type LinkPredicate = (from: number, to: number) => boolean;
 
-const delayedDescription = 'a message was delayed';
-
 /** The midpoints of 16 quantiles of an exponential distribution, scaled so that the mean is 16. */
 const exponentialQuantiles = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 40, 58] as const;
 
@@ -64,7 +62,6 @@ export const networkFaults = {
   flap: {
     ids: ['N13', 'N8'],
     expected: 'masked',
-    effectiveWhen: 'it dropped a message',
     begin: ({ host, fault: { everyMs }, clock, activeFaults, mattered }) => {
       const startMs = clock.nowMs;
       const impairs = linksOf(host!.number);
@@ -82,7 +79,6 @@ export const networkFaults = {
   loss: {
     ids: ['N1'],
     expected: 'masked',
-    effectiveWhen: 'a message was lost, or a connection broke',
     begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
       activeFaults.add({
         impairs: isAnyLink,
@@ -99,7 +95,6 @@ export const networkFaults = {
   lossOf: {
     ids: ['N16', 'S3', 'M6'],
     expected: 'masked',
-    effectiveWhen: 'a message was lost',
     begin: ({ fault: { type, percent }, activeFaults, seed, mattered }) =>
       activeFaults.add({
         impairs: isAnyLink,
@@ -117,14 +112,12 @@ export const networkFaults = {
   duplication: {
     ids: ['N2', 'K2', 'S3'],
     expected: 'masked',
-    effectiveWhen: 'a message was delivered twice',
     begin: (context) => addDuplication(context, context.fault.percent, purposes.duplicate, 64),
   },
 
   replay: {
     ids: ['N2', 'N19', 'S4'],
     expected: 'masked',
-    effectiveWhen: 'a message was delivered again',
     begin: (context) =>
       addDuplication(context, context.fault.percent, purposes.replay, context.fault.maxMs),
   },
@@ -137,7 +130,6 @@ export const networkFaults = {
   corruption: {
     ids: ['N17'],
     expected: 'masked',
-    effectiveWhen: 'a damaged message was dropped, or a connection broke',
     begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
       activeFaults.add({
         impairs: isAnyLink,
@@ -159,7 +151,6 @@ export const networkFaults = {
   delay: {
     ids: ['N3', 'N4', 'N19'],
     expected: 'masked',
-    effectiveWhen: delayedDescription,
     begin: ({ fault: { percent, maxMs }, activeFaults, seed, mattered }) =>
       activeFaults.add({
         impairs: isAnyLink,
@@ -179,7 +170,6 @@ export const networkFaults = {
   latency: {
     ids: ['N4', 'N3'],
     expected: 'masked',
-    effectiveWhen: delayedDescription,
     begin: ({ fault: { meanMs }, activeFaults, seed, mattered }) => {
       const randomDelayMs = (randomBits: number) =>
         Math.floor((meanMs * exponentialQuantiles[randomBits % 16]!) / 16);
@@ -198,7 +188,6 @@ export const networkFaults = {
   slowLink: {
     ids: ['N5'],
     expected: 'masked',
-    effectiveWhen: delayedDescription,
     begin: ({ host, hosts, fault: { to, extraMs }, activeFaults, mattered }) => {
       const impairs: LinkPredicate = (sender, receiver) =>
         sender === host!.number && receiver === to % hosts.length;
@@ -211,7 +200,6 @@ export const networkFaults = {
   throttle: {
     ids: ['N6'],
     expected: 'masked',
-    effectiveWhen: 'a message exceeded the limit',
     begin: ({ fault: { messages }, clock, activeFaults, mattered }) => {
       /** For each link, the current time slot and the number of messages sent in it. */
       const links: { slot: number; count: number }[] = [];
@@ -232,7 +220,6 @@ export const networkFaults = {
   clog: {
     ids: ['N14', 'N15'],
     expected: 'masked',
-    effectiveWhen: delayedDescription,
     begin: ({ host, clock, activeFaults, mattered }) => {
       const { number } = host!;
       const heldMessages: { readonly resume: () => void; readonly origin: number }[] = [];
@@ -261,7 +248,6 @@ function partitionRules<F extends Fault>(
   return {
     ids,
     expected: 'masked',
-    effectiveWhen: 'it dropped a message',
     begin: (context) =>
       context.activeFaults.add({ cuts: cutLinksOf(context), mattered: context.mattered }),
   };
