@@ -259,3 +259,17 @@ describe('a follower that is writing new entries', () => {
     expect(done).toHaveBeenCalledExactlyOnceWith(undefined);
   });
 });
+
+it('holds a due tick for the next group commit', () => {
+  let dueMs: number | undefined;
+  const s1 = new ActorHarness({ stateMachine: stateMachineOf({ dueMs: () => dueMs }) }).asServing();
+  const { index } = s1.proposes(1)!;
+  s1.clock.settle();
+  s1.actor.groupCommit.onDecision(index + 1);
+  dueMs = 0;
+  s1.isReplicated().clock.advance(5);
+  expect(s1.actor.lastIndex).toBe(index);
+  s1.actor.groupCommit.release();
+  s1.clock.settle();
+  expect(s1.actor.lastIndex).toBe(index + 1);
+});

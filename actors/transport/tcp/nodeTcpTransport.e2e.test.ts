@@ -58,7 +58,7 @@ describe('opening and closing', () => {
     const { ports, options, createTransport, b } = await pairOf();
     const a = createTransport({ listen: `${loopback}:${ports.b}` });
     await openTransport(a, options('a'));
-    await expect(openTransport(b, options('b'))).rejects.toThrow(/is taken/);
+    await expect(openTransport(b, options('b'))).rejects.toThrow(/already in use/);
   });
 
   it('leaves no socket and no timer behind', async () => {

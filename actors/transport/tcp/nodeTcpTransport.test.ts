@@ -471,7 +471,7 @@ it('can be opened again after an invalid address or a taken port', async () => {
   await expect(open({ ...identityOf('a'), servers: { ...servers, b: '' } })).rejects.toThrow(
     'of server b',
   );
-  await expect(open(identityOf('a'))).rejects.toThrow('is taken');
+  await expect(open(identityOf('a'))).rejects.toThrow('already in use');
   await a.close();
   await open(identityOf('a'));
 });

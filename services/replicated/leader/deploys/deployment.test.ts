@@ -479,7 +479,7 @@ describe('a server with other charts', () => {
 
   it.each([
     ['needs feature level 7', { semanticsLevel: 6 }],
-    ['deploy version 3', { release: 3 }],
+    ['deploy version 3', { machinesVersion: 3 }],
   ])('checks nothing if it says "%s"', (remedy, fields) => {
     const { store, statusAfter, onUnfit, tryInstance } = startServer({
       version: 2,

@@ -34,7 +34,7 @@ function compare(ids: readonly string[], isDevelopment: boolean): string | undef
   const charts = StoredCharts.first(chartSetOf(servers.newest), true);
   return describeOutdated(
     heartbeat as Heartbeat,
-    { release: 1, semanticsLevel: newestSemantics, charts } as never,
+    { machinesVersion: 1, semanticsLevel: newestSemantics, charts } as never,
     servers,
   );
 }

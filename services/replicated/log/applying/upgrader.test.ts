@@ -351,7 +351,7 @@ describe('in a table with one instance on each page', () => {
     [0, 100],
     [5, 3],
   ])('a query checks instances of %i ms each up to page %i', (ms, next) => {
-    const { upgrader, host } = startUpgrader(257, { release: 1 });
+    const { upgrader, host } = startUpgrader(257, { machinesVersion: 1 });
     host.nowMs.mockImplementation(() => ms * host.runCheck.mock.calls.length);
     expect(upgrader.check({ upgrade: 2, page: 0 }).next).toBe(next);
   });
@@ -402,7 +402,7 @@ describe('in a table with one instance on each page', () => {
 
   it('the second check is full for the first 1,000 instances that have changed since', () => {
     const unfit = releaseOf(chart({ invoke: { src: 'work', input: () => JSON.parse('{') } }), 2);
-    const { upgrader, host } = startUpgrader(1_002, { release: 1 }, [unfit, first]);
+    const { upgrader, host } = startUpgrader(1_002, { machinesVersion: 1 }, [unfit, first]);
     host.runStep.mockImplementation(({ address }, run) => /^m.(0|100.)$/u.test(address) && run());
     expect(() => upgrader.begin(2, 0)).toThrow('1 of m in "open" ("1000")');
   });

@@ -6,7 +6,13 @@ const calls = { commands: [{}, undefined] };
 
 // Logs hold these hashes. The values come from the code of release 0.5.0.
 it('a state and an entry have the hashes of earlier releases', () => {
-  const counters = { version: 4, semanticsLevel: 5, lastNumber: 6, upgradedFrom: 7, release: 8 };
+  const counters = {
+    version: 4,
+    semanticsLevel: 5,
+    lastNumber: 6,
+    upgradedFrom: 7,
+    machinesVersion: 8,
+  };
   const outbox = { length: 9, lastNumber: 10, hash: 11 };
   const store = { digest: { low: 1, high: 2 }, servedHash: 3, outbox, ...counters };
   const hash = stateHashOf(store as never);

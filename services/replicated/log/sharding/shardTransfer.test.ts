@@ -164,7 +164,7 @@ describe('the shard of one instance', () => {
     'from version %i brings its earlier chart, and the chart "%s" is active',
     (release, active) => {
       const charts = chartsWith().with(chartsWith({ layout: 'next' }).packed.active);
-      const source = storeWith({ charts, release });
+      const source = storeWith({ charts, machinesVersion: release });
       const target = storeWith({ charts: chartsWith({ layout: 'own' }) });
       put(source, 'm/k');
       importShards(target, give(source).piece, 1);

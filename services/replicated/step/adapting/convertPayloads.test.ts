@@ -422,7 +422,7 @@ describe('the conversions of several versions', () => {
 
   it('concern only the parked messages of earlier versions', () => {
     const parkedOf = () => [1, 2, undefined].map((release) => ({ event: '{"type":"a"}', release }));
-    expect(parkedEventsOf({ outbox: { parkedOf }, release: 2 } as never, 'm/k')).toEqual([
+    expect(parkedEventsOf({ outbox: { parkedOf }, machinesVersion: 2 } as never, 'm/k')).toEqual([
       { event: { type: 'a' }, from: 1 },
     ]);
   });
