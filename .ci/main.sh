@@ -1,4 +1,4 @@
-# The common part of `run` and `release`, which define `steps` and `all_steps`.
+# The common part of `run` and `release`, which define `steps`, `fatal_skips` and `all_steps`.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 checkout=$PWD
 programs=$checkout/.ci/programs

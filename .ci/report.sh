@@ -45,7 +45,7 @@ finish() {
     cat "$scratch/steps"
     printf '  %-14s %6s %6s\n' total '' "$(clock "$SECONDS")"
   fi
-  if has_failed_step || grep -aqs '^ SKIPPED ' "$log"; then status=1; fi
+  if has_failed_step || grep -aqsE "^ ($fatal_skips) " "$log"; then status=1; fi
   [ "$status" -eq 0 ] || printf '\n%s failed (exit code %s): see above\n' "$0" "$status"
   printf '%s passed, %s failed\n' "$(count passed)" "$(count failed)"
   rm -rf "$scratch"

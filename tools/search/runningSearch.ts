@@ -31,6 +31,9 @@ export interface RunningSearchOptions {
 /** What determines a run: a schedule with a seed, or only a seed. */
 export type SearchCase = Case<unknown> | number;
 
+/** A run that still waits after this long, in ms, ends the process. */
+const runTimeoutMs = 300_000;
+
 /** Returns the search that is furthest behind its share of the time. */
 export function nextInTurn(searches: readonly RunningSearch[]): RunningSearch {
   // A first run is costly, so a search with a tiny share must wait for it too.
@@ -64,7 +67,10 @@ export class RunningSearch {
   /** Plays the next run, and reports it if it fails. */
   async playNext(): Promise<void> {
     const testCase = this.draw();
-    const failure = await this.play(testCase);
+    const watchdog = setTimeout(() => {
+      throw new Error(`${this.name} hangs in this run: ${JSON.stringify(testCase)}`);
+    }, runTimeoutMs);
+    const failure = await this.play(testCase).finally(() => clearTimeout(watchdog));
     if (failure === undefined) return;
     this.counts.failures++;
     if (typeof failure === 'object')
