@@ -39,9 +39,9 @@ const countTo = (length: number) => Array.from({ length }, (_, n) => n + 1);
 it('submits a pipeline in one round, with its later writes in one entry', () => {
   const { entries, results, send, endTick, commit } = start();
   send('INCR k', 100);
-  expect(entries).toHaveLength(4);
+  expect(entries).toHaveLength(1);
   endTick();
-  expect(entries).toHaveLength(5);
+  expect(entries).toHaveLength(2);
   commit();
   expect(results).toEqual(countTo(100));
   send('INCR k');
@@ -58,7 +58,7 @@ it('keeps WATCH, FLUSHALL and long replies out of batches, in their order', () =
   }
   endTick();
   const { batch, versions, clear, getAndRemove } = operation;
-  expect(entries.slice(4).map(([command]) => command[0])).toEqual([
+  expect(entries.slice(1).map(([command]) => command[0])).toEqual([
     batch,
     versions,
     batch,
@@ -71,9 +71,9 @@ it('keeps WATCH, FLUSHALL and long replies out of batches, in their order', () =
 
 it('gives every command of a batch its failure', () => {
   const { entries, results, send, endTick } = start();
-  send('INCR k', 7);
+  send('INCR k', 4);
   endTick();
-  entries[4]![1]({ type: 'unknown', reason: 'the leader was lost' });
+  entries[1]![1]({ type: 'unknown', reason: 'the leader was lost' });
   expect(results).toEqual(['unknown', 'unknown', 'unknown']);
 });
 

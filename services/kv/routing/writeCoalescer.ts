@@ -11,8 +11,6 @@ import type { OnOutcome } from '../../host/redis/commandPort.js';
 import { mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { storeBatching } from './slotRouter.js';
 
-/** How many commands of each tick are sent unbatched, so that a light load is not delayed. */
-const immediateCountMax = 4;
 const batchLengthMax = 256;
 const batchedCommandBytesMax = 1024;
 
@@ -21,8 +19,8 @@ export class WriteCoalescer {
   readonly #clock: Pick<Clock, 'defer'>;
   #commands: Uint8Array[] = [];
   #callbacks: OnOutcome[] = [];
-  /** The number of commands that have arrived in this tick. */
-  #arrivedCount = 0;
+  /** Set by the first command of a tick, which is not batched. */
+  #isCollecting = false;
 
   constructor(group: () => GroupAccess, clock: Pick<Clock, 'defer'>) {
     this.#group = group;
@@ -30,16 +28,19 @@ export class WriteCoalescer {
   }
 
   execute(command: Uint8Array, done: OnOutcome): void {
-    // Schedule our flush before the server's own, so that all commands are replicated together.
-    if (this.#arrivedCount++ === 0) this.#clock.defer(this.#flush);
-    if (this.#arrivedCount <= immediateCountMax) return this.#group().execute(command, done);
+    if (!this.#isCollecting) {
+      this.#isCollecting = true;
+      // Schedule our flush before the server's own, so that all commands are replicated together.
+      this.#clock.defer(this.#flush);
+      return this.#group().execute(command, done);
+    }
     this.#commands.push(command);
     this.#callbacks.push(done);
   }
 
   readonly #flush = (): void => {
     if (this.#commands.length > 0) this.#submitCollected(this.#group());
-    this.#arrivedCount = 0;
+    this.#isCollecting = false;
   };
 
   #submitCollected(group: GroupAccess): void {
