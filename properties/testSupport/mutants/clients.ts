@@ -185,14 +185,16 @@ export const clientMutants: readonly Mutant[] = [
       'this.#backlog.ms <= limitMs',
       'limitMs >= 0',
     ),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'actors/overload/admissionQueue.test.ts',
   },
   {
     id: 'advancing-queue-times-out',
     bug: 'A command without a timeout ends after 5 s, although its queue advances.',
     breaks: ['Calls Wait Their Turn'],
     text: replaceIn('actors/overload/waitingCalls.ts', 'this.advancedMs = resultMs;', ''),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'services/sharding/shards/routing/routedConnection.test.ts',
   },
   {
     id: 'apply-lag-ignored',
@@ -224,7 +226,8 @@ export const clientMutants: readonly Mutant[] = [
       '!lacksMemory && this.#isUrgent(request)',
       'false',
     ),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'actors/overload/admissionQueue.test.ts',
   },
   {
     id: 'timers-keep-turn',
@@ -259,7 +262,8 @@ export const clientMutants: readonly Mutant[] = [
       "'retry', 'forget'",
       "'retry', 'forget', 'repair'",
     ),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'services/replicated/model/state/commandCodec.test.ts',
   },
   {
     id: 'refusal-hides-attempt',
@@ -270,7 +274,8 @@ export const clientMutants: readonly Mutant[] = [
       'return !mayHaveEffect(',
       'return true || !mayHaveEffect(',
     ),
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
+    unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
     id: 'retry-goes-last',
@@ -278,6 +283,6 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Commands Keep Their Order'],
     text: replaceIn('actors/routing/router.ts', 'inSessionOrder(this.#queue)', 'this.#queue'),
     unitTest: 'actors/routing/routerOutcomes.test.ts',
-    searchSpace: 'sessions',
+    searchSpace: 'cluster',
   },
 ];

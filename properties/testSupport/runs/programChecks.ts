@@ -7,29 +7,6 @@ import { differenceOf } from './nodeDifference.js';
 /** A call with these options outlasts the faults, so it has a known outcome. */
 export const patient = { timeoutMs: 30_000 };
 
-/** How long after its end a fault can still cause an election or delay a call, in ms. */
-const recoveryMs = 1_500;
-
-/** The times of the faults so far. */
-export class FaultTimes {
-  readonly #nowMs: () => number;
-  readonly #periods: (readonly [fromMs: number, toMs: number])[] = [];
-
-  constructor(nowMs: () => number) {
-    this.#nowMs = nowMs;
-  }
-
-  /** Records a fault that begins at this moment. */
-  add(durationMs: number): void {
-    this.#periods.push([this.#nowMs(), this.#nowMs() + durationMs + recoveryMs]);
-  }
-
-  /** Whether a fault may have disturbed the cluster in this period. */
-  explain(fromMs: number, toMs = this.#nowMs()): boolean {
-    return this.#periods.some(([beginMs, endMs]) => beginMs <= toMs && fromMs <= endMs);
-  }
-}
-
 /** Lets a program report another invariant than its own. */
 export class Violated extends Error {
   readonly law: string;

@@ -33,7 +33,6 @@ import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
 import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
 import { playStaleServer } from './embeddedServers/nodeStaleSearch.js';
 import { playTls } from './embeddedServers/nodeTlsSearch.js';
-import { playOverload } from './embeddedServers/overloadSearch.js';
 import { playServers } from './embeddedServers/serverSearch.js';
 import { withAdministration } from './kv/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from './kv/kvSearch.js';
@@ -213,15 +212,15 @@ const sessionWorkloads = [
   [playSessions],
 ];
 
-/** One seed in this many plays an overload, which takes much longer than the other workloads. */
-const overloadInterval = 13;
+/** One seed in this many has lagging servers, which take much longer than the other workloads. */
+const lagInterval = 13;
 
 /** One seed in `hostInterval` takes the next of these, which are also long. */
 const hostWorkloads = [[playHosts], [playDevServer], [playTls], [playMemoryCluster]];
 const hostInterval = 9;
 
 const chooseSessionPrograms: ProgramChoice = (seed) => {
-  if (seed % overloadInterval === 1) return [playOverload, playApplyLag, playStaleServer];
+  if (seed % lagInterval === 1) return [playApplyLag, playStaleServer];
   const workloads = seed % hostInterval === 4 ? hostWorkloads : sessionWorkloads;
   return workloads.at(seed % workloads.length)!;
 };

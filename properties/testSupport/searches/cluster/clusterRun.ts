@@ -110,13 +110,14 @@ export class ClusterRun {
   }
 
   async #main(): Promise<void> {
-    const [cluster, { load, windows }] = [this.#cluster, this.#schedule];
+    const [cluster, { load, windows, forMs }] = [this.#cluster, this.#schedule];
     const client = cluster.store ? undefined : await cluster.connectWithoutCode(1);
     this.#startMs = this.#nowMs;
     const faults = load.flatMap(({ at, command }) =>
       'fault' in command! ? cluster.sleep(at).then(() => this.#inject(command, world)) : [],
     );
-    const healed = Promise.all([...faults, cluster.inject(windows, faultPhaseMs)]);
+    const phaseMs = Math.max(forMs, faultPhaseMs);
+    const healed = Promise.all([...faults, cluster.inject(windows, phaseMs)]);
     const world: FaultContext = this.#createWorld(
       client,
       healed,

@@ -103,8 +103,11 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   );
   const betweenGroups =
     layout.groups.length > 1 ? (['move', 'move', 'move', 'cutOff'] as const) : [];
-  const aimed = <T extends { readonly at: number }>(fault: T): T =>
-    row.usesStore ? { ...fault, at: nearBurst(dice, fault.at) } : fault;
+  const { forMs = faultPhaseMs } = row;
+  const aimed = <T extends { readonly at: number }>(fault: T): T => ({
+    ...fault,
+    at: row.usesStore ? nearBurst(dice, fault.at) : Math.floor((fault.at * forMs) / faultPhaseMs),
+  });
   const faults: HostedFault[] = [
     ...dice.list(0, isCalm ? 0 : 2 * layout.groups.length, () =>
       dice.pick(['lostResponses', 'slowSteps', ...betweenGroups]),
@@ -135,8 +138,8 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
     ...(row.levels && stayAt(dice.pick(row.levels))),
     ...(row.firstLevels && { oldPeers: { ...oldPeers, featureLevel: dice.pick(row.firstLevels) } }),
-    budgets: drawBudgets(dice),
-    forMs: faultPhaseMs,
+    budgets: row.keepsBudgets ? {} : drawBudgets(dice),
+    forMs,
     windows: windows.map(aimed).sort((a, b) => a.at - b.at),
     load: load.sort((a, b) => a.at - b.at),
     deviations: [],

@@ -3,6 +3,7 @@
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import { AsyncClient } from '../../../../actors/client/asyncClient.js';
+import type { RequestPort } from '../../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { sleep } from '../../../../actors/time/retry.js';
 import type { GroupConnection } from '../../../../services/host/connections/remoteGroup.js';
@@ -36,6 +37,7 @@ import type { Host } from '../../../../sim/host.js';
 import type { Run } from '../../../../sim/run.js';
 import { exactClock } from '../../../../sim/time/exactClock.js';
 import { epochMs } from '../../../../sim/time/localTime.js';
+import { VirtualClock } from '../../../../sim/time/virtualClock.js';
 import { slotOfKey } from '../../../kv/kvHistory.js';
 import { KvOperator } from '../../../kv/kvOperator.js';
 import { joinEventFor } from '../../../kv/kvSchedules.js';
@@ -240,6 +242,26 @@ export class HostCluster {
     return machinesClient(groups, patient, version);
   }
 
+  /**
+   * Opens a port that stays with a slow server, as that of TCP does for seconds. The other ports
+   * disconnect after 250 ms. A session does not learn that a response was lost, and times out.
+   */
+  openPatientPort(group: string): RequestPort {
+    const { network } = this.#groups.group(group).surroundings;
+    const [client, { servers }] = [1_000 + this.#clientCount++, this.#schedule];
+    // This clock never advances, so the port's timeouts never fire.
+    const port = new ClientPort({ client, servers, clock: new VirtualClock(), network });
+    return {
+      request: (request, done) =>
+        port.request(request, (response) =>
+          this.#deliver(
+            () => request.sessionId === 0 || this.#isResponseLost?.() !== true,
+            () => done(response),
+          ),
+        ),
+    };
+  }
+
   groupsOf(process: number): readonly string[] {
     return sitesOf(this.#schedule)[Math.floor(process / this.#schedule.servers)]!;
   }
@@ -258,6 +280,11 @@ export class HostCluster {
 
   storeOf(group: string): InstanceStore {
     return this.leaderOf(group).server[attachSearch]().store;
+  }
+
+  /** The group whose latest leader serves a shard of machines. During a move, none does. */
+  ownerOf(shard: number): string | undefined {
+    return this.groups.find((group) => this.storeOf(group).serves(shard));
   }
 
   /** The instances that the latest leaders have. */

@@ -17,7 +17,7 @@ import {
 import type { OldInstance } from '../../../../services/replicated/step/machineVersions.js';
 import type { LimitOverrides } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
-import { check, type FaultTimes, type Violated } from '../../runs/programChecks.js';
+import { check, type Violated } from '../../runs/programChecks.js';
 import type { HostCluster, Process } from './hostCluster.js';
 
 /** Faults begin within this time from the start of the workloads, in ms. */
@@ -36,7 +36,12 @@ export interface World {
   readonly client: MachinesClient;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */
   readonly connection: ActorConnection;
-  readonly faults: Pick<FaultTimes, 'add' | 'explain'>;
+  readonly faults: {
+    /** Records a fault that begins at this moment. */
+    add(durationMs: number): void;
+    /** Whether a fault may have disturbed the cluster in this period. By default it ends now. */
+    explain(fromMs: number, toMs?: number): boolean;
+  };
   /** False if nothing disturbs the run, so that no event or attempt may be lost. */
   readonly hasFaults: boolean;
   /** Resolves when the last fault has ended. */

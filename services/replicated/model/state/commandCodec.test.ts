@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { heartbeatOf } from '../../testSupport/stores.fixture.js';
 import { Rejection } from '../rejection.js';
 import { parseSystemCommand } from '../systemCommand.js';
-import { fromStored, toStored } from './commandCodec.js';
+import { fromStored, isClientCall, toStored } from './commandCodec.js';
 import { resolveAddress } from './instanceCommand.js';
 
 describe('a system command', () => {
@@ -16,6 +16,12 @@ describe('a system command', () => {
   it('gets its kind from the stored key alone', () => {
     expect(parseSystemCommand({ kind: 'forget', machine: 'm', key: 'k' })).toBeUndefined();
     expect(parseSystemCommand({ duty: 'flush', kind: 'forget' })).toEqual({ kind: 'flush' });
+  });
+
+  it('is no call of a client if an operator asks for the same operation', () => {
+    const instance = { machine: 'm', key: 'k' };
+    expect(isClientCall(toStored({ kind: 'retry', ...instance }))).toBe(true);
+    expect(isClientCall(toStored({ kind: 'repair', operation: 'retry', ...instance }))).toBe(false);
   });
 
   it('is quoted in its stored form if it is invalid, because the text is the result', () => {

@@ -6,24 +6,54 @@ import type { RaftError } from '../../../../../actors/raftError.js';
 import { type Replicated, replicate } from '../../../../../services/replicated/replicate.js';
 import { burn } from '../../../actorProbes/simulatedInterrupter.js';
 import type { Dice } from '../../../runs/dice.js';
-import { check, patient, Violated } from '../../../runs/programChecks.js';
-import { isIncreasing, succeedAfterFaults, type Workload, type World } from '../world.js';
+import { patient, Violated } from '../../../runs/programChecks.js';
+import { succeedAfterFaults, type Workload, type World } from '../world.js';
 
 const outcomeLaw = 'Outcomes of Events Are Reliable';
 
-const tally = createMachine({
-  context: { ids: [] as number[] },
+export const tally = createMachine({
+  context: { ids: '' },
   on: {
     add: {
       actions: assign(({ context, event }) => {
         if (event.ms > 0) burn(event.ms);
-        return { ids: [...context.ids, event.id] };
+        return { ids: `${context.ids} ${event.id}` };
       }),
     },
   },
 });
 
-/** Numbers its calls, and compares their outcomes with what the instances have applied. */
+/**
+ * Compares the outcome of each call, by its id, with what the instances of `tally` have applied.
+ * The successful calls of one sender must have kept their order.
+ */
+export async function checkTallies(
+  { cluster, reach }: World,
+  machine: string,
+  outcomes: readonly string[],
+  law: string,
+  senderOf: (id: number) => unknown = () => 'the client',
+): Promise<void> {
+  const counts = outcomes.map(() => 0);
+  for (const { ids } of await cluster.contextsOf(machine)) {
+    const latest = new Map<unknown, number>();
+    for (const id of (ids as string).split(' ').slice(1).map(Number)) {
+      const sender = senderOf(id);
+      if (++counts[id]! > 1 || outcomes[id] !== 'done' || sender === undefined) continue;
+      if (id < (latest.get(sender) ?? 0))
+        throw new Violated('Commands Keep Their Order', `${latest.get(sender)} overtook ${id}`);
+      latest.set(sender, id);
+    }
+  }
+  for (const [id, outcome] of outcomes.entries()) {
+    const count = counts[id]!;
+    if (outcome === 'unknown' ? count > 1 : count !== Number(outcome === 'done'))
+      throw new Violated(law, `call ${id} is ${outcome}, and ran ${count} times`);
+    reach(`a call was ${outcome}`);
+  }
+}
+
+/** Numbers its calls, and checks their outcomes. */
 class Caller {
   readonly machines: Replicated<any>;
   readonly #name: string;
@@ -55,24 +85,12 @@ class Caller {
   }
 
   async verify(world: World): Promise<void> {
-    const { cluster, reach } = world;
     await Promise.all(this.#outcomes);
     await succeedAfterFaults(world, async () => {
       this.call(world, 'a', 0, patient);
       return (await this.#outcomes.at(-1)) === 'done';
     });
-    const outcomes = await Promise.all(this.#outcomes);
-    const lists = (await cluster.contextsOf(this.#name)).map(({ ids }): number[] => ids);
-    const applied = lists.flat();
-    for (const [id, outcome] of outcomes.entries()) {
-      const { length } = applied.filter((other) => other === id);
-      const isTrue = outcome === 'unknown' ? length <= 1 : length === Number(outcome === 'done');
-      check(isTrue, `call ${id} is ${outcome}, and ran ${length} times`);
-      reach(`a call was ${outcome}`);
-    }
-    for (const ids of lists)
-      if (!isIncreasing(ids.filter((id) => outcomes[id] === 'done')))
-        throw new Violated('Commands Keep Their Order', ids.join());
+    await checkTallies(world, this.#name, await Promise.all(this.#outcomes), outcomeLaw);
   }
 }
 

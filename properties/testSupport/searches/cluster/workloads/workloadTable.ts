@@ -14,6 +14,7 @@ import { refactoringWorkload } from './deploys/refactorings.js';
 import { erasureWorkload } from './erasure.js';
 import { handOverWorkload } from './handOvers.js';
 import { idWorkload } from './ids.js';
+import { lastingOverloadWorkload, overloadMs } from './lastingOverload.js';
 import { leaseWorkload } from './leases.js';
 import { ledgerWorkload } from './ledgers.js';
 import { limitWorkload } from './limits.js';
@@ -48,6 +49,10 @@ export interface WorkloadRow {
   readonly servers?: readonly number[];
   /** Whether it needs the files or the timing of Raft, instead of the abstract log. */
   readonly needsRaft?: true;
+  /** Whether it needs the shipped sizes of entries and batches, instead of tiny ones. */
+  readonly keepsBudgets?: true;
+  /** The time over which the faults are spread, in ms. Default: `faultPhaseMs`. */
+  readonly forMs?: number;
   /** Whether it installs editions of its own. For the other workloads, that is a `rollback`. */
   readonly deploys?: true;
   /** Whether it is a fault for the other workloads. */
@@ -102,6 +107,14 @@ const rows = {
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
+  lastingOverload: {
+    draw: lastingOverloadWorkload,
+    tolerates: usual,
+    isAlone: true,
+    needsRaft: true,
+    keepsBudgets: true,
+    forMs: overloadMs,
+  },
   ids: { draw: idWorkload, groups: 1, isAlone: true },
   orders: { draw: orderWorkload, groups: 1, isAlone: true },
   trees: { draw: treeWorkload, groups: 2, isAlone: true },
