@@ -338,7 +338,7 @@ describe('time, randomness and I/O', () => {
     'actors/copyValue.ts', // it copies dates, and reads no time
     'actors/xstateVersion.ts',
     // The steps of these machines get log time from `Date`.
-    'properties/testSupport/searches/messagingActors/messagingMachines.ts',
+    'properties/testSupport/actorProbes/peers/messagingMachines.ts',
     'services/replicated/leader/activities/reportActionError.ts',
     'services/replicated/client/listWarnings.ts',
     'services/replicated/model/packing/platformBuffer.ts',

@@ -61,8 +61,6 @@ export interface ClusterFaultOptions {
   readonly mayRecover: boolean;
   /** The most faults of up to 40 ms that a run has in addition to the others. Default: 0. */
   readonly briefFaultsMax?: number;
-  /** Whether half of the moves end at a busy shard, instead of beginning at one. Default: false. */
-  readonly mayEndAtBusyShard?: boolean;
 }
 
 /** A random time: either near one of the run's plan changes, or anywhere in the run. */
@@ -230,7 +228,7 @@ function isolateSurvivors(losses: readonly GroupLoss[]): GroupWindow[] {
 
 function planEventsOf(
   { changes, moments }: Draft,
-  { groups, shardCount, busyShards, mayEndAtBusyShard = false }: ClusterFaultOptions,
+  { groups, shardCount, busyShards }: ClusterFaultOptions,
   losses: readonly GroupLoss[],
 ): ClusterFaults['planEvents'] {
   if (groups.length === 1) return [];
@@ -241,12 +239,9 @@ function planEventsOf(
     if (type === 9) return { at, event: { type: 'join', groups: { [group]: [] } } };
     if (type === 8 && (losses.length === 0 || group !== survivingGroup))
       return { at, event: { type: 'leave', groups: [group] } };
-    const busy = busyShards[shard % busyShards.length]!;
+    const first = busyShards[shard % busyShards.length]!;
     const width = Math.floor((count * shardCount) / 8);
-    const [first, last] =
-      mayEndAtBusyShard && shard >= 500
-        ? [Math.max(0, busy - width), busy]
-        : [busy, Math.min(shardCount - 1, busy + width)];
+    const last = Math.min(shardCount - 1, first + width);
     return { at, event: { type: 'move', first, last, group } };
   });
 }

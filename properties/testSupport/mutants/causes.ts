@@ -32,7 +32,7 @@ export const causeMutants: readonly Mutant[] = [
     id: 'heartbeat-keeps-old-expiry',
     bug: 'A worker’s lease expires although its heartbeats arrive.',
     breaks: ['Repeats Have Causes'],
-    searchSpace: 'actors',
+    searchSpace: 'cluster',
     text: replaceIn(
       'services/replicated/leader/activities/workerLeases.ts',
       'this.#timeouts.get(id)?.();',

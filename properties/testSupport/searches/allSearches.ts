@@ -38,8 +38,6 @@ import { withAdministration } from './kv/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from './kv/kvSearch.js';
 import { withOutages } from './kv/outages.js';
 import { layerSearch, workloadNames } from './layers/layerSearch.js';
-import { peerSchedules, playPeers, withBusyMoves } from './messagingActors/actorSearch.js';
-import { peerEditions } from './messagingActors/messagingMachines.js';
 import { playDevServer } from './nodeHosts/nodeDevSearch.js';
 import { playGroupCopies } from './nodeHosts/nodeGroupCopySearch.js';
 import { playHosts } from './nodeHosts/nodeHostSearch.js';
@@ -150,17 +148,6 @@ function kvSearch(groups: number): ScheduleSearch {
   };
 }
 
-function actorSearch(): ScheduleSearch {
-  const dense = withBusyMoves(peerSchedules({ isDense: true }));
-  const withWorkers = fc
-    .tuple(withFaultBursts(dense), fc.constantFrom(0, 0, 2), peerEditions())
-    .map(([schedule, workers, editions]) => ({ ...schedule, workers, editions }));
-  return {
-    schedules: withSignals(withWorkers),
-    play: playPeers,
-  };
-}
-
 const chooseShardPrograms: ProgramChoice = (seed) => {
   if (seed % 3 > 0) return [playClientPrograms];
   return seed % 9 === 0 ? [playRollbacks, playGroupCopies] : [playRollbacks];
@@ -260,9 +247,8 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
       workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
     ),
   },
-  actors: { share: 1, create: () => withCauses(actorSearch()) },
   cluster: {
-    share: 13.5,
+    share: 14.5,
     // A workload gets too few runs for mutations to pay.
     isUnguided: true,
     create: () => clusterSearch(),

@@ -50,7 +50,7 @@ export class ClusterRun {
   readonly #commands = new Set<Promise<unknown>>();
   /** Whether the balancing of leaders, earlier peers or a workload can act as a fault. */
   readonly #isRestless: boolean;
-  /** Set while one process leads both groups, so that the balancer may move a leader. */
+  /** Set while one process leads several groups, so that the balancer may move a leader. */
   #endImbalance: (() => void) | undefined;
   #gate: Promise<void> = Promise.resolve();
   #startMs = Number.POSITIVE_INFINITY;
@@ -80,6 +80,8 @@ export class ClusterRun {
       layout: { ...this.#schedule, dataBytes: all[0]?.dataBytes },
       seed,
       codeOf: (process) => this.#codeOf(this.#editions[process.number] ?? 0, process),
+      laws: all.flatMap((it) => it.laws ?? []),
+      onCreate: (server) => all.forEach((it) => it.onCreate?.(server)),
       onStart: (process) => all.forEach((it) => it.onStart?.(process)),
       onApply: (command, entry) => all.forEach((it) => it.onApply?.(command, entry)),
       onLead: (process, context) => {
@@ -243,9 +245,10 @@ export class ClusterRun {
     if (nowMs > this.#startMs && !this.#explain(nowMs))
       this.#cluster.fail(new Violated('Elections Need a Cause', `process ${number} is elected`));
     const { groups, servers } = this.#schedule;
-    const led = groups.filter((group) => this.#cluster.leaderOf(group)?.process === number);
+    const leaders = groups.flatMap((group) => this.#cluster.leaderOf(group)?.process ?? []);
+    const isUneven = new Set(leaders).size < leaders.length;
     this.#endImbalance?.();
-    this.#endImbalance = servers > 1 && led.length > 1 ? this.#beginPeriod() : undefined;
+    this.#endImbalance = servers > 1 && isUneven ? this.#beginPeriod() : undefined;
   }
 
   #patient(connection: ActorConnection): ActorConnection {

@@ -2,6 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { benignGroups } from '../../../../sim/groups/groupsSchedule.js';
+import { actorLaws } from '../../actorProbes/peers/actorLaws.js';
+import { PeerObserver } from '../../actorProbes/peers/peerObserver.js';
 import { Dice } from '../../runs/dice.js';
 import { minimizeAsync } from '../minimizeAsync.js';
 import type { ClusterSchedule } from './clusterRun.js';
@@ -33,8 +35,12 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     'all work has ended',
   ];
   const outcomes = ['output', 'cancelled', 'timely', 'INSTANCE_EXISTS', 'INSTANCE_FAILED'];
+  const ofPeers = actorLaws(new PeerObserver(), []).flatMap((law) =>
+    Object.keys(law.watch().sometimes),
+  );
   const wanted: (readonly [WorkloadName, readonly string[]])[] = [
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
+    ['peers', ofPeers],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
     [

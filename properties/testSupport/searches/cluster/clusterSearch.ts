@@ -42,7 +42,7 @@ const weighted = names.flatMap((name) =>
 );
 
 function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
-  const groups = groupNames.slice(0, row.groups ?? dice.between(1, 2));
+  const groups = [...groupNames, 'main/3'].slice(0, row.groups ?? dice.between(1, 2));
   const isSplit = groups.length > 1 && row.servers === undefined && !dice.oneIn(3);
   const abstractLog = row.needsRaft !== true && !dice.oneIn(4);
   // Two servers are cheaper, and under the abstract log either can take over.
@@ -99,7 +99,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
   const isCalm = row.isCalm ?? dice.oneIn(4);
   const layout = drawLayout(dice, row, isCalm);
   const hardships = (row.tolerates ?? []).filter(
-    (it) => !isCalm && it !== 'rollback' && dice.oneIn(3),
+    (it) => !isCalm && it !== 'rollback' && dice.oneIn(it === 'skewedClocks' ? 2 : 3),
   );
   const betweenGroups =
     layout.groups.length > 1 ? (['move', 'move', 'move', 'cutOff'] as const) : [];
@@ -138,6 +138,9 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),
     ...(row.levels && stayAt(dice.pick(row.levels))),
     ...(row.firstLevels && { oldPeers: { ...oldPeers, featureLevel: dice.pick(row.firstLevels) } }),
+    ...(hardships.includes('skewedClocks') && {
+      clockSkewsMs: dice.subset(3, 3, [-5_000, 0, 300, 5_000, 600_000]),
+    }),
     budgets: row.keepsBudgets ? {} : drawBudgets(dice),
     forMs,
     windows: windows.map(aimed).sort((a, b) => a.at - b.at),

@@ -8,7 +8,7 @@ import type { Heal } from '../../../../sim/heal.js';
 import { faultOf, type SketchedKind } from '../../../search/faultGenerators.js';
 import { groupFaultKinds } from '../../../shards/clusterFaults.js';
 import type { Dice } from '../../runs/dice.js';
-import { groupNames, type Layout } from './hostCluster.js';
+import type { Layout } from './hostCluster.js';
 import { faultPhaseMs, type World } from './world.js';
 
 /** What a fault can do besides what a workload can. */
@@ -25,13 +25,13 @@ async function during({ sleep }: World, ms: number, heal: Heal): Promise<void> {
 
 /** Each function injects a fault for about `ms`, and resolves when it has ended. */
 export const hostedFaults = {
-  /** Moves the shard of some instance or key to the other group, alone or with its neighbours. */
+  /** Moves the shard of some instance or key to another group, alone or with its neighbours. */
   async move({ cluster, dice }) {
     const shards = cluster.busyShards;
     const first = shards.length > 0 ? dice.pick(shards) : 0;
     cluster.moveAway(first, Math.min(cluster.shardCount - 1, first + dice.pick([0, 0, 40])));
   },
-  cutOff: (world, ms) => during(world, ms, world.cluster.cutOff(world.dice.pick(groupNames))),
+  cutOff: (world, ms) => during(world, ms, world.cluster.cutOff(world.dice.pick(world.cluster.groups))),
   lostResponses: (world, ms) =>
     during(
       world,

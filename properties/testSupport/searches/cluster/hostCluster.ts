@@ -29,6 +29,7 @@ import { MachineProcess } from '../../../../services/replicated/server/machinePr
 import { flushPromises } from '../../../../services/replicated/testSupport/simulatedClients.fixture.js';
 import { ClientPort } from '../../../../sim/clients/clientPort.js';
 import { type SiteProcess, sitesOf } from '../../../../sim/groups/groupPlacement.js';
+import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule, GroupWindow } from '../../../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../../../sim/groups/simulatedGroups.js';
 import type { WorkloadContext } from '../../../../sim/groups/workload.js';
@@ -72,6 +73,8 @@ export interface ClusterOptions {
   readonly store?: HostedStore;
   /** Whether to leave out the costly invariants, for a long test that has its own. */
   readonly isUnaudited?: boolean;
+  readonly laws?: readonly GroupsLaw[];
+  readonly onCreate?: (server: Instances) => void;
   readonly onStart?: (process: Process) => void;
   readonly onApply?: (command: unknown, entry: AppliedEntry) => void;
   readonly onLead?: (process: Process, context: LeaderContext<any>) => void;
@@ -129,7 +132,7 @@ export class HostCluster {
       seed,
       ...(!options.isUnaudited && {
         laws: this.#invariants.laws,
-        groupsLaws: this.#invariants.groupsLaws,
+        groupsLaws: [...this.#invariants.groupsLaws, ...(options.laws ?? [])],
       }),
       ...store?.invariants,
       workload: (context) => {
@@ -413,12 +416,13 @@ export class HostCluster {
     await this.sleep(50);
   }
 
-  /** Moves shards to the group that lacks the first of them. */
+  /** Moves shards to the group after the one that has the first of them. */
   moveAway(first: number, last = first): void {
-    const group = this.groups.find(
-      (it) => !(this.store?.serves(it, first) ?? this.storeOf(it).serves(first)),
+    if (this.groups.length === 1) return;
+    const owner = this.groups.findIndex(
+      (it) => this.store?.serves(it, first) ?? this.storeOf(it).serves(first),
     );
-    if (group === undefined) return;
+    const group = this.groups[(owner + 1) % this.groups.length]!;
     this.#operator.change({ type: 'move', first, last, group });
     const period = { fromMs: this.clock.monotonicMs(), untilMs: Number.POSITIVE_INFINITY };
     const poll = (): void => {
@@ -456,6 +460,7 @@ export class HostCluster {
       // With `isSimulated`, the leaders would ignore `workerOnly`.
       const server = machines(id) as unknown as Instances;
       const group = this.groupsOf(number)[process.servers.push(server) - 1]!;
+      this.#options.onCreate?.(server);
       const apply = server.apply.bind(server);
       server.apply = (command, entry) => {
         this.#options.onApply?.(command, entry);

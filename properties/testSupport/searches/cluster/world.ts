@@ -15,6 +15,8 @@ import {
   startWorker,
 } from '../../../../services/replicated/server/client/nodeWorker.js';
 import type { OldInstance } from '../../../../services/replicated/step/machineVersions.js';
+import type { Instances } from '../../../../services/replicated/instances.js';
+import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { LimitOverrides } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';
 import { check, type Violated } from '../../runs/programChecks.js';
@@ -71,6 +73,10 @@ export interface Workload {
   readonly limits?: LimitOverrides;
   /** The memory of each process for its data, in bytes. */
   readonly dataBytes?: number;
+  /** Invariants that see each server after every entry. */
+  readonly laws?: readonly GroupsLaw[];
+  /** Called with each new state machine, before the host wraps it. */
+  readonly onCreate?: (server: Instances) => void;
   readonly onStart?: (process: Process) => void;
   readonly onLead?: (process: Process, context: LeaderContext<any>) => void;
   /** Called whenever a server applies a command to its instances. */

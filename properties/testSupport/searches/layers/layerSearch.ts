@@ -14,7 +14,7 @@ import { shardCampaign } from '../../../shards/assertShardLaws.js';
 import { Dice } from '../../runs/dice.js';
 import { RestoredTwins } from '../../snapshots/restoredTwins.js';
 import { playDenseKv } from '../kv/kvSearch.js';
-import { playPeers } from '../messagingActors/actorSearch.js';
+import { playPeers } from './runPeerSchedule.js';
 import { playShards, shardLaws } from './moves/runShardSchedule.js';
 import { playOperator } from './moves/shardOperator.js';
 import { UnreliableLinks } from './moves/unreliableLinks.js';

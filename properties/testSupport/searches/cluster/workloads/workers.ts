@@ -16,6 +16,7 @@ const interruptionsMax = {
   hanging: 1,
   other: 1,
   queued: 5,
+  lasting: 5,
 } as const;
 type Name = keyof typeof interruptionsMax;
 
@@ -82,6 +83,13 @@ async function offerToDeadWorker(world: World): Promise<void> {
     'an offer has counted:',
     calls,
   );
+}
+
+async function outlastLease(world: World): Promise<void> {
+  const { calls } = await spawn(world, ['lasting'], { leaseMs: 700 }, () => world.sleep(2_000));
+  const [job] = await startJobs(world, 'lasting', 1);
+  await until(world, async () => (await job!.read()).value !== 'busy', 'a long job ends');
+  checkEqual('the attempts of a healthy worker', calls.length, 1);
 }
 
 async function killTwice(world: World): Promise<void> {
@@ -182,6 +190,7 @@ export function workerWorkload(): Workload {
     code: () => machines,
     programs: {
       'Only Begun Attempts Count': offerToDeadWorker,
+      'Repeats Have Causes': outlastLease,
       'Healthy Workers Run Side by Side': killTwice,
       'Only a Poisonous Activity Fails': poison,
       'Activities Share Slots': fillSlots,

@@ -21,6 +21,7 @@ import { limitWorkload } from './limits.js';
 import { valueWorkload } from './nodeValues.js';
 import { orderWorkload } from './orders.js';
 import { patchWorkload } from './patches.js';
+import { peerWorkload } from './peers.js';
 import { streamWorkload, tenantWorkload } from './progress.js';
 import { recipeEventWorkload } from './recipeEvents.js';
 import { recipeWorkload } from './recipes.js';
@@ -33,8 +34,12 @@ import { watchWorkload } from './watches.js';
 import { webWorkload } from './web.js';
 import { workerWorkload } from './workers.js';
 
-/** The faults that change correct results, so that an oracle must allow for them. */
-export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'oldPeers';
+/**
+ * The faults that change correct results, so that an oracle must allow for them. With `wrongClocks`
+ * a clock jumps or drifts for a while. With `skewedClocks`, groups on separate processes differ by
+ * up to ten minutes throughout, so a timer that moves can be that early or late.
+ */
+export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'skewedClocks' | 'oldPeers';
 
 export interface WorkloadRow {
   /** A workload that is alone in its run may set limits that would change the others' results. */
@@ -45,7 +50,7 @@ export interface WorkloadRow {
   readonly weight?: number;
   readonly tolerates?: readonly Hardship[];
   /** The number of groups, and the possible numbers of processes, if they matter. */
-  readonly groups?: 1 | 2;
+  readonly groups?: 1 | 2 | 3;
   readonly servers?: readonly number[];
   /** Whether it needs the files or the timing of Raft, instead of the abstract log. */
   readonly needsRaft?: true;
@@ -72,6 +77,7 @@ export interface WorkloadRow {
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
 const calm = { groups: 1, isAlone: true, isCalm: true } as const;
 const scripted = { ...calm, deploys: true, disturbs: true } as const;
+const peers = { tolerates: ['wrongClocks', 'skewedClocks'], deploys: true, disturbs: true } as const;
 const store = { usesStore: true, tolerates: usual } as const;
 
 function themeRow(theme: Theme): WorkloadRow {
@@ -79,8 +85,8 @@ function themeRow(theme: Theme): WorkloadRow {
 }
 
 const rows = {
-  calls: { draw: callWorkload, tolerates: [...usual, 'rollback', 'oldPeers'], resumes: true },
-  overload: { draw: overloadWorkload, tolerates: usual, disturbs: true, needsRaft: true },
+  calls: { draw: callWorkload, tolerates: [...usual, 'skewedClocks', 'rollback', 'oldPeers'], resumes: true },
+  overload: { draw: overloadWorkload, tolerates: [...usual, 'skewedClocks'], disturbs: true, needsRaft: true },
   ledgers: { draw: ledgerWorkload, tolerates: ['deploy', 'oldPeers'] },
   accounts: { draw: accountWorkload, tolerates: ['wrongClocks'], weight: 2 },
   replies: { draw: replyWorkload, tolerates: ['deploy', 'wrongClocks'] },
@@ -106,6 +112,8 @@ const rows = {
   },
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
+  peers: { draw: peerWorkload(false), ...peers, groups: 3 },
+  oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6] },
   backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
   lastingOverload: {
     draw: lastingOverloadWorkload,

@@ -4,15 +4,10 @@ import { toStored } from '../../../../../services/replicated/model/state/command
 import { shardCount } from '../../../../../services/replicated/model/state/shardMapping.js';
 import type { GroupLoadItem } from '../../../../../sim/groups/groupsSchedule.js';
 import type { Dice } from '../../../runs/dice.js';
-import {
-  noteCommand,
-  type PeerSchedule,
-  startCommand,
-  workCommand,
-} from '../../messagingActors/actorSearch.js';
-import { hazardCommand, hazardCostsMs } from '../../messagingActors/hazards.js';
-import { idleKeys, peerKeys } from '../../messagingActors/messagingMachines.js';
-import { repairCommands } from '../../messagingActors/repairs.js';
+import { hazardCommand, hazardCostsMs } from '../../../actorProbes/peers/hazards.js';
+import { idleKeys, noteCommand, peerKeys, startCommand, workCommand } from '../../../actorProbes/peers/messagingMachines.js';
+import { repairCommands } from '../../../actorProbes/peers/repairs.js';
+import type { PeerSchedule } from '../runPeerSchedule.js';
 import { DirectMoves, ledMs, shortRun } from './shortRun.js';
 
 const readyMs = ledMs + 50;

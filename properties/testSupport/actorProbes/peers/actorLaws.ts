@@ -27,6 +27,8 @@ import { hasEdit, type Peer, type PeerObserver } from './peerObserver.js';
 import { repairLaw } from './repairs.js';
 import { watchLaw } from './watchers.js';
 
+export type Attempt = Pick<ActivityAttempt, 'activity' | 'input' | 'id' | 'attempt' | 'token' | 'group'>;
+
 export const actorLawNames = {
   events: 'Events Apply Once',
   results: 'Acknowledged States Never Change',
@@ -42,7 +44,7 @@ const skewedTimerMs = 1_000;
 /** Returns the invariants for one run. The first also updates `observer`, which the others read. */
 export function actorLaws(
   observer: PeerObserver,
-  attempts: readonly ActivityAttempt[],
+  attempts: readonly Attempt[],
 ): readonly GroupsLaw[] {
   const laws = [eventLaw, resultLaw, messageLaw, timerLaw, activityLaw, progressLaw];
   return [...laws, hazardLaw, repairLaw, watchLaw].map((law) => law(observer, attempts));
@@ -251,7 +253,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
   };
 }
 
-function activityLaw(observer: PeerObserver, allAttempts: readonly ActivityAttempt[]): GroupsLaw {
+function activityLaw(observer: PeerObserver, allAttempts: readonly Attempt[]): GroupsLaw {
   const sometimes = {
     'an activity ran again': 0,
     'an activity ran again in another group': 0,
@@ -260,7 +262,7 @@ function activityLaw(observer: PeerObserver, allAttempts: readonly ActivityAttem
   };
   const sortedAttempts = (invocation: string) =>
     allAttempts.filter(({ input }) => input === invocation).sort((a, b) => a.attempt - b.attempt);
-  const checkPair = (earlier: ActivityAttempt, later: ActivityAttempt) => {
+  const checkPair = (earlier: Attempt, later: Attempt) => {
     sometimes['an activity ran again']++;
     if (earlier.group !== later.group) sometimes['an activity ran again in another group']++;
     if (earlier.id === later.id && earlier.attempt < later.attempt && earlier.token < later.token)

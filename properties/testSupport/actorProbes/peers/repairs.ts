@@ -1,4 +1,4 @@
-/** The operator's part of the search of replicated actors: repairs, and the histories of peers. */
+/** An operator's repairs of peers, and their histories. */
 import * as fc from 'fast-check';
 import { shardOf } from '../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { toStored } from '../../../../services/replicated/model/state/commandCodec.js';

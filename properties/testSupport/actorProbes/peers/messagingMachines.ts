@@ -1,23 +1,32 @@
 /**
- * Defines the replicated machines that `actorSearch.ts` tests, in three versions. A peer does one
+ * The machines of `cluster/peers` and `layers/actors`, in three versions. A peer does one
  * job for each `work` event: it waits for a deadline, then invokes a child, which waits too and
  * then runs an activity. Peers send each other numbered messages, called notes. Each version has
  * different delays, and version 2 renames a state that has a timer. Each version also has
  * editions, which are edits without a new version.
+ *
+ * Parts:
+ * - `peerObserver.ts`: reads each instance after every entry.
+ * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
+ * - `hazards.ts`: slow and endless steps, and small limits.
+ * - `repairs.ts`: an operator who pauses, resumes and retries.
+ * - `watchers.ts`: remote watchers that follow the instances across moves.
  */
 import * as fc from 'fast-check';
 import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
+import { toStored } from '../../../../services/replicated/model/state/commandCodec.js';
+import type { SendCommand } from '../../../../services/replicated/model/state/instanceCommand.js';
 import {
   interrupterOption,
   type Replicated,
   replicate,
 } from '../../../../services/replicated/replicate.js';
 import type { Interrupter } from '../../../../services/replicated/sandbox/interrupter.js';
-import { activity } from '../../../../services/replicated/step/activity.js';
+import { type ActivityCall, activity } from '../../../../services/replicated/step/activity.js';
 import type { Migrate } from '../../../../services/replicated/step/machineVersions.js';
 import { sendToInstance } from '../../../../services/replicated/step/messages/sendToInstance.js';
 import type { ActivityModel } from '../../../actors/activitySimulator.js';
-import { burn } from '../../actorProbes/simulatedInterrupter.js';
+import { burn } from '../simulatedInterrupter.js';
 import { hazardMachine as hazard } from './hazards.js';
 
 export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
@@ -34,18 +43,12 @@ export const peerVersions = {
 
 /**
  * An edition is a sum of these edits, which every instance fits. The others are in
- * `../searches/cluster/workloads/deploys`.
+ * `../../searches/cluster/workloads/deploys`.
  */
 const edits = { transition: 1, delays: 2, stateOrder: 4, logic: 8 } as const;
 const has = (edition: number, edit: keyof typeof edits): boolean => (edition & edits[edit]) !== 0;
 
-/** Generates the editions of one run. */
-export function peerEditions(): fc.Arbitrary<readonly number[]> {
-  return fc.array(fc.noBias(fc.nat(2 ** Object.keys(edits).length - 1)), {
-    minLength: 3,
-    maxLength: 4,
-  });
-}
+export const editionCount = 2 ** Object.keys(edits).length;
 
 /** The edit `delays` adds a state, and this many ms to each delay. */
 export const editedDelayMs = 35;
@@ -99,7 +102,10 @@ interface PeerArgs {
   readonly event: any;
 }
 
-const pay = activity(() => Promise.reject(new Error('the search replaces this function')), {
+/** The runs share the charts, so each run sets its function here. */
+let runPay: PeerOptions['pay'];
+
+const pay = activity((call: ActivityCall) => runPay!(call), {
   retry: { attempts: 1_000, delayMs: 20, factor: 1 },
   timeoutMs: 200,
   concurrency: 2,
@@ -242,33 +248,49 @@ export const peerActivities: Readonly<Record<string, ActivityModel>> = {
   hang: { delayMs: fc.constant(Number.POSITIVE_INFINITY) },
 };
 
-/**
- * Returns all three versions. With `editionOf`, each start of a server gets the edition that this
- * function returns, and steps differ between evaluations.
- */
+interface PeerOptions {
+  readonly createInterrupter?: (id: string) => Interrupter;
+  /** The function of the activity, unless `peerActivities` replaces it. */
+  readonly pay?: (call: ActivityCall) => Promise<number>;
+  readonly autoUpgrade: boolean;
+  /** Whether the run begins at a level that needs each evaluation of a step to be the same. */
+  readonly isOld: boolean;
+}
+
+/** Begins a run. Returns a function for the code of an edition, with its earlier versions. */
 export function peerMachines(
-  createInterrupter: (id: string) => Interrupter,
-  autoUpgrade = false,
-  editionOf?: () => number,
-): Replicated<any> {
+  given: PeerOptions,
+): (edition: number, version?: PeerVersion) => Replicated<any> {
+  const { createInterrupter, autoUpgrade, isOld } = given;
   const indexes = { peer: ['announced', 'key'] };
   const options = { compareEveryMs: 200, indexes, [interrupterOption]: createInterrupter };
-  const create = (edition: number): Replicated<any> => {
+  const create = (edition: number): Record<PeerVersion, Replicated<any>> => {
     const machinesOf = (version: PeerVersion) => ({
-      peer: peerChart(version, edition, !editionOf),
+      peer: peerChart(version, edition, isOld),
       hazard,
     });
     const first = replicate(machinesOf(1), options);
     const second = replicate(machinesOf(2), { ...options, version: 2, before: first, migrate });
     const last = { version: 3, before: second, migrate, autoUpgrade };
-    return replicate(machinesOf(3), { ...options, ...last });
+    return { 1: first, 2: second, 3: replicate(machinesOf(3), { ...options, ...last }) };
   };
-  const editions = [create(0)];
-  lastMark = 0;
-  return new Proxy(editions[0]!, {
-    apply(_, __, [id, surroundings]) {
-      const edition = id === undefined ? 0 : (editionOf?.() ?? 0);
-      return (editions[edition] ??= create(edition))(id, surroundings);
-    },
-  });
+  const editions: ReturnType<typeof create>[] = [];
+  [lastMark, runPay] = [0, given.pay];
+  return (edition, version = 3) => (editions[edition] ??= create(edition))[version];
+}
+
+export function startCommand(key: string): unknown {
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, start: {}, events: [] });
+}
+
+/** Returns the command that makes a peer send a message along `route`. */
+export function noteCommand(key: string, route: readonly string[]): unknown {
+  const events = [{ type: 'note', from: 'client', number: 0, route }];
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, events });
+}
+
+export function workCommand(key: string, job: number, route: readonly string[]): unknown {
+  const id = `job${job}`;
+  const events = [{ type: 'work', job: id, route }];
+  return toStored<SendCommand>({ kind: 'send', machine: 'peer', key, id, events });
 }

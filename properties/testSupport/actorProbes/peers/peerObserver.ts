@@ -1,4 +1,5 @@
 /** Records the instances that the invariants of replicated actors check. */
+import { jsonCodec } from '../../../../actors/applying/stateMachine.js';
 import type { HistoryEntry } from '../../../../services/operations/admin/actorAdmin.js';
 import {
   attachSearch,
@@ -112,7 +113,8 @@ export class PeerObserver {
 
   /** Polls the changes of one of `servedKeys`, as a remote watcher does. */
   changesOf(key: string, after: number | undefined, base: string): InstanceChanges {
-    return this.#inspect!.changesOf(key, after, base);
+    const changes = this.#inspect!.changesOf(key, after, base);
+    return jsonCodec.decode(jsonCodec.encode(changes)) as InstanceChanges;
   }
 
   /** Updates a group's recorded peers. Does nothing if another server applied the entry first. */

@@ -1,5 +1,5 @@
 /**
- * The hostile part of the search of replicated actors: instances whose steps are slow or endless,
+ * The hostile neighbours of the peers: instances whose steps are slow or endless,
  * or whose activity never ends, and small limits that make the peers run into backpressure.
  */
 import { assign, createMachine } from 'xstate';
@@ -12,8 +12,8 @@ import { activity } from '../../../../services/replicated/step/activity.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../../../sim/run.js';
 import type { MachineRequest } from '../../../shards/machineModel.js';
-import { overrideLimits } from '../../actorProbes/limitOverrides.js';
-import { burn } from '../../actorProbes/simulatedInterrupter.js';
+import type { LimitOverrides } from '../limitOverrides.js';
+import { burn } from '../simulatedInterrupter.js';
 
 /**
  * The cost of a hazard's step, in ms. Servers are up to 1.4 times slower, so those in the middle
@@ -21,9 +21,7 @@ import { burn } from '../../actorProbes/simulatedInterrupter.js';
  */
 export const hazardCostsMs = [0, 40, 150, 300, 450, 550, 1e12] as const;
 
-const hang = activity(() => Promise.reject(new Error('the search replaces this function')), {
-  interruptionsMax: 1,
-});
+const hang = activity(() => new Promise(() => {}), { interruptionsMax: 1 });
 
 export const hazardMachine = createMachine(
   {
@@ -89,11 +87,8 @@ export function hazardLaw(): GroupsLaw {
   };
 }
 
-/**
- * Calls `run` with limits so small that a few messages fill an outbox, and a few steps an entry.
- */
-export function withTightLimits<T>(run: () => T): T {
-  const restoreLimits = overrideLimits({
+/** Limits so small that a few messages fill an outbox, and a few steps an entry. */
+export const tightLimits: LimitOverrides = {
     patchedLengthMin: 100,
     workPerEntryMax: 3_000,
     timerHoldMs: 50,
@@ -101,10 +96,4 @@ export function withTightLimits<T>(run: () => T): T {
     outboxLengthForRepliesMax: 6_000,
     reservedLengthPerShard: 1,
     chainLengthMax: 1,
-  });
-  try {
-    return run();
-  } finally {
-    restoreLimits();
-  }
-}
+};

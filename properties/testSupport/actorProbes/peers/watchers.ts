@@ -38,7 +38,10 @@ export function watchLaw(observer: PeerObserver): GroupsLaw {
     if (versions.some((version, n) => n > 0 && version <= versions[n - 1]!))
       return `a watcher of ${key} received the versions ${versions.join()}`;
     const current = JSON.stringify(observer.peers.get(key)?.context);
-    return context === current ? undefined : `a watcher of ${key} sees ${context} for ${current}`;
+    if (context === current) return undefined;
+    // A response can end at its size limit.
+    if (last !== undefined && !('compacted' in response)) return poll(key, group, watcher);
+    return `a watcher of ${key} sees ${context} for ${current}`;
   };
 
   return {
