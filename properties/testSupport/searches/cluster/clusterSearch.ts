@@ -76,17 +76,21 @@ function drawCompanions(
   layout: Layout,
   hardships: readonly Hardship[],
 ): WorkloadName[] {
-  const { isAlone, deploys, usesStore } = workloadTable[first];
+  const { aloneBecause, deploys, levels, firstLevels, usesStore } = workloadTable[first];
+  const needed: readonly Hardship[] = [
+    ...hardships,
+    ...(deploys ? (['rollback'] as const) : []),
+    ...((levels ?? firstLevels) ? (['oldPeers'] as const) : []),
+  ];
   const fitting = names.filter((name) => {
     const row = workloadTable[name];
-    if (name === first || isAlone || row.isAlone || row.deploys || row.disturbs) return false;
+    if (name === first || (aloneBecause ?? row.aloneBecause) !== undefined) return false;
+    if (row.isCalm || row.deploys || row.disturbs) return false;
     return (
       row.usesStore === usesStore &&
       (row.groups ?? layout.groups.length) === layout.groups.length &&
       !(row.needsRaft && layout.abstractLog) &&
-      [...hardships, ...(deploys ? (['rollback'] as const) : [])].every((it) =>
-        row.tolerates?.includes(it),
-      )
+      needed.every((it) => row.tolerates?.includes(it))
     );
   });
   const count = Math.min(fitting.length, dice.pick([0, 1, 1, 2, 2, 3]));

@@ -60,6 +60,8 @@ export function handOverWorkload(): Workload {
       await until(world, isSettled, 'a process hands over again after a transfer to it');
       barred = unfit();
     }
+    // Idle hours may follow, after which any process can win the election.
+    barred = [];
   }
 
   return {

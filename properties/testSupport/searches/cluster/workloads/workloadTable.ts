@@ -62,9 +62,12 @@ export interface WorkloadRow {
   readonly deploys?: true;
   /** Whether it is a fault for the other workloads. */
   readonly disturbs?: true;
-  /** Whether its oracle predicts the memory, speed or instances of the whole cluster. */
-  readonly isAlone?: true;
-  /** Whether its oracle predicts times or restarts, so that it injects all its faults itself. */
+  /** Why no other workload can run beside it. */
+  readonly aloneBecause?: string;
+  /**
+   * Whether its oracle predicts times or restarts, so that it injects all its faults itself. Other
+   * workloads can join its run, but it joins none of theirs.
+   */
   readonly isCalm?: true;
   /** Whether its programs run again after idle hours, with the same instances and client. */
   readonly resumes?: true;
@@ -75,9 +78,11 @@ export interface WorkloadRow {
 }
 
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
-const calm = { groups: 1, isAlone: true, isCalm: true } as const;
+const calm = { groups: 1, isCalm: true } as const;
 const scripted = { ...calm, deploys: true, disturbs: true } as const;
 const peers = { tolerates: ['wrongClocks', 'skewedClocks'], deploys: true, disturbs: true } as const;
+const fillsMemory = { aloneBecause: 'it predicts what fits into a tiny memory' };
+const belowLevel5 = { aloneBecause: 'the other workloads need feature level 5' };
 const store = { usesStore: true, tolerates: usual } as const;
 
 function themeRow(theme: Theme): WorkloadRow {
@@ -114,29 +119,30 @@ const rows = {
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   peers: { draw: peerWorkload(false), ...peers, groups: 3 },
   oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6] },
-  backlogs: { draw: backlogWorkload, servers: [1, 1, 2], isAlone: true, needsRaft: true },
+  backlogs: { draw: backlogWorkload, servers: [1, 1, 2], aloneBecause: 'it measures how a leader divides its time', needsRaft: true },
   lastingOverload: {
     draw: lastingOverloadWorkload,
     tolerates: usual,
-    isAlone: true,
+    aloneBecause: 'it measures the capacity of a leader; `overload` is the one that mixes',
     needsRaft: true,
     keepsBudgets: true,
     forMs: overloadMs,
   },
-  ids: { draw: idWorkload, groups: 1, isAlone: true },
-  orders: { draw: orderWorkload, groups: 1, isAlone: true },
-  trees: { draw: treeWorkload, groups: 2, isAlone: true },
+  ids: { draw: idWorkload, groups: 1, aloneBecause: 'it makes all ids expire within two seconds' },
+  orders: { draw: orderWorkload, groups: 1, ...fillsMemory },
+  trees: { draw: treeWorkload, groups: 2, ...fillsMemory },
   charts: { draw: chartWorkload, ...scripted, servers: [1, 2], needsRaft: true, weight: 2 },
-  chartEdits: { draw: chartEditWorkload, ...scripted, servers: [1, 3], needsRaft: true, weight: 2 },
+  chartEdits: { draw: chartEditWorkload, ...scripted, aloneBecause: 'it stops the whole cluster with charts that do not fit', servers: [1, 3], needsRaft: true, weight: 2 },
   refactorings: { draw: refactoringWorkload, ...scripted, servers: [1] },
   leases: { draw: leaseWorkload, ...scripted, servers: [1], needsRaft: true },
   handOvers: { draw: handOverWorkload, ...scripted, groups: 2, servers: [3] },
   workers: { draw: workerWorkload, ...calm, servers: [1, 2] },
-  interruptions: { draw: interruptionWorkload, ...calm, servers: [3], needsRaft: true },
-  limits: { draw: limitWorkload, ...calm, servers: [1, 2], needsRaft: true, weight: 4 },
+  interruptions: { draw: interruptionWorkload, ...calm, deploys: true, servers: [3], needsRaft: true },
+  limits: { draw: limitWorkload, ...calm, aloneBecause: 'its tiny limits would refuse the steps of others', servers: [1, 2], needsRaft: true, weight: 4 },
   oldTimeouts: {
     draw: () => timeoutWorkload(true),
     ...calm,
+    disturbs: true,
     servers: [1],
     needsRaft: true,
     levels: [5, 6],
@@ -145,7 +151,7 @@ const rows = {
     draw: ledgerWorkload,
     groups: 1,
     servers: [3],
-    isAlone: true,
+    ...belowLevel5,
     needsRaft: true,
     levels: [4, 4, 5, 6],
   },
@@ -154,7 +160,7 @@ const rows = {
     tolerates: ['wrongClocks'],
     groups: 1,
     servers: [3, 3, 5],
-    isAlone: true,
+    ...belowLevel5,
     needsRaft: true,
     firstLevels: [1, 2, 4],
   },

@@ -139,7 +139,7 @@ export function refactoringWorkload(dice: Dice): Workload {
     for (const [name, { mark, jobs }] of layouts)
       if (mark !== 'id' && jobs.join('') !== 'abc') ambiguous.push(name);
     ambiguous.sort();
-    const { unfit } = await findUnfitInstances(second, admin);
+    const { unfit } = await findUnfitInstances(world.codeOf(1), admin);
     checkEqual('the unfit instances', unfit.map(({ key }) => key).join(), ambiguous.join());
     await Promise.all(ambiguous.map((name) => logicOf(name).forget()));
     code = second;
