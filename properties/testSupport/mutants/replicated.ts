@@ -1,9 +1,9 @@
 /** Mutants of replicated actors: at least one bug for each of their guarantees. */
 
-import { progressLaws } from '../searches/cluster/workloads/progress.js';
 import { actorLawNames } from '../actorProbes/peers/actorLaws.js';
 import { hazardLawName } from '../actorProbes/peers/hazards.js';
 import { repairLawName } from '../actorProbes/peers/repairs.js';
+import { progressLaws } from '../searches/cluster/workloads/progress.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';

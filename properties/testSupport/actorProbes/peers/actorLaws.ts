@@ -27,7 +27,10 @@ import { hasEdit, type Peer, type PeerObserver } from './peerObserver.js';
 import { repairLaw } from './repairs.js';
 import { watchLaw } from './watchers.js';
 
-export type Attempt = Pick<ActivityAttempt, 'activity' | 'input' | 'id' | 'attempt' | 'token' | 'group'>;
+export type Attempt = Pick<
+  ActivityAttempt,
+  'activity' | 'input' | 'id' | 'attempt' | 'token' | 'group'
+>;
 
 export const actorLawNames = {
   events: 'Events Apply Once',

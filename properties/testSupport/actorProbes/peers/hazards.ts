@@ -89,11 +89,11 @@ export function hazardLaw(): GroupsLaw {
 
 /** Limits so small that a few messages fill an outbox, and a few steps an entry. */
 export const tightLimits: LimitOverrides = {
-    patchedLengthMin: 100,
-    workPerEntryMax: 3_000,
-    timerHoldMs: 50,
-    outboxLengthMax: 300,
-    outboxLengthForRepliesMax: 6_000,
-    reservedLengthPerShard: 1,
-    chainLengthMax: 1,
+  patchedLengthMin: 100,
+  workPerEntryMax: 3_000,
+  timerHoldMs: 50,
+  outboxLengthMax: 300,
+  outboxLengthForRepliesMax: 6_000,
+  reservedLengthPerShard: 1,
+  chainLengthMax: 1,
 };

@@ -31,7 +31,8 @@ export const hostedFaults = {
     const first = shards.length > 0 ? dice.pick(shards) : 0;
     cluster.moveAway(first, Math.min(cluster.shardCount - 1, first + dice.pick([0, 0, 40])));
   },
-  cutOff: (world, ms) => during(world, ms, world.cluster.cutOff(world.dice.pick(world.cluster.groups))),
+  cutOff: (world, ms) =>
+    during(world, ms, world.cluster.cutOff(world.dice.pick(world.cluster.groups))),
   lostResponses: (world, ms) =>
     during(
       world,

@@ -3,6 +3,7 @@
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
 import type { ActorConnection } from '../../../../services/replicated/client/followChanges.js';
+import type { Instances } from '../../../../services/replicated/instances.js';
 import {
   type Definition,
   definitionOf,
@@ -15,7 +16,6 @@ import {
   startWorker,
 } from '../../../../services/replicated/server/client/nodeWorker.js';
 import type { OldInstance } from '../../../../services/replicated/step/machineVersions.js';
-import type { Instances } from '../../../../services/replicated/instances.js';
 import type { GroupsLaw } from '../../../../sim/groups/groupsLaw.js';
 import type { LimitOverrides } from '../../actorProbes/limitOverrides.js';
 import type { Dice } from '../../runs/dice.js';

@@ -19,13 +19,13 @@ import type { Run } from '../../../../sim/run.js';
 import { type PlayedSearch, playActors } from '../../../actors/assertActorLaws.js';
 import type { Case } from '../../../search/campaign.js';
 import { overrideLimits } from '../../actorProbes/limitOverrides.js';
-import { ReplicaAudit } from '../../actorProbes/replicaAudit.js';
-import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
 import { actorLaws } from '../../actorProbes/peers/actorLaws.js';
 import { tightLimits } from '../../actorProbes/peers/hazards.js';
 import { peerActivities, peerMachines } from '../../actorProbes/peers/messagingMachines.js';
 import { PeerObserver } from '../../actorProbes/peers/peerObserver.js';
 import { withResumes } from '../../actorProbes/peers/repairs.js';
+import { ReplicaAudit } from '../../actorProbes/replicaAudit.js';
+import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
 
 type Requests = readonly unknown[];
 type AnyShardable = Shardable<any, any, any, any>;

@@ -8,14 +8,24 @@
 
 import type { ActorConnection } from '../../../../../services/replicated/client/followChanges.js';
 import type { Instances } from '../../../../../services/replicated/instances.js';
-import { shardOf, shardsOfRequest } from '../../../../../services/replicated/log/sharding/shardsOfRequest.js';
+import {
+  shardOf,
+  shardsOfRequest,
+} from '../../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
 import type { ActivityCall } from '../../../../../services/replicated/step/activity.js';
 import { boundMembers } from '../../../../../services/sharding/shardable/delegateMembers.js';
 import type { Operation } from '../../../../../sim/run.js';
 import { type Attempt, actorLawNames, actorLaws } from '../../../actorProbes/peers/actorLaws.js';
 import { hazardCommand, hazardCostsMs, tightLimits } from '../../../actorProbes/peers/hazards.js';
-import { editionCount, idleKeys, peerKeys, peerMachines, startCommand, workCommand } from '../../../actorProbes/peers/messagingMachines.js';
+import {
+  editionCount,
+  idleKeys,
+  peerKeys,
+  peerMachines,
+  startCommand,
+  workCommand,
+} from '../../../actorProbes/peers/messagingMachines.js';
 import { PeerObserver } from '../../../actorProbes/peers/peerObserver.js';
 import { repairCommands } from '../../../actorProbes/peers/repairs.js';
 import type { Dice } from '../../../runs/dice.js';
@@ -30,7 +40,11 @@ const loadMs = 1_200;
 export function peerWorkload(isOld: boolean): (dice: Dice) => Workload {
   return (dice) => {
     const run = new PeerRun(dice, isOld);
-    const codeOf = peerMachines({ pay: (call) => run.pay(call), autoUpgrade: dice.oneIn(7), isOld });
+    const codeOf = peerMachines({
+      pay: (call) => run.pay(call),
+      autoUpgrade: dice.oneIn(7),
+      isOld,
+    });
     return {
       code: (edition) => (edition === 0 ? codeOf(0, 1) : codeOf(edition - 1)),
       limits: dice.oneIn(3) ? tightLimits : {},
@@ -54,6 +68,7 @@ class PeerRun {
   readonly #upgradesInMove: boolean;
   /** The number of partial chunks until all groups are upgraded. */
   #chunksLeft = Number.POSITIVE_INFINITY;
+  #edition = 1;
   #world!: World;
 
   constructor(dice: Dice, isOld: boolean) {
@@ -62,9 +77,13 @@ class PeerRun {
 
   observe(server: Instances): void {
     const chunkBytesMax = this.#upgradesInMove ? 1 : Number.POSITIVE_INFINITY;
-    const { apply, tick, give, inspect }: Record<string, any> = this.#observer.wrap(boundMembers(server), chunkBytesMax, () => {
-      if (--this.#chunksLeft === 0) void this.#world.sleep(0).then(() => this.#upgrade(3));
-    });
+    const { apply, tick, give, inspect }: Record<string, any> = this.#observer.wrap(
+      boundMembers(server),
+      chunkBytesMax,
+      () => {
+        if (--this.#chunksLeft === 0) void this.#world.sleep(0).then(() => this.#upgrade(3));
+      },
+    );
     Object.assign(server, { apply, tick, give, inspect });
   }
 
@@ -87,10 +106,15 @@ class PeerRun {
     if (this.#upgradesInMove) this.#chunksLeft = dice.between(1, 6);
     // There are few ids, so some events are duplicates.
     const jobs = dice.list(5, 10, () =>
-      workCommand(dice.pick(keys), below(8), dice.list(1, 3, () => dice.pick(keys))),
+      workCommand(
+        dice.pick(keys),
+        below(8),
+        dice.list(1, 3, () => dice.pick(keys)),
+      ),
     );
     const sometimes = (min: number, max: number, act: (n: number) => unknown) =>
       dice.list(min, max, (n) => sleep(below(loadMs)).then(() => act(n)));
+    const workers = sometimes(0, dice.pick([0, 2]), () => this.#runWorker());
     await Promise.all([
       ...sometimes(jobs.length, jobs.length, (n) => this.#send(jobs[n])),
       ...sometimes(1, 4, () => this.#move(shardOf('peer', dice.pick([...keys, idleKeys[0]])))),
@@ -101,10 +125,12 @@ class PeerRun {
       ...sometimes(0, this.#upgradesInMove ? 0 : 4, () =>
         this.#upgrade(dice.pick([2, 2, 3]), [dice.pick(this.#groups)]),
       ),
-      ...sometimes(0, dice.pick([0, 2]), () => this.#runWorker()),
+      ...workers,
       ...sometimes(0, this.#isOld ? 0 : 1, () => this.#deployEdits()),
       world.healed,
     ]);
+    // The attempts of a lost worker wait for another, because they might kill a server too.
+    if (workers.length > 0) await spawnWorker(world, world.codeOf(this.#edition), {});
     await this.#finish(jobs);
   }
 
@@ -176,6 +202,7 @@ class PeerRun {
     const { processes } = cluster;
     await install(1 + below(editionCount), dice.subset(1, processes.length, processes));
     await sleep(below(loadMs));
-    await install(1 + below(editionCount), processes);
+    this.#edition = 1 + below(editionCount);
+    await install(this.#edition, processes);
   }
 }

@@ -39,7 +39,13 @@ import { workerWorkload } from './workers.js';
  * a clock jumps or drifts for a while. With `skewedClocks`, groups on separate processes differ by
  * up to ten minutes throughout, so a timer that moves can be that early or late.
  */
-export type Hardship = 'deploy' | 'rollback' | 'fullMemory' | 'wrongClocks' | 'skewedClocks' | 'oldPeers';
+export type Hardship =
+  | 'deploy'
+  | 'rollback'
+  | 'fullMemory'
+  | 'wrongClocks'
+  | 'skewedClocks'
+  | 'oldPeers';
 
 export interface WorkloadRow {
   /** A workload that is alone in its run may set limits that would change the others' results. */
@@ -80,7 +86,11 @@ export interface WorkloadRow {
 const usual = ['deploy', 'fullMemory', 'wrongClocks'] as const;
 const calm = { groups: 1, isCalm: true } as const;
 const scripted = { ...calm, deploys: true, disturbs: true } as const;
-const peers = { tolerates: ['wrongClocks', 'skewedClocks'], deploys: true, disturbs: true } as const;
+const peers = {
+  tolerates: ['wrongClocks', 'skewedClocks'],
+  deploys: true,
+  disturbs: true,
+} as const;
 const fillsMemory = { aloneBecause: 'it predicts what fits into a tiny memory' };
 const belowLevel5 = { aloneBecause: 'the other workloads need feature level 5' };
 const store = { usesStore: true, tolerates: usual } as const;
@@ -90,8 +100,17 @@ function themeRow(theme: Theme): WorkloadRow {
 }
 
 const rows = {
-  calls: { draw: callWorkload, tolerates: [...usual, 'skewedClocks', 'rollback', 'oldPeers'], resumes: true },
-  overload: { draw: overloadWorkload, tolerates: [...usual, 'skewedClocks'], disturbs: true, needsRaft: true },
+  calls: {
+    draw: callWorkload,
+    tolerates: [...usual, 'skewedClocks', 'rollback', 'oldPeers'],
+    resumes: true,
+  },
+  overload: {
+    draw: overloadWorkload,
+    tolerates: [...usual, 'skewedClocks'],
+    disturbs: true,
+    needsRaft: true,
+  },
   ledgers: { draw: ledgerWorkload, tolerates: ['deploy', 'oldPeers'] },
   accounts: { draw: accountWorkload, tolerates: ['wrongClocks'], weight: 2 },
   replies: { draw: replyWorkload, tolerates: ['deploy', 'wrongClocks'] },
@@ -119,7 +138,12 @@ const rows = {
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   peers: { draw: peerWorkload(false), ...peers, groups: 3 },
   oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6] },
-  backlogs: { draw: backlogWorkload, servers: [1, 1, 2], aloneBecause: 'it measures how a leader divides its time', needsRaft: true },
+  backlogs: {
+    draw: backlogWorkload,
+    servers: [1, 1, 2],
+    aloneBecause: 'it measures how a leader divides its time',
+    needsRaft: true,
+  },
   lastingOverload: {
     draw: lastingOverloadWorkload,
     tolerates: usual,
@@ -132,13 +156,33 @@ const rows = {
   orders: { draw: orderWorkload, groups: 1, ...fillsMemory },
   trees: { draw: treeWorkload, groups: 2, ...fillsMemory },
   charts: { draw: chartWorkload, ...scripted, servers: [1, 2], needsRaft: true, weight: 2 },
-  chartEdits: { draw: chartEditWorkload, ...scripted, aloneBecause: 'it stops the whole cluster with charts that do not fit', servers: [1, 3], needsRaft: true, weight: 2 },
+  chartEdits: {
+    draw: chartEditWorkload,
+    ...scripted,
+    aloneBecause: 'it stops the whole cluster with charts that do not fit',
+    servers: [1, 3],
+    needsRaft: true,
+    weight: 2,
+  },
   refactorings: { draw: refactoringWorkload, ...scripted, servers: [1] },
   leases: { draw: leaseWorkload, ...scripted, servers: [1], needsRaft: true },
   handOvers: { draw: handOverWorkload, ...scripted, groups: 2, servers: [3] },
   workers: { draw: workerWorkload, ...calm, servers: [1, 2] },
-  interruptions: { draw: interruptionWorkload, ...calm, deploys: true, servers: [3], needsRaft: true },
-  limits: { draw: limitWorkload, ...calm, aloneBecause: 'its tiny limits would refuse the steps of others', servers: [1, 2], needsRaft: true, weight: 4 },
+  interruptions: {
+    draw: interruptionWorkload,
+    ...calm,
+    deploys: true,
+    servers: [3],
+    needsRaft: true,
+  },
+  limits: {
+    draw: limitWorkload,
+    ...calm,
+    aloneBecause: 'its tiny limits would refuse the steps of others',
+    servers: [1, 2],
+    needsRaft: true,
+    weight: 4,
+  },
   oldTimeouts: {
     draw: () => timeoutWorkload(true),
     ...calm,

@@ -3,10 +3,16 @@ import { shardOf } from '../../../../../services/replicated/log/sharding/shardsO
 import { toStored } from '../../../../../services/replicated/model/state/commandCodec.js';
 import { shardCount } from '../../../../../services/replicated/model/state/shardMapping.js';
 import type { GroupLoadItem } from '../../../../../sim/groups/groupsSchedule.js';
-import type { Dice } from '../../../runs/dice.js';
 import { hazardCommand, hazardCostsMs } from '../../../actorProbes/peers/hazards.js';
-import { idleKeys, noteCommand, peerKeys, startCommand, workCommand } from '../../../actorProbes/peers/messagingMachines.js';
+import {
+  idleKeys,
+  noteCommand,
+  peerKeys,
+  startCommand,
+  workCommand,
+} from '../../../actorProbes/peers/messagingMachines.js';
 import { repairCommands } from '../../../actorProbes/peers/repairs.js';
+import type { Dice } from '../../../runs/dice.js';
 import type { PeerSchedule } from '../runPeerSchedule.js';
 import { DirectMoves, ledMs, shortRun } from './shortRun.js';
 
