@@ -11,6 +11,7 @@ import {
   timeoutMs,
 } from '../../properties/testSupport/harnesses/routerHarness.js';
 import { SessionClient } from '../client/sessionClient.js';
+import { noTimeoutMs } from '../overload/waitingCalls.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a command of a session that loses its response', () => {
@@ -55,6 +56,23 @@ describe('a command of a session that loses its response', () => {
   it('is not retried if the leader itself could not send the result', () => {
     expect(loseResponse({ type: 'unknown', reason: 'too long' }).outcomes).toEqual(['unknown']);
   });
+});
+
+it('a command without a timeout waits for as long as earlier ones get results', () => {
+  const { router, follow, clock, sent } = startRouter();
+  const outcomes: string[] = [];
+  follow('b');
+  for (const name of [1, 2, 3]) {
+    const command = { ...requested('command', name), timeoutMs: noTimeoutMs };
+    router.request(command, ({ type }) => outcomes.push(type));
+  }
+  for (const request of sent.slice(0, 2)) {
+    clock.advance(timeoutMs - 1_000);
+    request.answer(done());
+  }
+  expect(outcomes).toEqual(['done', 'done']);
+  clock.advance(timeoutMs);
+  expect(outcomes).toEqual(['done', 'done', 'unknown']);
 });
 
 it('the commands of a session reach the next leader in sequence order', () => {

@@ -31,7 +31,7 @@ export const causeMutants: readonly Mutant[] = [
   {
     id: 'heartbeat-keeps-old-expiry',
     bug: 'A worker’s lease expires although its heartbeats arrive.',
-    breaks: ['Repeats Have Causes'],
+    breaks: ['Repeats Have Causes', 'Former Leaders Stop'],
     searchSpace: 'cluster',
     text: replaceIn(
       'services/replicated/leader/activities/workerLeases.ts',

@@ -194,7 +194,7 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Calls Wait Their Turn'],
     text: replaceIn('actors/overload/waitingCalls.ts', 'this.advancedMs = resultMs;', ''),
     searchSpace: 'cluster',
-    unitTest: 'services/sharding/shards/routing/routedConnection.test.ts',
+    unitTest: 'actors/routing/routerOutcomes.test.ts',
   },
   {
     id: 'apply-lag-ignored',
