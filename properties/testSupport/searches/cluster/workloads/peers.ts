@@ -77,14 +77,11 @@ class PeerRun {
 
   observe(server: Instances): void {
     const chunkBytesMax = this.#upgradesInMove ? 1 : Number.POSITIVE_INFINITY;
-    const { apply, tick, give, inspect }: Record<string, any> = this.#observer.wrap(
-      boundMembers(server),
-      chunkBytesMax,
-      () => {
-        if (--this.#chunksLeft === 0) void this.#world.sleep(0).then(() => this.#upgrade(3));
-      },
-    );
-    Object.assign(server, { apply, tick, give, inspect });
+    const observed = this.#observer.wrap(boundMembers(server), chunkBytesMax, () => {
+      if (--this.#chunksLeft === 0) void this.#world.sleep(0).then(() => this.#upgrade(3));
+    });
+    for (const name of ['apply', 'tick', 'give', 'inspect'])
+      Reflect.set(server, name, Reflect.get(observed, name));
   }
 
   async pay({ input, id, attempt, token }: ActivityCall): Promise<number> {
