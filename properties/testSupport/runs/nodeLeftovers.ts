@@ -131,6 +131,8 @@ function isAtRest(value: unknown): boolean {
 
 function assertBalanced(label: string, value: unknown): void {
   const law = 'Sizes Add Up';
+  // This one is a difference: a borrower can free more than it has grown.
+  if (label === 'MemoryLoans.netBytes') return;
   if (typeof value === 'number' && !(value >= 0) && /(?:bytes|count|size)$/iu.test(label))
     throw new Violated(law, `${label} is ${value}`);
   if (!(value instanceof SessionTable)) return;
