@@ -27,14 +27,22 @@ const lamp = createMachine({
 });
 const machines = replicate({ lamp }, { finalKeptMs: { lamp: 100 } });
 
+/** Derives a change's events from its states, because observers may see it only in a replay. */
+function emittedBy({ state }: InstanceUpdate, previous: InstanceUpdate | undefined): object[] {
+  const before: any = previous?.state ?? { value: 'off', context: { n: 0 } };
+  const n: unknown = Object(state?.context).n;
+  const isCount = state?.value === before.value && n === before.context.n + 1;
+  return isCount ? [{ type: 'counted', n }] : [];
+}
+
 export function watchWorkload(): Workload {
   const updates = new Map<number, InstanceUpdate>();
 
   /** A restored snapshot is no change, and a replay reports only the states. */
   function record(update: InstanceUpdate): void {
-    const { version, isCompacted, emitted, rejected } = update;
+    const { version, isCompacted, rejected } = update;
     if (isCompacted === true || version === 0) return;
-    if (!updates.has(version) || emitted.length > 0 || rejected) updates.set(version, update);
+    if (!updates.has(version) || rejected) updates.set(version, update);
   }
 
   function compare({ reach }: World, after: number | undefined, response: InstanceChanges): void {
@@ -55,7 +63,12 @@ export function watchWorkload(): Workload {
       ]),
       known
         .filter(({ version }) => version > after!)
-        .map((it) => [it.version, it.state, it.emitted, it.rejected?.error.message]),
+        .map((it) => [
+          it.version,
+          it.state,
+          emittedBy(it, known[known.indexOf(it) - 1]),
+          it.rejected?.error.message,
+        ]),
     );
   }
 
