@@ -132,7 +132,7 @@ class Overload {
       if (startsCheap) await this.#overtakeQueue(dice.between(2, 4));
       await this.#transferUnderBacklog();
     }
-    // A call that has ended too early may still be on its way.
+    // A call that has ended too early may still be in flight.
     await sleep(2_000);
     const law = 'Refused Calls Have No Effect';
     await checkTallies(this.#world, machine, this.#outcomes, law, (id) => this.#senders[id]);
