@@ -58,14 +58,15 @@ export class Histories {
     if (this.#lengthMax === 0) return this.delete(address);
     const page = this.#writablePage(address);
     const before = page.get(address);
-    const isFull = typeof before === 'object' && before.length === countMax;
+    const lines: string[] =
+      typeof before === 'string' ? (before.match(/[^\n]*\n/gu) ?? []) : (before ?? []);
     // The order of the last change matters only near the limit, and is expensive to keep.
-    if (isFull && 2 * this.#length < this.#lengthMax) {
-      this.#length += line.length - before.shift()!.length;
-      before.push(line);
+    if (lines.length === countMax && 2 * this.#length < this.#lengthMax) {
+      this.#length += line.length - lines.shift()!.length;
+      lines.push(line);
+      if (lines !== before) page.set(address, lines);
       return;
     }
-    const lines = typeof before === 'string' ? (before.match(/[^\n]*\n/gu) ?? []) : (before ?? []);
     const droppedCount = Math.max(0, lines.length + 1 - countMax);
     let addedLength = line.length + (page.delete(address) ? 0 : overheadLength);
     for (let index = 0; index < droppedCount; index++) addedLength -= lines[index]!.length;
