@@ -28,7 +28,9 @@ it("a machine's assign runs at most 35 frames deep, outside the legacy code", as
   }
   await eventually(() => expect(stacks.length).toBeGreaterThanOrEqual(20));
   for (const stack of stacks) {
-    expect(stack.split('\n').length - 1, stack).toBeLessThanOrEqual(35);
+    // Node adds this frame once any test of the process has enabled async hooks.
+    const frames = stack.split('\n').filter((line) => !line.includes('callbackTrampoline'));
+    expect(frames.length - 1, stack).toBeLessThanOrEqual(35);
     expect(stack).not.toMatch(/legacy|Applier/u);
   }
 });
