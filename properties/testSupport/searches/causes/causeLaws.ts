@@ -57,6 +57,10 @@ const causeLaws: readonly CauseLaw[] = [
   },
 ];
 
+function withHostDefaults({ settings, ...setup }: RunSetup): RunSetup {
+  return { sites: [setup.groups!], ...setup, settings: { slowIdleHeartbeats: true, ...settings } };
+}
+
 /** Returns the first violation of each invariant about causes. */
 export function findUnexplained(
   setup: RunSetup,
@@ -64,7 +68,7 @@ export function findUnexplained(
   history: readonly Operation[],
 ): Pick<Violation, 'law' | 'sentence' | 'detail'>[] {
   const isRedis = incidents.some(({ kind }) => kind === 'connection');
-  const causes = new Causes(isRedis ? { sites: [setup.groups!], ...setup } : setup, incidents);
+  const causes = new Causes(isRedis ? withHostDefaults(setup) : setup, incidents);
   return causeLaws.flatMap(({ name, sentence, native, redis }) => {
     const [detail] =
       (isRedis ? redis?.(causes, history as KvOperation[]) : native?.(causes, history)) ?? [];
