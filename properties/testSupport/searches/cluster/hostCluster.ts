@@ -62,6 +62,8 @@ export interface Process {
   readonly interrupter: SimulatedInterrupter;
   /** The state machine of each of its groups. */
   readonly servers: Instances[];
+  /** A process that runs out of memory skips that entry, but still finishes its step. */
+  readonly isDying: () => boolean;
 }
 
 export interface ClusterOptions {
@@ -454,7 +456,12 @@ export class HostCluster {
 
   #launch(site: SiteProcess): void {
     const { number } = site;
-    const process: Process = { number, interrupter: this.#interrupterOf(site), servers: [] };
+    const process: Process = {
+      number,
+      interrupter: this.#interrupterOf(site),
+      servers: [],
+      isDying: () => site.members.some((it) => !it.mayStart),
+    };
     const machines = this.#options.codeOf(process);
     const create = (id: string): Instances => {
       // With `isSimulated`, the leaders would ignore `workerOnly`.

@@ -101,7 +101,8 @@ export function watchWorkload(): Workload {
 
   return {
     code: () => machines,
-    onStart: ({ servers }) => void servers[0]!.observe('lamp', 'k', record),
+    onStart: ({ servers, isDying }) =>
+      void servers[0]!.observe('lamp', 'k', (it) => isDying() || record(it)),
     programs: { [law]: watch },
   };
 }
