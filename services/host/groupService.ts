@@ -21,6 +21,8 @@ import type { RedisServerOptions } from './redis/redisServer.js';
 import type { SlowLog } from './redis/slowLog.js';
 
 export interface GroupService {
+  /** Whether even a single group uses thrifty replication by default. */
+  readonly isThrifty?: boolean;
   /** The fields that identify the service in a backup. */
   readonly backup: Pick<BackupHeader, 'service' | 'hasMachines'>;
   readonly codec: AdminCodec;

@@ -116,6 +116,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       log: (line) => log(id, line),
       propose,
     });
+    const thrifty = host.hasSeveralGroups || service.isThrifty === true;
     const actorOptions = {
       id,
       clusterId: cluster,
@@ -125,7 +126,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       servers,
       stateMachine: this.#createStateMachine(),
       encodeValue,
-      settings: { thrifty: host.hasSeveralGroups, slowIdleHeartbeats: true, ...settings },
+      settings: { thrifty, slowIdleHeartbeats: true, ...settings },
     };
     const warn = (line: string) => log(id, line);
     const { actor, transport } = platform.createServer(actorOptions, options, warn);

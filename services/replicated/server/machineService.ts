@@ -80,6 +80,7 @@ const adminCodec: AdminCodec = {
 export function machineService(createInstances: (serverId: ServerId) => Instances): GroupService {
   return {
     backup: { service: 'program', hasMachines: true },
+    isThrifty: true,
     codec: adminCodec,
     stampOpcode: opcodes.stamp,
     frontEnd: adminFrontEnd(
