@@ -144,6 +144,17 @@ function withoutRegion({ value, history = {}, ...old }: any): any {
   return { ...old, value, history: Object.fromEntries(entries) };
 }
 
+/** Such a job continues in the other region, whereas `checkWork` knows it by its first state. */
+function movesJob(before: Chart, after: Chart): boolean {
+  const has = ({ regions }: Chart, region: string, n: number, src: string): boolean =>
+    regions[region]?.[n]!.src === src && regions[region][n]!.job !== 'absent';
+  const loses = (from: Chart, to: Chart, region: string, src: string): boolean =>
+    [0, 1].some((n) => has(from, region, n, src) && !has(to, region, n, src));
+  const moves = (from: string, to: string, src: string): boolean =>
+    loses(before, after, from, src) && loses(after, before, to, src);
+  return ['bill', 'invoice'].some((src) => moves('p', 'q', src) || moves('q', 'p', src));
+}
+
 function checkWork(group: InstantGroup, chart: Chart, key: string): void {
   const [{ value, context }, instance] = [group.stateOf(key), group.store.get(`m/${key}`)!];
   checkEqual('the failure', instance.reason, undefined);
@@ -206,7 +217,7 @@ export async function playEditChains(dice: Dice): Promise<void> {
       edits[edit]?.(dice, step, next);
     // A server does not notice an edit of guards alone.
     const structureOf = (it: Chart): string => JSON.stringify(it).replaceAll('IfOdd', '');
-    if (structureOf(next) === structureOf(chart)) continue;
+    if (structureOf(next) === structureOf(chart) || movesJob(chart, next)) continue;
     const [machines, values] = [machinesOf(next), keys.map((key) => group.stateOf(key).value)];
     const { unfit } = await findUnfitInstances(machines, actorAdmin(group.connection));
     for (const { reason } of unfit)
