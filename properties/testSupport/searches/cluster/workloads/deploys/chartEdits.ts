@@ -301,7 +301,8 @@ export function chartEditWorkload(dice: Dice): Workload {
     };
     const inspect = async (key: string) => {
       const name = { machine: 'order', key };
-      const [it, history] = await Promise.all([admin.describe(name), admin.history(name)]);
+      // In this order, the instance is at least as new as its history.
+      const [history, it] = [await admin.history(name), await admin.describe(name)];
       const enteredMs = history!.entries[0]!.atMs;
       const upgrade = history!.entries.findLast(({ cause }) => cause === 'upgrade');
       return { outline: outlineOf(it!, enteredMs), ageMs: upgrade && upgrade.atMs - enteredMs };
