@@ -140,6 +140,7 @@ const rows = {
   oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6] },
   backlogs: {
     draw: backlogWorkload,
+    keepsBudgets: true,
     servers: [1, 1, 2],
     aloneBecause: 'it measures how a leader divides its time',
     needsRaft: true,
