@@ -128,7 +128,9 @@ function isLostProposalExplained(
   { group, server }: Incident<'proposal'>,
   period: Period,
 ): boolean {
-  const endings = [...causes.all('down', group), ...causes.all('snapshot', group)];
+  // A disk error ends the proposals at once, but the server is down only once its store is closed.
+  const diskErrors = prolonged(causes.faults(group, ['failSync', 'failWrite']), retryMs);
+  const endings = [...causes.all('down', group), ...causes.all('snapshot', group), ...diskErrors];
   if (within(period, endings).some((ending) => ending.server === server)) return true;
   if (within(period, causes.absences(group, server)).length > 0) return true;
   const obstacles = [...causes.outages(group), ...causes.impairmentsOf(group, server)];
