@@ -15,6 +15,7 @@ describe('the quiet period', () => {
     const { messagesInFlightMax } = oneByOne;
     const small = { messagesInFlightMax, bytesPerMessageMax: 1 };
     expect(quietPeriodMs({ slowDisksMs: [30], settings: small })).toBe(16_000);
+    expect(quietPeriodMs({ slowDisksMs: [30], segmentRecordsMax: 1 })).toBe(20_500);
     expect(quietPeriodMs({ slowDisksMs: [5], settings: oneByOne })).toBe(4_000);
     expect(quietPeriodMs({ slowDisksMs: [30], settings: { messagesInFlightMax } })).toBe(4_000);
   });

@@ -25,7 +25,7 @@ export function quietPeriodMs(schedule: SpeedFactors): number {
   // Servers extend their timeouts when votes are slow to save, but only up to a limit (§5.6).
   if (slowestMs > 2 * timeoutMs) return 0;
   const slowDiskExtraMs = timeoutMs > 4 * slowestMs ? 0 : extraSyncCount * slowestMs;
-  return baseQuietMs + slowDiskExtraMs + (isStopAndWait(schedule) ? catchUpMs : 0);
+  return baseQuietMs + slowDiskExtraMs + (isUnbatched(schedule) ? catchUpMs : 0);
 }
 
 /** Returns the time that the slowest disk may need to save a vote, in ms. */
@@ -35,12 +35,10 @@ function voteSaveMs({ slowDisksMs = [], segmentRecordsMax }: SpeedFactors): numb
   return (segmentRecordsMax === undefined ? 1 : 3) * maxOf([0, ...slowDisksMs]);
 }
 
-/** Whether the leader sends each entry only after a slow disk has saved the previous one. */
-function isStopAndWait({ slowDisksMs = [], settings = {} }: SpeedFactors): boolean {
-  const { messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } = settings;
-  return (
-    messagesInFlightMax === 1 &&
-    (entriesPerMessageMax === 1 || bytesPerMessageMax === 1) &&
-    maxOf([0, ...slowDisksMs]) >= 30
-  );
+/** Whether a slow disk cannot save entries in batches, because messages or segments are tiny. */
+function isUnbatched({ slowDisksMs = [], settings, segmentRecordsMax }: SpeedFactors): boolean {
+  const { messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } = settings ?? {};
+  const isStopAndWait =
+    messagesInFlightMax === 1 && (entriesPerMessageMax === 1 || bytesPerMessageMax === 1);
+  return (isStopAndWait || segmentRecordsMax !== undefined) && maxOf([0, ...slowDisksMs]) >= 30;
 }
