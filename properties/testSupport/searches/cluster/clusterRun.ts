@@ -33,8 +33,10 @@ export interface ClusterSchedule extends GroupsSchedule<Step> {
   readonly budgets?: LimitOverrides;
 }
 
-/** How long after its end a fault can still cause an election or delay a call, in ms. */
+/** How long after its end a fault can still delay a call, in ms. */
 const recoveryMs = 2_500;
+/** An election can come this much later still, since a pause extends its timeout to up to 4 s. */
+const lateElectionMs = 2_000;
 
 export class ClusterRun {
   readonly #schedule: ClusterSchedule;
@@ -242,7 +244,7 @@ export class ClusterRun {
 
   #onElection({ number }: Process): void {
     const nowMs = this.#nowMs;
-    if (nowMs > this.#startMs && !this.#explain(nowMs))
+    if (nowMs > this.#startMs && !this.#explain(nowMs - lateElectionMs))
       this.#cluster.fail(new Violated('Elections Need a Cause', `process ${number} is elected`));
     const { groups, servers } = this.#schedule;
     const leaders = groups.flatMap((group) => this.#cluster.leaderOf(group)?.process ?? []);
