@@ -19,6 +19,7 @@ import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
 import type { BranchCounts } from './branchCoverage.js';
+import { processorMs } from './processorTime.js';
 
 export interface RunningSearchOptions {
   readonly workload: Workload;
@@ -33,6 +34,8 @@ export type SearchCase = Case<unknown> | number;
 
 /** A run that still waits after this long, in ms, ends the process. */
 const runTimeoutMs = 300_000;
+/** Shrinking ends after this long, in ms, so that slow runs do not use up the search's time. */
+const shrinkMsMax = 120_000;
 
 /** Returns the search that is furthest behind its share of the time. */
 export function nextInTurn(searches: readonly RunningSearch[]): RunningSearch {
@@ -120,10 +123,12 @@ export class RunningSearch {
     { schedule, seed }: Case<unknown>,
     found: Violation,
   ): Promise<void> {
-    const findViolation = async (candidate: typeof schedule) =>
-      (await playCatching(search, { schedule: candidate, seed })).violations.find(
-        ({ law }) => law === found.law,
-      );
+    const deadlineMs = processorMs() + shrinkMsMax;
+    const findViolation = async (candidate: typeof schedule) => {
+      if (processorMs() >= deadlineMs) return undefined;
+      const { violations } = await playCatching(search, { schedule: candidate, seed });
+      return violations.find(({ law }) => law === found.law);
+    };
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
     const { failuresFolder = 'properties/counterexamples', workload } = this.#options;
     const folder = join(failuresFolder, workload.search);
