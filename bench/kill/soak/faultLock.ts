@@ -1,6 +1,7 @@
 /**
- * A readers-writer lock for the faults of both clusters. An overload takes all processors, so a
- * fault of the other cluster would seem to stall beside it.
+ * A readers-writer lock for the faults of both clusters. An overload takes all processors, and so
+ * does a deploy, whose leader migrates all instances while a server restarts. Beside a fault of the
+ * other cluster, a leader would stall for lack of a processor.
  */
 export class FaultLock {
   /** Whether each running or waiting piece of work is exclusive. */
