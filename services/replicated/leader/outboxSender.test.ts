@@ -86,6 +86,20 @@ it('a refused batch gives way to the channels that it has left out', () => {
   expect([commit(), inFlight()[0].slice(0, 2)]).toEqual([[0], [257, 1]]);
 });
 
+it('each channel of a refused batch comes first at some time', () => {
+  const { remote, store, add, commit, clock, inFlight } = lead('b');
+  store.setServed((shard) => shard !== shardOfAddress('m/b'));
+  for (const from of 'cde') add('m/b', { from: `m/${from}` });
+  const firstNumbers = new Set<number>();
+  for (let n = 0; n < 30; n++) {
+    remote.end(true, { received: [] });
+    clock.advance(2_000);
+    commit();
+    firstNumbers.add(inFlight()[0][0]);
+  }
+  expect(firstNumbers).toEqual(new Set([1, 2, 3, 4]));
+});
+
 it('messages within the group get one flush at a time, with the requested pause', () => {
   const { add, end, clock, pending, inFlight } = lead('a', 10);
   add('m/a');

@@ -15,6 +15,7 @@ import {
   lengthOf,
   messageLimits,
   type NumberedMessage,
+  rotationOf,
   type Watermark,
   watermarksOf,
 } from '../model/state/outbox.js';
@@ -168,24 +169,24 @@ export class OutboxSender {
     this.#busyShards.add(to);
     this.#send(messages, undefined, (received, isPartial) => {
       if (to === this.#discoveringShard) this.#discoveringShard = undefined;
-      const waiting = isPartial ? this.#rotationOf(to, messages) : [];
       if (received?.length) {
         this.#refusals.delete(to);
-        return this.#confirm([...waiting, ...received]);
+        return this.#confirm([...(isPartial ? this.#rotationOf(to, messages) : []), ...received]);
       }
       const refusals = this.#refusals.get(to) ?? 0;
       this.#refusals.set(to, received === undefined ? 0 : refusals + 1);
       const release = () =>
-        waiting.length > 0 ? this.#confirm(waiting) : this.#busyShards.delete(to);
+        this.#getStore().outbox.channelCountFor(to) > 1
+          ? this.#confirm(rotationOf(messages, this.#leaderContext.clock.wallMs()))
+          : this.#busyShards.delete(to);
       this.#continueAfter(received !== undefined, release, backoffMs('fullReceiver', refusals));
     });
   }
 
-  /** Returns empty confirmations, which move a batch's channels behind those that it left out. */
+  /** Returns the confirmations that move a batch's channels behind those that it left out. */
   #rotationOf(to: number, messages: readonly NumberedMessage[]): Watermark[] {
-    const sent = watermarksOf(messages);
-    const hasOthers = this.#getStore().outbox.channelCountFor(to) > sent.length;
-    return hasOthers ? sent.map(([from]) => [from, to, 0]) : [];
+    const rotation = rotationOf(messages);
+    return this.#getStore().outbox.channelCountFor(to) > rotation.length ? rotation : [];
   }
 
   /** Calls `done` with what has arrived, or with undefined if the command has failed. */

@@ -668,6 +668,25 @@ describe('a message', () => {
     expect([notes(), notes('c')]).toEqual(['note', 'note']);
   });
 
+  it.each([
+    [newestSemantics, 256, 'note'],
+    [newestSemantics, 3, 'note'],
+    [7, 256, undefined],
+  ])(
+    'gets a turn behind refusals that use up the budget: level %i, batches of %i',
+    (level, batchCountMax, expected) => {
+      lower({ batchCountMax, workPerEntryMax: 1 });
+      const { apply, errors, notes, store, entry } = setUp(level);
+      errors.set('stuck', new Backpressure('wait'));
+      for (const from of 'abcdef') {
+        const event = { type: from === 'e' ? 'note' : 'stuck' };
+        store.outbox.add(createMessage(`m/${from}`, 'm/k', event), 0);
+      }
+      for (; entry.at < 5_000; entry.at += 100) apply({ duty: 'flush' });
+      expect(notes()).toBe(expected);
+    },
+  );
+
   it('may have exactly the longest event, and may cause another in a full outbox', () => {
     lower({
       eventLengthMax: '{"type":"note"}'.length,

@@ -16,6 +16,7 @@ import {
   type Message,
   messageLimits,
   type NumberedMessage,
+  rotationOf,
   type Watermark,
   watermarksOf,
 } from '../../model/state/outbox.js';
@@ -106,12 +107,15 @@ export class MessageDelivery {
       if (!serves(to)) continue;
       const messages = outbox.batchFor(to, serves);
       const received = this.accept(messages);
-      // An empty confirmation moves a channel that waits behind the others.
       if (received.length < messages.length)
-        this.confirm(watermarksOf(messages).map(([from]) => [from, to, 0]));
+        this.confirm(received.length > 0 ? rotationOf(messages) : this.rotationOfRefused(messages));
       this.confirm(watermarksOf(received));
     }
     if (this.#deliveredCount === 0) this.flushPauseMs = backpressurePauseMs;
+  }
+
+  protected rotationOfRefused(batch: readonly NumberedMessage[]): Watermark[] {
+    return rotationOf(batch, this.parts.context.logTimeMs);
   }
 
   /**

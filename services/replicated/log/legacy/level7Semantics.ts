@@ -4,12 +4,19 @@
  *
  * A paused instance stores its messages itself. The notices for a failed one are parked, and
  * `retry` sends them again, behind all due timers. An outcome without a running actor is dropped.
- * An activity's outcome may overtake the due timers of its instance.
+ * An activity's outcome may overtake the due timers of its instance. The channels of a refused
+ * batch keep their order.
  */
 
 import { limits } from '../../model/limits.js';
 import type { Instance } from '../../model/state/instance.js';
-import { lengthOf, type Message } from '../../model/state/outbox.js';
+import {
+  lengthOf,
+  type Message,
+  type NumberedMessage,
+  rotationOf,
+  type Watermark,
+} from '../../model/state/outbox.js';
 import type { Delivery } from '../../model/stepResult.js';
 import { ActivityCommands } from '../applying/activityCommands.js';
 import { Inbox, pauseInstance } from '../applying/inbox.js';
@@ -110,6 +117,10 @@ class Level7Delivery extends MessageDelivery {
   }
 
   protected override recordDeadLetter(): void {}
+
+  protected override rotationOfRefused(batch: readonly NumberedMessage[]): Watermark[] {
+    return rotationOf(batch);
+  }
 }
 
 class Level7Activities extends ActivityCommands {

@@ -361,6 +361,20 @@ export function watermarksOf(messages: readonly NumberedMessage[]): Watermark[] 
   return [...byChannel.values()];
 }
 
+/**
+ * Returns empty confirmations, which move the channels of a batch behind all others.
+ *
+ * If the receiver has refused the whole batch, its budget may have ended anywhere in it. Then only
+ * the first channels move. Their number varies with `refusedAtMs`, because any fixed number could
+ * leave a channel untried forever.
+ */
+export function rotationOf(batch: readonly NumberedMessage[], refusedAtMs?: number): Watermark[] {
+  const channels = watermarksOf(batch).map(([from, to]): Watermark => [from, to, 0]);
+  if (refusedAtMs === undefined) return channels;
+  const hash = digestOf('', String(refusedAtMs)).low >>> 0;
+  return channels.slice(0, 1 + (hash % channels.length));
+}
+
 export function isNumberedMessage(value: unknown): value is NumberedMessage {
   const { from, to, event, number } = Object(value) as Partial<NumberedMessage>;
   return [from, to, event].every((text) => typeof text === 'string') && Number.isFinite(number);
