@@ -32,7 +32,7 @@ it('the parts of a sharded machine are reachable', () => {
     isFirst: true,
     neighbours: { execute: async () => [] },
   });
-  const labels = reachableFields([machine], new Set()).map(([label]) => label);
+  const labels = reachableFields([machine], () => false).map(([label]) => label);
   expect(labels).toContain('LockTable.#locks');
 });
 

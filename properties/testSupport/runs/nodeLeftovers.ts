@@ -124,6 +124,12 @@ const opaque: ReadonlySet<string> = new Set([
   'Endpoint',
 ]);
 
+/** An interrupted speculation leaves its messages in the leader's view, until the next one. */
+function isOpaque(className: string, value: object): boolean {
+  if (!className.endsWith('OutgoingMessages')) return opaque.has(className);
+  return Reflect.get(value, 'context').store.isSpeculative;
+}
+
 function isAtRest(value: unknown): boolean {
   if (Array.isArray(value)) return value.every((item) => item === undefined);
   return !value || (value as { readonly size?: number }).size === 0;
@@ -141,7 +147,7 @@ function assertBalanced(label: string, value: unknown): void {
 }
 
 function findLeftovers(roots: readonly object[]): string[] {
-  const all = reachableFields(roots, opaque);
+  const all = reachableFields(roots, isOpaque);
   for (const [label, value] of all) assertBalanced(label, value);
   const fields = all.filter(([label]) => checkedFields.includes(label));
   const busy = new Set(fields.flatMap(([label, value]) => (isAtRest(value) ? [] : label)));

@@ -53,8 +53,11 @@ function receiverOf(session: Session, method: unknown): unknown {
   return exchange.output;
 }
 
-/** Returns the fields of class instances, labelled as `Class.field`. Skips the `opaque` classes. */
-export function reachableFields(roots: readonly object[], opaque: ReadonlySet<string>): Field[] {
+/** Returns the fields of class instances, labelled as `Class.field`. Skips opaque objects. */
+export function reachableFields(
+  roots: readonly object[],
+  isOpaque: (className: string, value: object) => boolean,
+): Field[] {
   const [fields, seen, session] = [[] as Field[], new Set<unknown>(), new Session()];
   let instances: object[] = [];
   const visit = (value: unknown): void => {
@@ -63,7 +66,7 @@ export function reachableFields(roots: readonly object[], opaque: ReadonlySet<st
     if (typeof value !== 'object' || value === null || seen.has(value)) return;
     seen.add(value);
     const name: string = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object';
-    if (opaque.has(name) || ArrayBuffer.isView(value)) return;
+    if (isOpaque(name, value) || ArrayBuffer.isView(value)) return;
     if (value instanceof Map || value instanceof Set || Array.isArray(value))
       return value.forEach((item: unknown) => visit(item));
     // A proxy has the class of its target, but none of its private fields.
