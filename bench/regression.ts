@@ -6,9 +6,10 @@
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { runAndClose } from './cluster/closedLoop.js';
-import { measureRound, raftchartContender, type Workload } from './cluster/measurement.js';
+import { runAndClose, type Load as StoreLoad } from './cluster/closedLoop.js';
+import { type Contender, raftchartContender, type Workload } from './cluster/measurement.js';
 import { benchKeyCount } from './cluster/workload.js';
+import { processCpuSeconds } from './cpuTime.js';
 import { makeBenchFolder } from './harness/processes.js';
 import { buildRelease, previousRelease } from './harness/release.js';
 import { ClientProcess } from './instances/clientProcess.js';
@@ -36,6 +37,8 @@ const actorLoads: Readonly<Record<string, Load>> = {
 };
 
 const roundCount = 9;
+const storeTurnsPerRound = 10;
+const storeWarmUpMs = 3_000;
 const ratioMax = 1.1;
 
 export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
@@ -81,19 +84,50 @@ async function storeCosts(baseline: string, roundMs: number): Promise<Costs[]> {
       await runAndClose(load, { operations: benchKeyCount });
     }
     for (const [name, workload] of Object.entries(storeLoads)) {
-      const micros: [number[], number[]] = [[], []];
-      for (const round of range(roundCount)) {
-        for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
-          const measurement = await measureRound(contenders[side]!, workload, roundMs);
-          micros[side]!.push(1e6 / measurement.operationsPerServerSecond);
-        }
-      }
-      costs.push([name, ...micros]);
+      const [own, other] = await measureStores(contenders, workload, roundMs);
+      costs.push([name, own!, other!]);
     }
   } finally {
     for (const { cluster } of contenders) await cluster.killAll();
   }
   return costs;
+}
+
+/**
+ * Returns each cluster's processor time of an operation in each round, in µs. A round consists of
+ * short turns, so that a change of the machine's speed affects all clusters alike. It includes what
+ * a cluster does between its turns, such as the rest of a snapshot.
+ */
+async function measureStores(
+  contenders: readonly Contender[],
+  { kind, connections, outstanding }: Workload,
+  roundMs: number,
+): Promise<number[][]> {
+  const sides: { pids: readonly number[]; load: StoreLoad; micros: number[] }[] = [];
+  try {
+    for (const contender of contenders) {
+      const port = await contender.cluster.leaderPort();
+      const load = await contender.generator(connections).open(port, kind, outstanding);
+      sides.push({ pids: contender.cluster.pids, load, micros: [] });
+      await load.run({ ms: storeWarmUpMs });
+    }
+    for (const _ of range(roundCount)) {
+      const totals = sides.map((side) => ({
+        ...side,
+        before: processCpuSeconds(side.pids),
+        count: 0,
+      }));
+      for (const turn of range(storeTurnsPerRound)) {
+        for (const total of turn % 2 === 0 ? totals : totals.toReversed())
+          total.count += (await total.load.run({ ms: roundMs / storeTurnsPerRound })).operations;
+      }
+      for (const { pids, micros, before, count } of totals)
+        micros.push((1e6 * (processCpuSeconds(pids) - before)) / count);
+    }
+    return sides.map(({ micros }) => micros);
+  } finally {
+    for (const { load } of sides) load.close();
+  }
 }
 
 /** Measures the servers together with the client, which uses `connect`. */
