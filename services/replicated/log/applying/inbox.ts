@@ -41,6 +41,7 @@ export class Inbox {
     const { store, logTimeMs } = this.context;
     const isFull = store.outbox.parkedLengthFor(message.to) >= messageLimits.inboxLengthMax;
     if (isFull && !isNotice(message)) return false;
+    this.#parkStored(store.get(message.to)!);
     store.outbox.park({ ...message, atMs: logTimeMs }, logTimeMs);
     return true;
   }
@@ -48,7 +49,7 @@ export class Inbox {
   /** Offers the messages to `handle`, oldest first, until it refuses one. Removes the others. */
   drain(instance: Instance, handle: (message: Message, atMs: number) => boolean): void {
     const { outbox } = this.context.store;
-    if (instance.pause?.inbox.length) this.#rewrite(instance, (message) => message);
+    this.#parkStored(instance);
     let count = 0;
     for (const { isParked: _, ...message } of outbox.parkedOf(instance.address)) {
       if (!handle(message, waitsSinceMs(message))) break;
@@ -94,6 +95,11 @@ export class Inbox {
     this.#rewrite(instance, (it) => (it.link === undefined ? it : { ...it, isRetried: true }));
   }
 
+  /** Below feature level 8, the messages for a paused instance were stored in the instance. */
+  #parkStored(instance: Instance): void {
+    if (instance.pause?.inbox.length) this.#rewrite(instance, (message) => message);
+  }
+
   #rewrite(instance: Instance, change: (message: HeldMessage) => HeldMessage): void {
     const { store, logTimeMs } = this.context;
     for (const message of this.#take(instance)) store.outbox.park(change(message), logTimeMs);
@@ -105,11 +111,11 @@ export class Inbox {
     const times = store.outbox.parkedOf(address).map(waitsSinceMs);
     const messages = store.outbox.unpark(address).map((it, n) => ({ ...it, atMs: times[n]! }));
     if (pause === undefined || pause.inbox.length === 0) return messages;
-    // Below feature level 8, the messages for a paused instance were stored in the instance.
     const stored = store.get(address);
     if (stored?.pause !== undefined)
       store.change({ ...stored, pause: { ...pause, inbox: [] }, lastNumber: store.lastNumber });
-    return [...messages, ...pause.inbox].sort((a, b) => a.atMs - b.atMs);
+    // The parked ones predate the pause. Do not sort by time: each group has its own clock.
+    return [...messages, ...pause.inbox];
   }
 }
 
