@@ -56,3 +56,11 @@ it.each([true, false])('an abort ends a sent call at once only in a batch (%s)',
   controller.abort();
   expect([errorAfter(0) !== undefined, errorAfter(50).code]).toEqual([isShared, 'RAFT_ABORTED']);
 });
+
+it('a redirect that arrives at the deadline ends the call at once', () => {
+  const { call, errorAfter } = start({ timeoutMs: 100 });
+  call.onSent({ deadlineMs: 100, isShared: false });
+  expect(errorAfter(100)).toBeUndefined();
+  call.onAttemptEnded(100, { why: 'busy', shard: 0, to: 'b' });
+  expect(errorAfter(0)).toMatchObject({ code: 'RAFT_TIMEOUT', outcome: 'notDone' });
+});

@@ -129,8 +129,11 @@ export class RoutedCall {
   onAttemptEnded(responseMs: number | undefined, redirect: ShardObjection | undefined): void {
     this.#redirect = redirect;
     this.#attempt = undefined;
-    if (responseMs !== undefined)
-      this.#idleTimeout?.responseMsByShard.set(this.shards[0]!, responseMs);
+    if (responseMs === undefined) return;
+    this.#idleTimeout?.responseMsByShard.set(this.shards[0]!, responseMs);
+    // The timer may be waiting for this response. If that is a redirect, the call must still end.
+    if (this.hasOwnDeadline && this.deadlineMs! - responseMs < 1)
+      this.#setTimer(0, () => this.#onTimer());
   }
 
   /** Gives the caller its outcome, unless it has one. */
