@@ -79,7 +79,7 @@ function migrationOf({ old, next }: Deploy): Migrate {
 /** What the manual says about one instance. */
 class Prediction {
   isUnfit = false;
-  /** Whether logic without an id may be refused as ambiguous. It must never be mixed up. */
+  /** Whether work without a unique name may be refused as ambiguous. It must never be mixed up. */
   mayBeAmbiguous = false;
   readonly timers: Record<string, number> = {};
   /** By its tag, the number of each activity that continues, or `new`. */
@@ -98,6 +98,10 @@ class Prediction {
     this.isUnfit =
       (pingMs !== undefined && next.pingKey === 'other') ||
       (!migrates && old.states.some((it) => !regions.includes(it.path[0])));
+    const delays = old.states
+      .flatMap((it) => (isIn(value, it) ? it.afters : []))
+      .map((it) => it.tag);
+    this.mayBeAmbiguous = deploy.edit === 'renameRegions' && new Set(delays).size < delays.length;
     for (const state of old.states) {
       const kept = counterpartOf(state, next.states);
       const isGone = kept === undefined || stateIdOf(kept) !== stateIdOf(state);
