@@ -44,6 +44,8 @@ const finalReader = 7;
  * The timeout for one attempt at the final reads, in ms. The client then tries the next process.
  */
 const attemptTimeoutMs = 1_500;
+/** With tiny buffers, each request of a pipeline waits for the previous one this long, in ms. */
+const roundTripMs = 10;
 const retryDelayMs = 100;
 /** The final reads are repeated at this interval while an element is undelivered, in ms. */
 const deliveryPollMs = 1_000;
@@ -298,7 +300,8 @@ export class KvWorkload implements Workload<Pipeline> {
     };
     const send = (requests: Pipeline, onReplies: typeof done) =>
       this.#clients.send(finalReader, requests.map(parseRequest), {
-        abortAfterMs: attemptTimeoutMs,
+        abortAfterMs:
+          attemptTimeoutMs + (this.#schedule.bufferBytes ? roundTripMs * requests.length : 0),
         done: onReplies,
       });
     // A process that cannot reach every group would leave the whole pipeline unanswered.
