@@ -340,6 +340,11 @@ export class HostCluster {
     return [...faults, ...this.#moves];
   }
 
+  /** How often a server has taken a leader's snapshot. With a short log, that needs no fault. */
+  get installedSnapshotCount(): number {
+    return this.#context.tracer.timeline.incidents.filter(({ kind }) => kind === 'snapshot').length;
+  }
+
   /** Schedules faults that begin within `phaseMs` from this moment, and waits for their end. */
   async inject(windows: readonly GroupWindow[], phaseMs: number): Promise<void> {
     if (windows.length === 0) return;

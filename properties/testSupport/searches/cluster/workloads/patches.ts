@@ -75,7 +75,8 @@ export function patchWorkload(dice: Dice, isAlone: boolean): Workload {
     await until(world, () => seen === JSON.stringify(context), 'the watcher has the last state');
     stop();
     const lifeCount = 1 + life - (firstLife ?? life);
-    check(wholeCount <= lifeCount, 'whole states and lives:', wholeCount, lifeCount);
+    const wholeCountMax = lifeCount + cluster.installedSnapshotCount;
+    check(wholeCount <= wholeCountMax, 'whole states, and their limit:', wholeCount, wholeCountMax);
   }
 
   return {

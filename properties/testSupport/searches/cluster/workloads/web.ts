@@ -131,8 +131,8 @@ async function writeAndWatch(world: World, plan: Plan): Promise<void> {
     );
     checkEqual('a page', [seen(), ofType('@rejected').length, errors], [lines, throwCount, []]);
     const written = ofType('written').map(({ line }) => line);
-    // With a short log, a follower may install a snapshot even without a fault.
-    const hasGap = ofType('@compacted').length > 0;
+    const mayHaveGap = hasFaults || world.cluster.installedSnapshotCount > 0;
+    const hasGap = mayHaveGap && ofType('@compacted').length > 0;
     checkEqual(
       'the emitted lines',
       written,
