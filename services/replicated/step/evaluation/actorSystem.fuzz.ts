@@ -152,6 +152,9 @@ export async function compareWithXState(
       draft.timers.map((it) => it.dueMs),
       [...timers].map((it) => it.dueMs),
     );
+    // XState can enter a state that it has not left, and keeps the first invocation running. A
+    // single actor replaces it.
+    if (rules < 4 && world.running.size > Object.keys(expected.children).length) return false;
     checkActivities(draft, world);
     return true;
   };
