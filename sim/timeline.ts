@@ -25,6 +25,8 @@ interface IncidentFields {
   backlog: { server: number };
   /** A process has closed Redis connections, because their buffers exceeded its limit. */
   eviction: { process: number };
+  /** A group has refused a request of another process for overload. */
+  refusal: object;
   cutOff: object;
   groupLoss: object;
   /** The operator has removed the addresses of a group from the plan. */

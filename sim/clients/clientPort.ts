@@ -34,6 +34,7 @@ export interface ClientPortOptions {
   readonly clock: VirtualClock;
   readonly network: Network;
   readonly onSend?: (request: ForwardRequest) => void;
+  readonly onResponse?: (response: ForwardAnswer) => void;
   readonly onFailover?: () => void;
 }
 
@@ -55,6 +56,7 @@ export class ClientPort implements RequestPort {
     let hasResponse = false;
     connection.request(request, (response) => {
       hasResponse = true;
+      this.#options.onResponse?.(response);
       this.#lastResponseMs.set(connection, clock.nowMs);
       if (suggestsFailover(request, response)) this.#failOver(connection);
       done(response);

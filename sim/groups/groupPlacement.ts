@@ -5,7 +5,7 @@
  */
 
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
-import type { FailureType } from '../../machines/state/outcome.js';
+import { type FailureType, isOverloadRefusal } from '../../machines/state/outcome.js';
 import { ClientPort } from '../clients/clientPort.js';
 import { ActiveFaults } from '../network/activeFaults.js';
 import { type RunningProcess, SharedProcess } from '../sharedProcess.js';
@@ -115,6 +115,9 @@ export class Sites {
       colocatedWith: schedule.servers,
       clock,
       network: groups.get(group)!.surroundings.network,
+      onResponse(response) {
+        if (isOverloadRefusal(response)) groups.get(group)!.timeline.record('refusal', {});
+      },
     });
     return new PartitionedPort(port, runningProcess, isPartitioned);
   }

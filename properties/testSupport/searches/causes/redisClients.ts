@@ -136,20 +136,12 @@ class Connection {
     const cutOffs = [group, ...this.#site].flatMap((name) => causes.all('cutOff', name));
     if (within(period, cutOffs).length > 0) return true;
     const impairments = within(period, prolonged(causes.impairments(group), recoveryMs));
-    if (impairments.length > 0 && this.#hasBusyNewLeader(group, period)) return true;
+    // A late first attempt can displace its retry from the leader's queue. Then both have failed.
+    if (impairments.length > 0 && within(period, causes.all('refusal', group)).length > 0)
+      return true;
     const isOneCrash =
       impairments.length <= 1 && impairments.every(({ effect }) => effect === 'down');
     return !isOneCrash || coveredMs(period, causes.outages(group)) >= attemptsMsMin;
-  }
-
-  /** In such a leader's queue, a late first attempt can displace its retry, which then fails too. */
-  #hasBusyNewLeader(group: string, period: Period): boolean {
-    const backlogs = within(period, this.#causes.all('backlog', group));
-    return within(period, this.#causes.all('leadership', group)).some(
-      ({ server, fromMs }) =>
-        fromMs > period.fromMs &&
-        backlogs.some((it) => it.server === server && it.untilMs > fromMs),
-    );
   }
 
   #stops(group: string): Period[] {
