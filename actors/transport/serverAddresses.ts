@@ -38,9 +38,14 @@ export class ServerAddresses {
       this.#triedAddresses.clear();
       address = this.#nextUntried()!;
     }
+    this.markDialed(address);
+    return address;
+  }
+
+  /** Makes `address` wait for its next turn. */
+  markDialed(address: Address): void {
     this.#triedAddresses.add(formatAddress(address));
     this.#lastDialNumbers.set(formatAddress(address), ++this.#dialCount);
-    return address;
   }
 
   /** Whether the address was only advertised by a server, and so may be unreachable from here. */

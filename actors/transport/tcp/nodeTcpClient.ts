@@ -247,6 +247,7 @@ export class TcpClient {
     if (leader?.[0].isEnded === false && stream.pendingCount === 0) {
       clearTimeout(this.#drainingStreams.get(leader[0]));
       this.#drainingStreams.delete(leader[0]);
+      this.#addresses.markDialed(leader[1]);
       this.#use(leader[0], leader[1]);
       this.#drain(stream);
       return stream.close('switched to the leader');
@@ -324,7 +325,9 @@ export class TcpClient {
 
   #onResponse(stream: TcpForwardStream, address: Address): void {
     this.#silentSinceMs.delete(stream);
-    this.#suspectedStreams.delete(stream);
+    // A follower is silent while it waits for a frozen leader, which may be its replacement here.
+    if (this.#suspectedStreams.delete(stream) && this.#stream?.isEstablished === false)
+      this.#stream.close('the server is silent');
     this.#lastResponseMs = performance.now();
     if (stream === this.#responsiveStream && stream === this.#stream) return;
     this.#responsiveStream = stream;

@@ -89,6 +89,11 @@ export class TcpForwardStream implements ForwardStream {
     );
   }
 
+  /** Whether the handshake has succeeded. No request is sent before that. */
+  get isEstablished(): boolean {
+    return this.#isEstablished;
+  }
+
   /** Whether the stream has ended. If so, further requests fail without being sent. */
   get isEnded(): boolean {
     return this.#isEnded;
