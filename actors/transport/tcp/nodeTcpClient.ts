@@ -325,7 +325,7 @@ export class TcpClient {
 
   #onResponse(stream: TcpForwardStream, address: Address): void {
     this.#silentSinceMs.delete(stream);
-    // A follower is silent while it waits for a frozen leader, which may be its replacement here.
+    // A follower is silent while it waits for a frozen leader, which the client may be dialing.
     if (this.#suspectedStreams.delete(stream) && this.#stream?.isEstablished === false)
       this.#stream.close('the server is silent');
     this.#lastResponseMs = performance.now();
