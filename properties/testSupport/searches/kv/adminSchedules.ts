@@ -52,6 +52,12 @@ const changeKinds = ['add', 'add', 'replace', 'replace', 'remove', 'cancel', 'mo
 const firstClient = 3_000;
 const clientDistance = 30;
 
+/**
+ * A group that has left gets no further plans, so its processes cannot find a group whose servers
+ * are all replaced. A blocking pop there fails only after 30 s.
+ */
+const outdatedPlanQuietMs = 45_000;
+
 const time = fc.integer({ min: 1_000, max: 2_500 });
 
 const arbitraryTick = fc.record({
@@ -109,6 +115,7 @@ export function withAdministration<S extends KvSchedule>(
     return {
       ...schedule,
       ...(changes.length > 0 && { founders: schedule.servers, servers: writer.serverCount }),
+      ...(changes.length > 0 && hasLeavingGroup(schedule) && { quietMs: outdatedPlanQuietMs }),
       ...draft.drain,
       redisLimits,
       load: parts.flatMap(({ load }) => load).sort((a, b) => a.at - b.at),
@@ -120,6 +127,10 @@ export function withAdministration<S extends KvSchedule>(
 /** Lasting faults are drawn so that the initial members keep a quorum, which others may not. */
 function mayChangeMembers(schedule: KvSchedule): boolean {
   return (schedule.losses ?? []).length === 0 && !hasPermanentFault(schedule);
+}
+
+function hasLeavingGroup({ load }: KvSchedule): boolean {
+  return load.some(({ command = [] }) => command.some((text) => text.includes('"type":"leave"')));
 }
 
 class AdminWriter {
