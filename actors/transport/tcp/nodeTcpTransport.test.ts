@@ -1000,13 +1000,14 @@ describe('a client that starts at `a`', () => {
     ['a command', ['done']],
     ['a late response', ['done', 'done']],
   ])('that leaves %s at a silent server, and reads elsewhere, sees %j', async (left, expected) => {
-    const { client, requests, types, send } = await start();
+    const { client, requests, types, deliver, send } = await start();
     await send({ kind: 'command', sessionId: 1, sequence: 1 }, success);
     await send(left === 'a command' ? { kind: 'command', sessionId: 1, sequence: 2 } : {});
     if (left === 'a late response') await send();
     vi.advanceTimersByTime(1_500);
     client.beforeRetry();
     if (left === 'a late response') requests.at(-1)!.answer(success);
+    await deliver();
     await send({}, success);
     expect([requests.at(-1)!.at, types.slice(1)]).toEqual(['b', expected]);
     const close = spyOnBuiltin(TcpForwardStream.prototype, 'close');
