@@ -125,11 +125,23 @@ export class SharedProcess {
     const onSocket = this.#onSocket;
     if (onSocket === undefined) return undefined;
     const { clock, seed, number } = this.#options;
-    const whenRunning = this.#dispatcher('inputs');
+    const dispatch = this.#dispatcher('inputs');
+    let isAccepted = false;
+    const accept = (): void => {
+      if (isAccepted) return;
+      isAccepted = true;
+      onSocket(socket);
+    };
+    // An event that arrives just as a pause ends overtakes the queued accept.
+    const whenRunning = (run: () => void): void =>
+      dispatch(() => {
+        accept();
+        run();
+      });
     const socketSeed = draw(seed, purposes.socket, number, ++this.#socketCount);
     const socket = new SimulatedSocket({ clock, seed: socketSeed, client, whenRunning });
     this.#sockets.push(socket);
-    whenRunning(() => onSocket(socket));
+    dispatch(accept);
     return socket;
   }
 
