@@ -1,6 +1,6 @@
 # The random searches, with a fresh seed.
 use_fast_node
 
-seed=$((RANDOM * 32768 + RANDOM))
+seed=$(((RANDOM * 32768 + RANDOM) % 1000000000))
 step "an hour of searches, with seed $seed"
 search 60 "$seed"
