@@ -160,6 +160,7 @@ class DeployRun {
     const passed = this.#editions.slice(from + 1, edition.number + 1);
     this.#isRisky ||=
       edition.number < from ||
+      !isOrdinary(edition, this.#editions[from]!) ||
       !passed.every((it) => isOrdinary(it, this.#editions[it.number - 1]!));
     await this.#load(4, 8);
     await this.#until(() => this.#check(edition));

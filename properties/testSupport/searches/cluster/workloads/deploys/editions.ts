@@ -120,10 +120,12 @@ const editNames = Object.keys(edits) as EditName[];
 export function isOrdinary({ edits: names, places }: Edition, previous: Edition): boolean {
   const unnamedOf = (logics: Logic[]): string[] =>
     logics.flatMap(({ naming, name }) => (naming === 'anonymous' ? name : []));
-  const isAmbiguous = previous.places.some(({ name, logics: old }) => {
-    const { logics } = places.find((it) => it.name === name)!;
-    const unnamed = unnamedOf(old);
-    if (unnamed.length === 1) return logics.length > old.length;
+  const isAmbiguous = previous.places.some((old) => {
+    const { logics, label, isNested } = places.find((it) => it.name === old.name)!;
+    const unnamed = unnamedOf(old.logics);
+    // Inline logic needs an `id` to follow a state that changes both its name and its parent.
+    if (unnamed.length > 0 && label !== old.label && isNested !== old.isNested) return true;
+    if (unnamed.length === 1) return logics.length > old.logics.length;
     return unnamed.length > 1 && unnamed.join() !== unnamedOf(logics).join();
   });
   if (isAmbiguous) return false;
