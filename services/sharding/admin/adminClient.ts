@@ -31,7 +31,8 @@ export class AdminClient {
   readonly #seedAddresses: readonly string[];
   /** The addresses to try, starting with the process that sent the latest report. */
   #addresses: readonly string[];
-  #lastReport: ShardsReport | undefined;
+  /** The groups of all accepted reports, since a report cannot identify a silent group. */
+  readonly #knownGroups = new Set<string>();
 
   constructor(addresses: readonly string[], send: SendAdminCommand) {
     this.#seedAddresses = addresses;
@@ -79,8 +80,8 @@ export class AdminClient {
     if (reply.type === 'error') return errorMessage(address, reply.text);
     const report = parseJson(reply.text) as ShardsReport | undefined;
     if (!Array.isArray(report?.groups)) return `the server at ${address} is not a raftchart server`;
-    if (this.#seedAddresses.includes(address) || isSameCluster(report, this.#lastReport!))
-      return report;
+    const isSameCluster = groupIdsOf(report).some((id) => this.#knownGroups.has(id));
+    if (isSameCluster || this.#seedAddresses.includes(address)) return report;
     return `the server at ${address} belongs to another cluster`;
   }
 
@@ -89,7 +90,7 @@ export class AdminClient {
       .flatMap(({ fronts = [] }) => fronts)
       .filter((front) => isUsableFrom(address, front));
     this.#addresses = [...new Set([address, ...this.#addresses, ...learnedAddresses])];
-    if (describesCluster(report) || this.#lastReport === undefined) this.#lastReport = report;
+    for (const id of groupIdsOf(report)) this.#knownGroups.add(id);
   }
 }
 
@@ -111,11 +112,8 @@ function describesCluster({ plan, groups }: ShardsReport): boolean {
   return groups.some(({ slots }) => slots !== null && (plan > 0 || slots > 0));
 }
 
-function isSameCluster(report: ShardsReport, other: ShardsReport): boolean {
-  return report.groups.some(
-    ({ name, founding }) =>
-      founding && other.groups.some((group) => group.name === name && group.founding === founding),
-  );
+function groupIdsOf({ groups }: ShardsReport): string[] {
+  return groups.flatMap(({ name, founding }) => (founding ? `${name} ${founding}` : []));
 }
 
 function errorMessage(address: string, text: string): string {
