@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { createMachine, raise } from 'xstate';
+import { createMachine, raise, spawnChild } from 'xstate';
 import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
@@ -410,4 +410,51 @@ describe('in a table with one instance on each page', () => {
 
 it('the reason why an instance does not fit is the message of whatever was thrown', () => {
   expect([new Error('no plan'), 'no plan'].map(reasonOf)).toEqual(['no plan', 'no plan']);
+});
+
+describe('the switch reads the code of `before`, as its check does', () => {
+  /** `edited` is version 1 as the new program has it. */
+  async function upgraded(first: object, second: object, edited = first) {
+    const group = new InstantGroup(replicate({ m: first as never }));
+    group.send('k', 'look');
+    const startMs = group.clock.wallMs();
+    const before = replicate({ m: edited as never });
+    const machines = replicate({ m: second as never }, { version: 2, before });
+    group.restart(machines);
+    await group.clock.pass();
+    const error = await group.clock.errorOf(machines.upgrade(group.connection));
+    const { release, failure, timers } = group.store.get('m/k')!;
+    const delaysMs = timers.map(({ dueMs }) => dueMs - startMs);
+    return { refusal: error?.reason, release, failure, delaysMs };
+  }
+  const spawn = (id?: string) =>
+    spawnChild(
+      activity(() => new Promise(() => {})),
+      { id, input: id ?? 'old' } as never,
+    );
+
+  it.each([{}, { added: {} }])('a computed delay changes, with the states %j', async (states) => {
+    const waiting = (ms: number, more = {}) =>
+      chart({ after: { wait: 'ended' } }, more).provide({ delays: { wait: () => ms } } as never);
+    const result = await upgraded(waiting(5_000), waiting(9_000, states));
+    expect(result).toEqual({ release: 2, delaysMs: [9_000] });
+  });
+
+  it('an unnamed child continues beside a new named one', async () => {
+    const result = await upgraded(
+      chart({ entry: spawn() }),
+      chart({ entry: [spawn('new'), spawn()] }),
+    );
+    expect(result).toEqual({ release: 2, delaysMs: [] });
+  });
+
+  it('neither reads it if the log has recorded other reactions', async () => {
+    const guarded = { after: { 900: { target: 'ended', guard: () => true } } };
+    const result = await upgraded(
+      chart({ entry: spawn(), after: { 900: 'ended' } }),
+      chart({ entry: [spawn('new'), spawn()], ...guarded }),
+      chart({ entry: spawn(), ...guarded }),
+    );
+    expect(result).toEqual({ refusal: 'unfit', release: 1, delaysMs: [900] });
+  });
 });

@@ -189,6 +189,10 @@ class Prediction {
   }
 }
 
+function timersOf({ timers }: Pick<Instance, 'timers'>): object {
+  return Object.fromEntries(timers.map(({ event, dueMs }) => [Object(event).type, dueMs]));
+}
+
 function activitiesOf(adapted: Pick<Instance, 'activities'>, lastNumber: number): object {
   const pairs = adapted.activities.map(({ input, number }) => [
     input,
@@ -235,8 +239,7 @@ function checkAdaptation(
   check(!expected.isUnfit, `${what} is accepted, but does not fit`, deploy);
   checkEqual(`${what}.status`, draft.state.status, stored.failure ? 'error' : 'active');
   draft = { ...draft, ...draft.failure };
-  const timers = draft.timers.map(({ event, dueMs }) => [Object(event).type, dueMs]);
-  checkEqual(`${what}.timers`, Object.fromEntries(timers), expected.timers);
+  checkEqual(`${what}.timers`, timersOf(draft), expected.timers);
   checkEqual(`${what}.activities`, activitiesOf(draft, lastNumber), expected.activities);
   const { actors = [], ...root } = draft.state;
   const owner = deploy.old.role === 'root' ? undefined : actors[0]!;
@@ -299,15 +302,24 @@ function tryEdit(
   return { ...deploy, second, unfit: unfit.map(({ address }) => address.slice(2)).sort() };
 }
 
+/** The stored instances must have the predicted timers too, unless one may have fired. */
+function checkSwitchedTimers(deploy: Deploy, oldStore: InstanceStore, group: InstantGroup): void {
+  if (group.clock.wallMs() > deploy.nowMs) return;
+  for (const old of oldStore.table.instances()) {
+    const [{ timers }, next] = [new Prediction(deploy, old), group.store.get(old.address)!];
+    if (Object.values(timers).every((dueMs) => dueMs > deploy.nowMs))
+      checkEqual(`the timers after ${deploy.edit}`, timersOf(next.failure ?? next), timers);
+  }
+}
+
 export async function playSingleEdits(dice: Dice): Promise<void> {
   const old = drawChart(dice);
   const first = replicate({ m: machineFrom(old) });
   const group = new InstantGroup(first);
   const { clock, store, connection } = group;
   populate(dice, group, old);
-  const { edit, second, unfit, migrates, hasOldCode } = dice.pick(
-    dice.list(4, 4, () => tryEdit(dice, group, old, first)),
-  );
+  const deploy = dice.pick(dice.list(4, 4, () => tryEdit(dice, group, old, first)));
+  const { edit, second, unfit, migrates, hasOldCode } = deploy;
   if (dice.oneIn(2)) return;
   if (dice.oneIn(4)) {
     const report = await findUnfitInstances(second, actorAdmin(connection));
@@ -323,6 +335,7 @@ export async function playSingleEdits(dice: Dice): Promise<void> {
   if (hasOldCode) {
     const error = await clock.errorOf(second.upgrade(connection));
     checkEqual('the refusal of upgrade()', error?.reason, unfit.length > 0 ? 'unfit' : undefined);
+    if (unfit.length === 0) checkSwitchedTimers(deploy, store, group);
   } else {
     const found = group.instances.deployment()!.unfit?.map(([it]) => it.address.slice(2)) ?? [];
     checkEqual(`the result of the server's check after ${edit}`, found.sort(), unfit);

@@ -193,9 +193,19 @@ export function previousReleaseOf(
   const stored = charts.chartOf(instance);
   const isActive =
     charts.hasActiveLayout(instance) && charts.packed.active.id === chartSetOf(code).id;
-  if (code.version === version && (!stored || isActive)) return code;
+  // The code of `before` must count alike in the check of an upgrade and after its switch.
+  const isUsable = (chart: StoredChart): boolean =>
+    code === releases.newest
+      ? isActive
+      : (isActive || version < machinesVersion) && hasLayoutOf(chart, code);
+  if (code.version === version && (!stored || isUsable(stored))) return code;
   const machines = stored === undefined ? code.machines : placeholderFor(stored);
   return { ...code, version, machines, migrate: undefined, earlier: undefined };
+}
+
+/** A layout from below feature level 8 lacks its second part. */
+function hasLayoutOf({ name, layout }: StoredChart, code: MachineRelease): boolean {
+  return chartSetOf(code).charts.some((it) => it.name === name && it.layout.startsWith(layout));
 }
 
 function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {
