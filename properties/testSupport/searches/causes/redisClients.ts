@@ -134,7 +134,7 @@ class Connection {
   #losesRemoteResult(group: string, period: Period): boolean {
     const causes = this.#causes;
     const cutOffs = [group, ...this.#site].flatMap((name) => causes.all('cutOff', name));
-    if (within(period, cutOffs).length > 0) return true;
+    if (within(period, [...cutOffs, ...causes.all('noAddresses')]).length > 0) return true;
     const impairments = within(period, prolonged(causes.impairments(group), recoveryMs));
     // A late first attempt can displace its retry from the leader's queue. Then both have failed.
     if (impairments.length > 0 && within(period, causes.all('refusal', group)).length > 0)
