@@ -86,8 +86,10 @@ export class StallDetector {
     const healthy = hosts.filter(
       ({ number, isHealthy, diskFaults, scheduler, actor }) =>
         isHealthy &&
+        // A server receives no message while it loads its data.
+        actor?.snapshot !== undefined &&
         // A server looks for free space only once a second.
-        actor?.snapshot?.context.disk !== 'full' &&
+        actor.snapshot.context.disk !== 'full' &&
         !diskFaults.isSlow &&
         !scheduler.isSlow &&
         Math.max(slowDisksMs[number] ?? 0, latencyMs * (schedule.delayScale ?? 1)) <=
