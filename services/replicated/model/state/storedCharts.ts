@@ -38,6 +38,8 @@ export interface StateConfig {
 export interface InlineSite extends InlinePlace {
   /** A hash of the text of the logic's function. */
   readonly code?: string;
+  /** A hash of a spawn's input and id. It is stored among the reactions. */
+  readonly use?: string | undefined;
 }
 
 /** What the transitions of a state for one event can do. The numbers are stored. */

@@ -613,9 +613,11 @@ function invocationsIn({ chart, nodes }: ActorVersion, isOld: boolean): Invoked[
       const id = isOld ? ownId : writtenInvokeId(node, n);
       const reaction = reactionTo(chart, node, `xstate.done.actor.${definition.id}`);
       const name = `${label} ${counts.get(label)}`;
-      const [logic, use] = ['logic', 'use'].map(
-        (part) => reactionTo(chart, node, `${part} ${definition.id}`).code,
-      );
+      // The reactions omit a state's only invocation, which may have had siblings in the old chart.
+      const isAlone = !isOld && node.invoke.length === 1;
+      const [logic, use] = isAlone
+        ? [code, hashOfUse(definition)]
+        : ['logic', 'use'].map((part) => reactionTo(chart, node, `${part} ${definition.id}`).code);
       return { ...reaction, logic, use, node, definition, src, id, code, name };
     });
   });

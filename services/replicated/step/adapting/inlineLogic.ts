@@ -113,5 +113,9 @@ export function findSpawn(old: InlineSite, before: Sites, after: Sites): string 
     own.filter(
       (it) => isHere(it) && (!it.id || it.id === old.id || !others.some(({ id }) => id === it.id)),
     );
-  return srcOf(inPlaceOf(old, restOf(olds, news), restOf(news, olds)));
+  const [oldRest, rest] = [restOf(olds, news), restOf(news, olds)];
+  const next = inPlaceOf(old, oldRest, rest);
+  // A spawn's `use` covers its id, so a changed one may be that of a sibling that has lost its id.
+  const isInDoubt = oldRest.length > rest.length && old.use && old.use !== next?.use;
+  return isInDoubt ? undefined : srcOf(next);
 }

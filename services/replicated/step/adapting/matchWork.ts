@@ -6,7 +6,7 @@
  * Limits:
  * - Unnamed siblings are ambiguous if their number changes, or if the text of one appears in the
  *   place of another, which a minifier can cause. A swap goes unnoticed if their texts are equal,
- *   or all change.
+ *   or all change. So does a spawn that loses its id and replaces an unnamed one of equal input.
  * - Inline logic needs an `id` to follow a move to another state, a rename of several regions, or a
  *   rename that also changes its state's parents or children. Pending timers follow if their delays
  *   stay, and else start anew. Equal delays and complete states are ambiguous there.
@@ -93,8 +93,13 @@ export function inPlaceOf<T extends Sibling>(old: T, olds: readonly T[], news: r
   const next = after[before.indexOf(old)];
   if (before.length !== after.length || (old.id && (next!.id ?? old.id) !== old.id))
     return undefined;
+  const parts = ['code', 'logic', 'use'] as const;
+  // A named sibling that seems removed may only have lost its id, as in a rollback.
+  const mayBeNext = (it: T): boolean =>
+    parts.some((part) => it[part] && it[part] === next![part] && it[part] !== old[part]);
+  if (olds.some((it) => !before.includes(it) && mayBeNext(it))) return undefined;
   const hasMoved = (sibling: T, place: number): boolean =>
-    (['code', 'logic', 'use'] as const).some((part) => {
+    parts.some((part) => {
       const hasText = (it?: T): boolean => it?.[part] === sibling[part];
       const hasGained = (it: T): boolean => hasText(it) && !hasText(before[after.indexOf(it)]);
       return sibling[part] !== undefined && !hasText(after[place]) && news.some(hasGained);
