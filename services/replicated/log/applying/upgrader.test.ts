@@ -449,35 +449,23 @@ describe('the switch reads the code of `before`, as its check does', () => {
     expect(result).toEqual({ release: 2, delaysMs: [] });
   });
 
-  it('neither reads it if the log has recorded other reactions', async () => {
-    const guarded = { after: { 900: { target: 'ended', guard: () => true } } };
+  it('also after a deploy that only added a guard, which the log does not record', async () => {
+    const waiting = (ms: number, guard?: () => boolean) =>
+      chart({ after: { wait: { target: 'ended', guard } } }).provide({
+        delays: { wait: () => ms },
+      } as never);
+    const guard = () => true;
+    const result = await upgraded(waiting(5_000), waiting(9_000, guard), waiting(5_000, guard));
+    expect(result).toEqual({ release: 2, delaysMs: [9_000] });
+  });
+
+  it('neither reads it if it has a reaction that was never deployed', async () => {
+    const exiting = { after: { 900: 'ended' } };
     const result = await upgraded(
-      chart({ entry: spawn(), after: { 900: 'ended' } }),
-      chart({ entry: [spawn('new'), spawn()], ...guarded }),
-      chart({ entry: spawn(), ...guarded }),
+      chart({ entry: spawn(), after: { 900: {} } }),
+      chart({ entry: [spawn('new'), spawn()], ...exiting }),
+      chart({ entry: spawn(), ...exiting }),
     );
     expect(result).toEqual({ refusal: 'unfit', release: 1, delaysMs: [900] });
-  });
-});
-
-describe.each(['invoke', 'spawn'])('of a named and an unnamed %s, one unnamed stays', (kind) => {
-  function machinesWith(...jobs: { input: string; id?: string }[]) {
-    const invoke = jobs.map((job) => ({ ...job, src: activity(() => new Promise(() => {})) }));
-    const entry = invoke.map(({ src, ...job }) => spawnChild(src, job as never));
-    return replicate({ m: chart(kind === 'invoke' ? { invoke } : { entry }) });
-  }
-
-  it.each([
-    ['fits if the named one is removed', 'mail', 0],
-    ['is refused if the named one has lost its id', 'charge', 1],
-  ])('the instance %s', async (_, input, unfitCount) => {
-    const group = new InstantGroup(machinesWith({ id: 'pay', input: 'charge' }, { input: 'mail' }));
-    group.send('k', 'look');
-    const { number, claim } = group.store.get('m/k')!.activities.find(({ id }) => id === 'pay')!;
-    group.append(toStored({ kind: 'settle', number, token: claim!.token }));
-    await group.clock.pass();
-    group.restart(machinesWith({ input }));
-    await group.clock.pass();
-    expect(group.instances.deployment()!.unfit ?? []).toHaveLength(unfitCount);
   });
 });

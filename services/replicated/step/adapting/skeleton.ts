@@ -29,6 +29,7 @@ import {
 import { digestOf, formatDigest, type Instance } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import {
+  baseLayoutOf,
   type ChartSet,
   type ChartSkeleton,
   type Reactions,
@@ -78,7 +79,7 @@ function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
         visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
   };
   visit(original, chart.skeleton, '');
-  const reaches = JSON.stringify(reactions, (_, it) => (Array.isArray(it) ? it[0] : it));
+  const reaches = reachesOf(reactions, reach.exits);
   const [layout, handlers] = [`${chart.layout}+${hashOf(reaches)}`, hashHandlers(original.root)];
   return { ...chart, reactions, layout, handlers, ...conversionsOf(release, chart.name) };
 }
@@ -203,9 +204,16 @@ export function previousReleaseOf(
   return { ...code, version, machines, migrate: undefined, earlier: undefined };
 }
 
-/** A layout from below feature level 8 lacks its second part. */
-function hasLayoutOf({ name, layout }: StoredChart, code: MachineRelease): boolean {
-  return chartSetOf(code).charts.some((it) => it.name === name && it.layout.startsWith(layout));
+/** Guards do not count, because the log does not record a deploy that changes nothing else. */
+function hasLayoutOf(stored: StoredChart, code: MachineRelease): boolean {
+  const own = chartSetOf(code).charts.find(({ name }) => name === stored.name);
+  if (!own || baseLayoutOf(own.layout) !== baseLayoutOf(stored.layout)) return false;
+  if (own.layout === stored.layout || stored.reactions === undefined) return true;
+  return reachesOf(own.reactions, reach.mayMove) === reachesOf(stored.reactions, reach.mayMove);
+}
+
+function reachesOf(reactions: StoredChart['reactions'], reachMax: number): string {
+  return JSON.stringify(reactions, (_, it) => (Array.isArray(it) ? Math.min(it[0], reachMax) : it));
 }
 
 function placeholderFor(chart: StoredChart): ReadonlyMap<string, HostedMachine> {
