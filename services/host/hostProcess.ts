@@ -44,8 +44,8 @@ import type { ShardsCheckOptions } from '../sharding/admin/shardsCheck.js';
 import { groupPeers } from '../sharding/admin/storeAccess.js';
 import {
   isMember,
+  isNewerPlan,
   type ShardConfiguration,
-  supersedes,
 } from '../sharding/shards/shardConfiguration.js';
 import { GroupConnections } from './connections/groupConnections.js';
 import { groupNamesOf } from './connections/hostedGroup.js';
@@ -554,7 +554,7 @@ function newestPlan(groups: readonly GroupServer[]): ShardConfiguration {
   let newest = groups[0]!.shardStatus().plan;
   for (let index = 1; index < groups.length; index++) {
     const { plan } = groups[index]!.shardStatus();
-    if (supersedes(plan, newest)) newest = plan;
+    if (isNewerPlan(plan, newest)) newest = plan;
   }
   return newest;
 }

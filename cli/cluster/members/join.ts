@@ -21,8 +21,8 @@ import { groupFolder } from '../../../services/host/nodeDataFolder.js';
 import { slotCodec } from '../../../services/host/protocol/slotCodec.js';
 import { groupName, groupNumber } from '../../../services/sharding/admin/groupName.js';
 import {
+  isNewerPlan,
   type ShardConfiguration,
-  supersedes,
 } from '../../../services/sharding/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
@@ -77,7 +77,7 @@ async function fetchColocatedGroups(
   );
   const groups = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   const groupWithNewerPlan = groups.find(
-    (group) => group.plan !== undefined && supersedes(group.plan, plan),
+    (group) => group.plan !== undefined && isNewerPlan(group.plan, plan),
   );
   if (groupWithNewerPlan !== undefined)
     return fetchColocatedGroups(options, report, groupWithNewerPlan.plan);

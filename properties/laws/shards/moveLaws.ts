@@ -7,7 +7,7 @@ import {
   subtractRange,
 } from '../../../services/sharding/shardable/shardRanges.js';
 import { isRecovering } from '../../../services/sharding/shards/identity/groupIdentity.js';
-import { supersedes } from '../../../services/sharding/shards/shardConfiguration.js';
+import { isNewerPlan } from '../../../services/sharding/shards/shardConfiguration.js';
 import type { ShardedStateMachine } from '../../../services/sharding/shards/sharded.js';
 import type { ShardStatus } from '../../../services/sharding/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
@@ -234,7 +234,7 @@ function describePlanMismatch(
 ): string | undefined {
   const plans = statuses.map(([, { plan }]) => plan);
   const plan = plans.reduce((newest, candidate) =>
-    supersedes(candidate, newest) ? candidate : newest,
+    isNewerPlan(candidate, newest) ? candidate : newest,
   );
   if (plan.number === 0) return undefined;
   for (const [groupName, { owned }] of statuses) {

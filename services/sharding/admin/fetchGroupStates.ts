@@ -11,8 +11,8 @@ import { planErrors } from '../shards/planErrors.js';
 import {
   addressesOf,
   isMember,
+  isNewerPlan,
   type ShardConfiguration,
-  supersedes,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
 import type { AdminCodec, GroupClient } from './storeAccess.js';
@@ -70,7 +70,7 @@ export function surveyCluster(
       client.close();
       if (isFinished) return;
       responses.set(name, response);
-      if ('status' in response && supersedes(response.status.plan, plan))
+      if ('status' in response && isNewerPlan(response.status.plan, plan))
         plan = response.status.plan;
       queryRemainingGroups();
     });

@@ -143,6 +143,15 @@ export function supersedes(candidate: ShardConfiguration, current: ShardConfigur
   return planner === currentPlanner ? candidate.number > current.number : planner > currentPlanner;
 }
 
+/**
+ * Like `supersedes`, for clients and routers. A group keeps a plan that a new planner has missed,
+ * and reports it. No planner asks these readers, so they must follow the takeover at once.
+ */
+export function isNewerPlan(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
+  const isTakeover = (candidate.takeovers?.length ?? 0) > (current.takeovers?.length ?? 0);
+  return isTakeover || supersedes(candidate, current);
+}
+
 /** The addresses of a current, leaving or lost group. Empty for an unknown group. */
 export function addressesOf(plan: ShardConfiguration, group: string): readonly string[] {
   return plan.groups[group] ?? plan.leaving?.[group] ?? plan.lost?.[group] ?? [];

@@ -28,6 +28,9 @@ it('follows each newer plan in the background, and ignores an older one', async 
     [{ number: 2, groups: { a: groups.a } }, []],
     [{ number: 4, groups, emptied: { b: 1 } }, ['open b', 'close b']],
     [{ number: 5, groups: { a: groups.a } }, ['close b']],
+    // A new planner never got plan 5. Its plans count, and those of the old planner do not.
+    [{ number: 5, groups, takeovers: [4] }, ['open b']],
+    [{ number: 6, groups: { a: groups.a }, takeovers: [] }, []],
   ] as const) {
     calls.length = 0;
     plan = { ...plan, ...change };

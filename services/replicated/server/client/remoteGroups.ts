@@ -17,8 +17,8 @@ import { jsonShardCodec } from '../../../sharding/shards/shardCodec.js';
 import {
   addressesOf,
   incarnationOf,
+  isNewerPlan,
   type ShardConfiguration,
-  supersedes,
   unplanned,
 } from '../../../sharding/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../sharding/shards/shardStatus.js';
@@ -106,7 +106,7 @@ export class RemoteGroups implements Groups {
   #refresh(): Promise<void> {
     const read = async ({ client }: Group): Promise<void> => {
       const { plan } = await shardsAt(client);
-      if (supersedes(plan, this.#plan) && !this.#isStopped) this.#adopt(plan);
+      if (isNewerPlan(plan, this.#plan) && !this.#isStopped) this.#adopt(plan);
     };
     const finish = (): void => void (this.#refreshing = undefined);
     this.#refreshing ??= Promise.any([...this.#groups.values()].map(read)).then(finish, finish);

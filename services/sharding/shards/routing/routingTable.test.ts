@@ -88,3 +88,13 @@ it('learns from statuses, and leaves a shard to its source until it has arrived'
   routes.learnStatus('a', { owned: [{ first: 0, last: 2 }], open } as never);
   expect(owners()).toBe('aba--');
 });
+
+it('follows a new planner, although a removed group has a plan that it has missed', () => {
+  const holder = (name: string, planner: string, takeovers: number[]): LocalGroup => {
+    const ranges = [{ first: 0, last: 8, group: planner }];
+    const plan = { number: 4, groups: { [planner]: [] }, ranges, planner, takeovers };
+    return { ...owner(name, 's1'), shardStatus: () => ({ owned: [], open: [], plan, fronts: {} }) };
+  };
+  const [removed, member] = [holder('removed', 'lost', []), holder('west', 'east', [3])];
+  expect([groupOf(removed, member), groupOf(member, removed)]).toEqual(['east', 'east']);
+});

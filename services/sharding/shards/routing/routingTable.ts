@@ -13,7 +13,12 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
-import { isMember, type ShardConfiguration, supersedes, unplanned } from '../shardConfiguration.js';
+import {
+  isMember,
+  isNewerPlan,
+  type ShardConfiguration,
+  unplanned,
+} from '../shardConfiguration.js';
 import type { OpenMove, ShardStatus } from '../shardStatus.js';
 
 /** A group that has a server in this process. */
@@ -159,7 +164,7 @@ export class RoutingTable {
     this.#hasMoves = this.#statuses.some(({ open }) => open.length > 0);
     const plans = this.#statuses.map(({ plan }) => plan);
     this.#plan = plans.reduce(
-      (best, plan) => (supersedes(plan, best) ? plan : best),
+      (best, plan) => (isNewerPlan(plan, best) ? plan : best),
       plans[0] ?? this.#plan,
     );
     this.#generation++;
