@@ -469,3 +469,25 @@ describe('the switch reads the code of `before`, as its check does', () => {
     expect(result).toEqual({ refusal: 'unfit', release: 1, delaysMs: [900] });
   });
 });
+
+describe.each(['invoke', 'spawn'])('of a named and an unnamed %s, one unnamed stays', (kind) => {
+  function machinesWith(...jobs: { input: string; id?: string }[]) {
+    const invoke = jobs.map((job) => ({ ...job, src: activity(() => new Promise(() => {})) }));
+    const entry = invoke.map(({ src, ...job }) => spawnChild(src, job as never));
+    return replicate({ m: chart(kind === 'invoke' ? { invoke } : { entry }) });
+  }
+
+  it.each([
+    ['fits if the named one is removed', 'mail', 0],
+    ['is refused if the named one has lost its id', 'charge', 1],
+  ])('the instance %s', async (_, input, unfitCount) => {
+    const group = new InstantGroup(machinesWith({ id: 'pay', input: 'charge' }, { input: 'mail' }));
+    group.send('k', 'look');
+    const { number, claim } = group.store.get('m/k')!.activities.find(({ id }) => id === 'pay')!;
+    group.append(toStored({ kind: 'settle', number, token: claim!.token }));
+    await group.clock.pass();
+    group.restart(machinesWith({ input }));
+    await group.clock.pass();
+    expect(group.instances.deployment()!.unfit ?? []).toHaveLength(unfitCount);
+  });
+});
