@@ -55,15 +55,26 @@ it.each([
 );
 
 it.each([
-  [1, 1_000, 4_000],
-  [2, Infinity, 2_000],
-  [3, 1, 4_000],
-  [99, 1, 32_000],
-])('in term %i, a limit of %d ms allows %i ms of silence', (term, upgradeTimeoutMs, ms) => {
-  const { log, steps } = setUp({ releases: { upgradeTimeoutMs } });
-  log.term = () => term;
-  expect([steps.silenceMsFor(entry), steps.areExpected(entry)]).toEqual([ms, term > 1]);
-});
+  [[1], 1_000, 4_000],
+  [[1, 1, 2], Infinity, 2_000],
+  [[1, 3], 1, 2_000],
+  [[1, 99], 1, 2_000],
+  [[1, 2, 3], 1, 4_000],
+  [[1, 4, 4, 7, 9, 9], 1, 8_000],
+  [[1, 2, 3, 4, 5, 6, 7, 8], 1, 32_000],
+])(
+  'after the terms %j, a limit of %d ms allows %i ms of silence',
+  (terms, upgradeTimeoutMs, ms) => {
+    const { log, steps } = setUp({ releases: { upgradeTimeoutMs } });
+    const term = terms.at(-1)!;
+    const entries = terms.map((entryTerm) => ({ term: entryTerm }));
+    Object.assign(log, {
+      term: () => term,
+      entryAt: (index: number) => entries[index - entry.index],
+    });
+    expect([steps.silenceMsFor(entry), steps.areExpected(entry)]).toEqual([ms, term > 1]);
+  },
+);
 
 it('a follower excuses its leader for a bounded time after each warning', () => {
   const { log, steps } = setUp();

@@ -91,13 +91,11 @@ export class SlowSteps {
   }
 
   /** Returns how long the leader may be silent while it runs the steps of an entry, in ms. */
-  silenceMsFor({ term }: UpcomingEntry): number {
+  silenceMsFor(entry: UpcomingEntry): number {
     const { log, releases } = this.#host;
     const { upgradeTimeoutMs: ms } = releases;
     const limitMs = Math.max(limits.stepTimeoutMs, Number.isFinite(ms) ? ms : 0);
-    return (
-      silenceFactor * limitMs * 2 ** Math.min(doublingsMax, Math.max(0, log.term() - term - 1))
-    );
+    return silenceFactor * limitMs * 2 ** Math.min(doublingsMax, lostLeaderCount(log, entry));
   }
 
   /** On a follower: excuses the leader for `ms` from the first call with this `index`. */
@@ -111,5 +109,15 @@ export class SlowSteps {
 
   #expect(untilMs: number): void {
     this.#expectedUntilMs = Math.max(this.#expectedUntilMs, untilMs);
+  }
+}
+
+/** Counts the leaders between the entry's and the current one. A failed election logs nothing. */
+function lostLeaderCount(log: LogAhead<unknown>, entry: UpcomingEntry): number {
+  const terms = new Set<number>();
+  for (let index = entry.index + 1; ; index++) {
+    const term = log.entryAt(index)?.term;
+    if (term === undefined || term >= log.term()) return terms.size;
+    if (term > entry.term) terms.add(term);
   }
 }
