@@ -207,7 +207,7 @@ class Competition {
       owner.expected =
         recipe === 'cron' || (owner.work && owner.work.token % 2 === 0) ? 'done' : 'aborted';
       owner.controller.abort(new Error('aborted'));
-    } else if (action === 'cut' && dice.oneIn(2)) {
+    } else if (action === 'cut' && dice.oneIn(2) && owner.link !== 'stopped') {
       [owner.link, owner.wasCut] = [
         dice.pick(['losesRequests', 'losesResponses', 'stopped']),
         true,
