@@ -82,6 +82,20 @@ describe('a forwarded command whose response is lost', () => {
     expect(names('b')).toEqual(['1', '2', '3', '4']);
   });
 
+  it('is sent again after each of two leaders that fail in quick succession', () => {
+    const { loseResponses, electNextLeader, sent, follow, apply, now, clock, names } =
+      startForwarding();
+    loseResponses();
+    clock.advance(300);
+    electNextLeader(2);
+    now.leaderContactMs = 300;
+    for (const request of sent.slice(3)) request.answer(lost);
+    clock.advance(300);
+    follow('d', 4);
+    apply({ index: 3, sequence: 0 }, undefined);
+    expect(names('d')).toEqual(['1', '2', '3']);
+  });
+
   it.each(['times out', 'is stopped'])('is unknown if the router %s', (cause) => {
     const { loseResponses, electNextLeader, router, clock, names, ended } = startForwarding();
     loseResponses();

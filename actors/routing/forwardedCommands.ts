@@ -132,7 +132,9 @@ export class ForwardedCommands {
   recover(id: number, done: Respond): void {
     const command = this.#commands.get(id)!;
     command.onRecovered = done;
-    if (this.#cancelLeaderCheck === undefined) this.#scheduleLeaderCheck(undefined);
+    // A running check may have seen an earlier leader, and would take this one for alive.
+    this.#cancelLeaderCheck?.();
+    this.#scheduleLeaderCheck(undefined);
     this.#settleIfDecided(command);
   }
 
