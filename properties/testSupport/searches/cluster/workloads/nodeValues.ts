@@ -250,6 +250,9 @@ async function passValues(world: World): Promise<void> {
   const actor: AnyActor = createActor(logic).start();
   let [emitted, value]: unknown[] = [];
   actor.on('keep', (event: any) => void (emitted = event.value));
+  // Another workload may shorten the buffer of changes.
+  let mayMissEvents = hasFaults;
+  actor.on('@compacted', () => void (mayMissEvents = true));
   await logic.start();
   await world.sleep(50);
   for (let count = 1; count <= 8; count++) {
@@ -259,7 +262,7 @@ async function passValues(world: World): Promise<void> {
     await logic.execute({ type, value: drawValue(new Dice(seed), false) });
     await until(world, () => actor.getSnapshot().context.count === count, `${type} delivers`);
     checkEqual(`the value of ${type}`, actor.getSnapshot().context.value, value);
-    if (!hasFaults) checkEqual('the emitted value', emitted, value);
+    if (!mayMissEvents) checkEqual('the emitted value', emitted, value);
   }
   actor.stop();
   const spoil = { type: 'spoil', kind: below(notData.length), way: below(3) };
