@@ -434,7 +434,7 @@ const clusterMutants: readonly Mutant[] = [
     'offer-counts-as-loss',
     'An offer to a dead worker counts as an interruption.',
     ['Only Begun Attempts Count'],
-    ['leader/activities/workerDispatcher.ts', '!claim.isOffer && !isHandedOver', '!isHandedOver'],
+    ['leader/activities/workerDispatcher.ts', '!claim.isOffer && !this', '!this'],
     'leader/activities/workerDispatcher',
   ),
   mutant(

@@ -260,6 +260,14 @@ it.each([
   },
 );
 
+it('a transfer does not let an activity with one interruption pass an older one', () => {
+  const claim = { term: 1, token: 1 };
+  const activities = [{ claim }, { claim, interruptions: 1 }];
+  const { holders, beat } = dispatch(activities, {}, { isTransferred: true });
+  beat('w', { concurrency: 1 });
+  expect(holders()).toBe('w-');
+});
+
 it.each([
   ['has left', {}, 0, ['w', { hasLeft: true }], '-', 0],
   ['is lost with an offer', { isOffer: true }, 0, ['x', { activities: {} }], '-', 0],

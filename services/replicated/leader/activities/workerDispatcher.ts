@@ -164,7 +164,7 @@ export class WorkerDispatcher {
     } else if (!this.#waitingSinceMs.has(number))
       this.#waitingSinceMs.set(number, this.#options.leaderContext.clock.monotonicMs());
     if (isHeld) this.#dequeue(number, true);
-    else if (isSuspect(lossesOf(activity))) {
+    else if (isSuspect(lossesOf(activity) - Number(this.#isHandedOver(activity)))) {
       this.#dequeue(number);
       this.#suspects.add(number);
     } else {
@@ -184,6 +184,11 @@ export class WorkerDispatcher {
   #isHeld({ claim }: Activity): boolean {
     const lease = this.#leases.byWorker.get(claim?.worker as string);
     return lease !== undefined && !lease.heartbeat?.hasLeft && !(lease.isSilent && claim!.isOffer);
+  }
+
+  #isHandedOver({ claim }: Activity): boolean {
+    const { term, isTransferred } = this.#options.leaderContext;
+    return isTransferred === true && claim?.term === term - 1 && claim.worker === undefined;
   }
 
   #renew(id: string, heartbeat: Heartbeat | undefined, isSilent: boolean): void {
@@ -310,12 +315,9 @@ export class WorkerDispatcher {
 
   /** Picks the least loaded of the workers that can run an activity. */
   #assign(pending: PendingActivity, candidates: readonly Candidate[]): Assignment | undefined {
-    const { term, isTransferred } = this.#options.leaderContext;
     const store = this.#options.getStore();
     const { number, claim, interruptions = 0 } = pending.activity;
-    const isHandedOver =
-      isTransferred === true && claim?.term === term - 1 && claim.worker === undefined;
-    const wasLost = claim !== undefined && !claim.isOffer && !isHandedOver;
+    const wasLost = claim !== undefined && !claim.isOffer && !this.#isHandedOver(pending.activity);
     const losses = interruptions + Number(wasLost);
     const [kind, needed] = [this.#kinds.get(number)!, neededCodeOf(store, pending)];
     let best: Candidate | undefined;
