@@ -100,6 +100,13 @@ function isRefusable({ isDivisible, commands }: EntryRecord['calls']): boolean {
   });
 }
 
+/** Identifies the messages that an entry brings from other groups, even if it may be rejected. */
+function messageIdsOf({ commands: [command] }: EntryRecord['calls']): string[] {
+  const { messages } = Object(command) as { readonly messages?: unknown };
+  if (!Array.isArray(messages)) return [];
+  return messages.map((it) => JSON.stringify([it?.from, it?.number]));
+}
+
 export class Evaluator implements StepRunner {
   readonly turns: Turns;
   readonly #host: EvaluatorHost;
@@ -150,6 +157,7 @@ export class Evaluator implements StepRunner {
     const speculation = new Speculation(host, this);
     host.view.context.isEvaluating = true;
     if (first.activation !== undefined) host.view.upgrader.activate(first.activation);
+    const messageIds = new Set(messageIdsOf(host.log.callsAt(first.entry.index)));
     let bytes = 0;
     const next = (entry: UpcomingEntry | undefined): EntryRecord | undefined => {
       const last = records.at(-1)!;
@@ -158,6 +166,10 @@ export class Evaluator implements StepRunner {
       const calls = callsAt(host.log, entry.index);
       // An upgrade reads the whole table, of which a view shows only a part.
       if (calls.commands.some((command) => storedKindOf(command) === 'upgrade')) return undefined;
+      // A key omits which messages have been received, so a resent one must not rely on a guess.
+      const ids = messageIdsOf(calls.commands.length > 0 ? calls : host.log.callsAt(entry.index));
+      if (ids.some((id) => messageIds.has(id))) return undefined;
+      for (const id of ids) messageIds.add(id);
       const key = entryKeyOf(speculation.store, entry, calls);
       this.#position = this.#turnCheckCount = 0;
       return records[records.push(createRecord(entry, calls, key)) - 1];

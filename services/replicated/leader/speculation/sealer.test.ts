@@ -99,11 +99,18 @@ function lead(initial: readonly object[], tickSteps: object[] = []) {
 
 describe('a seal', () => {
   const sized = (bytes: number) => call([{ value: 'x'.repeat(bytes - bytesOf('')) }]);
+  const delivery = (from: string, ...numbers: number[]) =>
+    call([{}], { duty: 'deliver', messages: numbers.map((number) => ({ from, number })) });
+  const rejected = { ...delivery('m/a', 1), isRejected: true };
 
   it.each([
     ['at the end of the log', [call([{ ms: 40 }]), call()], 2],
     ['after its slice of time', [call([{ ms: 41 }]), call()], 1],
     ['before an upgrade', [call(), call([], { duty: 'upgrade' })], 1],
+    ['before a resent message', [delivery('m/a', 1), call(), delivery('m/a', 1, 2)], 2],
+    ['before a message that may have been rejected', [call(), rejected, delivery('m/a', 1)], 2],
+    ['after distinct messages', [delivery('m/a', 1), delivery('m/b', 1), delivery('m/a', 2)], 3],
+    ['after malformed messages', [call([{}], { messages: [null] }), call([], { messages: 1 })], 2],
     ['at 512 KiB', [sized(2 ** 18), sized(2 ** 18), call()], 2],
     ['at 1,024 entries', times(1_025, call([])), 1_024],
   ])('ends %s, and a crash would be blamed on the entry that runs', (_, entries, count) => {
