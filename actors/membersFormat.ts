@@ -1,4 +1,6 @@
 /** Encodes membership requests and reports. They are rare and small, so they use readable JSON. */
+
+import { isRecord } from '../machines/basics/arrays.js';
 import type { ServerId } from '../machines/state/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
 import type { VersionStatus } from './versionStatus.js';
@@ -74,8 +76,8 @@ export function encodeReport(report: MembersReport): Uint8Array {
 /** The inverse of {@link encodeReport}. Throws a RangeError for invalid input. */
 export function decodeReport(bytes: Uint8Array): MembersReport {
   const report = parseJson(bytes) as MembersReport | undefined;
-  const isReport = isObject(report) && Array.isArray(report.members);
-  if (isReport && report.members.every(isObject)) return report;
+  const isReport = isRecord(report) && Array.isArray(report.members);
+  if (isReport && report.members.every(isRecord)) return report;
   throw new RangeError('the response is not a membership report');
 }
 
@@ -114,7 +116,7 @@ const fieldRules: Readonly<
 };
 
 function validateShape(change: unknown): string | undefined {
-  if (!isObject(change)) return `a change of members is an object, such as ${exampleChange}`;
+  if (!isRecord(change)) return `a change of members is an object, such as ${exampleChange}`;
   for (const [name, value] of Object.entries(change)) {
     if (!Object.hasOwn(fieldRules, name)) {
       const fieldNames = Object.keys(fieldRules).join(', ');
@@ -127,10 +129,6 @@ function validateShape(change: unknown): string | undefined {
   return undefined;
 }
 
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isNonEmptyString(value: unknown): boolean {
   return typeof value === 'string' && value !== '';
 }
@@ -140,5 +138,5 @@ function isIdList(value: unknown): boolean {
 }
 
 function isAddressMap(value: unknown): boolean {
-  return isObject(value) && Object.entries(value).flat().every(isNonEmptyString);
+  return isRecord(value) && Object.entries(value).flat().every(isNonEmptyString);
 }

@@ -10,6 +10,7 @@ import type {
   InstanceSummary,
   MachineSummary,
 } from '../../services/operations/admin/actorAdmin.js';
+import { idOf } from '../../services/replicated/web/protocol.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, rightColumn, textTable } from '../terminal/textTable.js';
 import {
@@ -103,7 +104,7 @@ export async function showActorHistory(name: InstanceName, options: AdminOptions
 }
 
 function missingInstance(name: InstanceName): CliError {
-  return new CliError(`there is no instance ${nameText(name)}`);
+  return new CliError(`there is no instance ${idOf(name)}`);
 }
 
 function noteOf({ error, attempt, status, isIgnored }: HistoryEntry): string {
@@ -116,7 +117,7 @@ function descriptionLines(instance: InstanceDescription): string[] {
   const { context, output, failure, children, timers, activities, messages } = instance;
   const { pausedAtMs, parent } = instance;
   const sections = {
-    instance: [nameText(instance)],
+    instance: [idOf(instance)],
     state: [stateText(instance.value)],
     condition: [conditionText(instance)],
     paused: pausedAtMs === undefined ? [] : [`since ${timeText(pausedAtMs)}`],
@@ -124,10 +125,10 @@ function descriptionLines(instance: InstanceDescription): string[] {
     'on event': failure?.event === undefined ? [] : [eventText(failure.event)],
     context: [valueText(context)],
     output: output === undefined ? [] : [valueText(output)],
-    parent: parent === undefined ? [] : [nameText(parent)],
+    parent: parent === undefined ? [] : [idOf(parent)],
     children: children.map(
       ({ path, status, value, context: own, instance: name }) =>
-        `${path}: ${stateText(value) || status} ${name ? nameText(name) : valueText(own)}`,
+        `${path}: ${stateText(value) || status} ${name ? idOf(name) : valueText(own)}`,
     ),
     timers: timers.map(({ dueAtMs, event, to }) => {
       const action = event === undefined ? 'removes the instance' : eventText(event);
@@ -135,7 +136,7 @@ function descriptionLines(instance: InstanceDescription): string[] {
     }),
     activities: activities.flatMap(activityLines),
     messages: messages.map(({ sinceMs, from, to, event }) => {
-      return `${timeText(sinceMs)} ${nameText(from)} to ${nameText(to)}: ${eventText(event)}`;
+      return `${timeText(sinceMs)} ${idOf(from)} to ${idOf(to)}: ${eventText(event)}`;
     }),
   };
   return Object.entries(sections).flatMap(([title, lines]) =>
@@ -173,10 +174,6 @@ function eventText({ type, ...payload }: AdminEvent): string {
 
 function shorten(text: string): string {
   return text.length <= eventLengthMax ? text : `${text.slice(0, eventLengthMax - 1)}…`;
-}
-
-function nameText({ machine, key }: InstanceName): string {
-  return `${machine}/${key}`;
 }
 
 function timeText(ms: number): string {

@@ -1,13 +1,8 @@
 /** The lint rules about the keys and values of a configuration, as its author wrote it. */
+
+import { listOf } from '../../machines/basics/arrays.js';
 import type { ChartState } from '../chart.js';
-import {
-  type Fields,
-  fieldsOf,
-  type Keys,
-  type LintContext,
-  listOf,
-  suggestion,
-} from './lintContext.js';
+import { type Fields, fieldsOf, type Keys, type LintContext, suggestion } from './lintContext.js';
 import type { LintRule } from './lintRules.js';
 
 /** The keys of one kind of object. */

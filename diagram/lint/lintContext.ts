@@ -1,5 +1,6 @@
 /** What all lint rules share: one machine in its several forms, and the findings so far. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { listOf } from '../../machines/basics/arrays.js';
 import {
   type BuiltInFunction,
   implementationsOf,
@@ -147,10 +148,6 @@ export function referencedName(value: unknown): string | undefined {
 
 export function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
-}
-
-export function listOf(value: unknown): readonly unknown[] {
-  return value === undefined || value === null ? [] : [value].flat();
 }
 
 /** Returns the end of a message that suggests a similar name, or an empty text. */

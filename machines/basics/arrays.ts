@@ -39,3 +39,12 @@ export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => bo
 export function isSameList<T>(items: readonly T[], others: readonly T[]): boolean {
   return items.length === others.length && items.every((item, index) => item === others[index]);
 }
+
+export function listOf(value: unknown): readonly unknown[] {
+  return value === undefined || value === null ? [] : [value].flat();
+}
+
+/** Whether a value is an object, but not an array. */
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

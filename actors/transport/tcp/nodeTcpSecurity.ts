@@ -36,9 +36,9 @@ export function createTokenCheck({
 }: SecurityOptions): ClientTokenCheck {
   const secret = clientToken ?? (tls === undefined ? remoteClientToken : undefined);
   if (secret === undefined) return () => tls === undefined;
-  const expectedDigest = digest(secret);
+  const expectedDigest = digestOf(secret);
   // Compare digests in constant time, so that timing reveals nothing about the secret.
-  const isSecret = (token: string): boolean => timingSafeEqual(digest(token), expectedDigest);
+  const isSecret = (token: string): boolean => timingSafeEqual(digestOf(token), expectedDigest);
   // Also try the normalized token: clients of release 0.2.0 send their token file unchanged,
   // including any white space that an editor has added. A password from a variable may end with a
   // newline, which clients leave out.
@@ -55,6 +55,6 @@ export function validateToken(token: string | undefined): string | undefined {
   return `a token must have 1 to ${tokenBytesMax} bytes, but this one has ${byteCount}`;
 }
 
-function digest(text: string): Buffer {
+export function digestOf(text: string): Buffer {
   return createHash('sha256').update(text).digest();
 }

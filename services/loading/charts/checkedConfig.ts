@@ -2,6 +2,8 @@
  * Decides what a placeholder means for a machine's configuration. As an action, guard, actor or
  * delay, it is drawn by its name. As a state, event or target, it makes the chart unknown.
  */
+
+import { isRecord } from '../../../machines/basics/arrays.js';
 import { isBuiltInAction } from '../../../machines/xstate/xstateInternals.js';
 import { isPlaceholder, markUnknown, unknownIn, withoutMarks } from './placeholder.js';
 
@@ -29,10 +31,6 @@ export function withNames(value: unknown, depth = 0): unknown {
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => [withNames(key), withNames(item, depth + 1)]),
   );
-}
-
-export function isRecord(value: unknown): value is Config {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function checkedState(state: unknown, keys: readonly string[]): Config {

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { AnyStateMachine } from 'xstate';
+import { isRecord } from '../../../machines/basics/arrays.js';
 import { majorVersionOf } from '../../../machines/xstate/xstateInternals.js';
-import { isRecord } from './checkedConfig.js';
 import { type LoadedModule, ModuleRunner, messageOf } from './nodeModuleRunner.js';
 import { isRestricted } from './nodeRestriction.js';
 import { isJson } from './nodeSourceFiles.js';

@@ -1,6 +1,7 @@
 /** Translates the configuration of an XState 4 machine to XState 5, for drawing only. */
 import { and, stateIn } from 'xstate';
-import { type Config, isRecord } from './checkedConfig.js';
+import { isRecord, listOf } from '../../../machines/basics/arrays.js';
+import type { Config } from './checkedConfig.js';
 
 const rootKeys = ['predictableActionArguments', 'preserveActionOrder', 'tsTypes'];
 
@@ -108,8 +109,4 @@ function nameOrLogic(source: unknown): unknown {
 
 function isMachine(value: unknown): boolean {
   return isRecord(value) && 'root' in value;
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return value === undefined || value === null ? [] : [value].flat();
 }

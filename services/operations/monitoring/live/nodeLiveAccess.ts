@@ -1,9 +1,10 @@
 /** Decides who may see the live view, and who may repair: checks tokens, `Host` and `Origin`. */
 
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Server } from 'node:net';
 import { isLoopback } from '../../../../actors/transport/address.js';
+import { digestOf } from '../../../../actors/transport/tcp/nodeTcpSecurity.js';
 import type { WebRequest } from '../../http/httpExchange.js';
 import {
   hostHeaderOf,
@@ -126,10 +127,6 @@ export class LiveAccess {
 
 function bearerOf(request: WebRequest): string {
   return /^Bearer (.+)$/iu.exec(request.header('authorization') ?? '')?.[1] ?? '';
-}
-
-function digestOf(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
 }
 
 /** Whether the HTTP server listens only on loopback, and no proxy has passed the request on. */

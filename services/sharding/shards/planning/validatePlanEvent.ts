@@ -1,4 +1,6 @@
 /** Validates plan events that come from users or programs. */
+
+import { isRecord } from '../../../../machines/basics/arrays.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 
 /** The maximum number of characters in a name, and of elements in a list of names or addresses. */
@@ -15,9 +17,9 @@ const fieldChecksByEvent: Readonly<
   rebalance: {},
   cancel: { number: Number.isSafeInteger, owners: isRangeList },
   limit: { bytesPerSecond: (value) => Number.isSafeInteger(value) && (value as number) >= 0 },
-  found: { seeking: Number.isSafeInteger, has: isObject },
+  found: { seeking: Number.isSafeInteger, has: isRecord },
   emptied: { groups: isNameList },
-  learn: { configuration: isObject },
+  learn: { configuration: isRecord },
 };
 
 type FieldCheck = (value: unknown) => boolean;
@@ -64,16 +66,12 @@ function isNameList(value: unknown): boolean {
 function isRangeList(value: unknown): boolean {
   const isRange = ({ first, last, group }: Record<string, unknown>) =>
     Number.isSafeInteger(first) && Number.isSafeInteger(last) && isName(group);
-  return Array.isArray(value) && value.every((range) => isObject(range) && isRange(range));
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return Array.isArray(value) && value.every((range) => isRecord(range) && isRange(range));
 }
 
 function isGroupMap(value: unknown): boolean {
   return (
-    isObject(value) &&
+    isRecord(value) &&
     Object.entries(value!).every(([name, addresses]) => isName(name) && isNameList(addresses))
   );
 }
