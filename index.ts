@@ -17,6 +17,7 @@ export {
   type StateMachine,
   type Surroundings,
 } from './actors/applying/stateMachine.js';
+export type { Random } from './actors/basics/random.js';
 export type { CallOptions, WatchOptions } from './actors/client/asyncClient.js';
 export {
   type Client,
@@ -40,7 +41,6 @@ export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
 export { RaftError, type RaftErrorCode } from './actors/raftError.js';
-export type { Random } from './actors/random.js';
 export {
   bootstrapServer,
   type ChangeOptions,

@@ -95,7 +95,7 @@ function projectsOf(mode: string) {
       hookTimeout: timeoutMsOf(mode),
       runner: `./tools/testSupport/${runnerName}.ts`,
       // Test files share a process. Starting one for each file and reloading all modules would take
-      // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
+      // twice as long as the tests themselves. `tools/tidy.test.ts` checks that tests do not
       // need isolation.
       isolate: false,
       // Simulations allocate many short-lived objects, so a larger young generation saves time.

@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { configuration, decodeConfiguration } from '../machines/state/configuration.js';
 import { noSnapshot } from '../machines/state/context.js';
-import { ManualClock } from '../properties/testSupport/manualClock.js';
+import { ManualClock } from '../properties/evidence/testSupport/manualClock.js';
+import { systemRandom } from './basics/random.js';
 import {
   bootstrapFingerprint,
   bootstrapServer,
@@ -13,7 +14,6 @@ import {
   recoveredConfiguration,
   recoveredFingerprint,
 } from './bootstrap.js';
-import { systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';
 

@@ -11,8 +11,8 @@ import {
 } from '../machines/state/configuration.js';
 import type { Snapshot } from '../machines/state/context.js';
 import { type Entry, proposal, type ServerId } from '../machines/state/entry.js';
+import { type Random, systemRandom } from './basics/random.js';
 import { RaftError } from './raftError.js';
-import { type Random, systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
 import { crc32 } from './wire/crc32.js';
 

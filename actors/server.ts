@@ -11,6 +11,8 @@ import {
   type MakeStateMachine,
   type StateMachine,
 } from './applying/stateMachine.js';
+import { type Random, systemRandom } from './basics/random.js';
+import { clearFailure, reportFailure } from './basics/reportFailure.js';
 import {
   AsyncClient,
   type CallOptions,
@@ -30,8 +32,6 @@ import type { Status } from './observing/status.js';
 import { type Stream, toStream } from './observing/stream.js';
 import type { EntryOutcome } from './outcome.js';
 import { errorMessageOf, RaftError, type RaftErrorCode } from './raftError.js';
-import { type Random, systemRandom } from './random.js';
-import { clearFailure, reportFailure } from './reportFailure.js';
 import { Router } from './routing/router.js';
 import { type Applied, ServerActor } from './serverActor.js';
 import type { LogStore } from './store/logStore.js';
@@ -47,8 +47,8 @@ export {
 } from './bootstrap.js';
 
 import { changedXstateInternal } from '../machines/xstate/xstateSelfTest.js';
+import { copyValue } from './basics/copyValue.js';
 import { sendInEnvelope } from './client/envelope.js';
-import { copyValue } from './copyValue.js';
 import { UnsupportedXstate } from './xstateVersion.js';
 
 // This runs on import, because programs open their data before they create a server.

@@ -51,18 +51,14 @@ import {
   settingsFlaw,
 } from '../machines/state/settings.js';
 import { createStepper } from '../machines/stepper.js';
-import { AdmissionControl, type ProposalRejection } from './admissionControl.js';
 import { Applier } from './applying/applier.js';
 import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import type { SnapshotContent } from './applying/snapshotContent.js';
-import { ApplyLoop } from './applyLoop.js';
 import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
-import { LookAhead } from './lookAhead.js';
-import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport, ViewUrl } from './membersFormat.js';
 import { FeatureLevels } from './membership/featureLevels.js';
 import {
@@ -86,12 +82,16 @@ import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadCallback } from './pending/readQueue.js';
 import { WritePause } from './pending/writePause.js';
-import { ProtocolTrace } from './protocolTrace.js';
 import { asError } from './raftError.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
+import { AdmissionControl, type ProposalRejection } from './serverParts/admissionControl.js';
+import { ApplyLoop } from './serverParts/applyLoop.js';
+import { LookAhead } from './serverParts/lookAhead.js';
+import { Mailbox, type MailboxOptions } from './serverParts/mailbox.js';
+import { ProtocolTrace } from './serverParts/protocolTrace.js';
+import { Startup } from './serverParts/startup.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
 import { Snapshots } from './snapshots/snapshots.js';
-import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { RequestClock } from './time/requestClock.js';
 import { jumpMinMs } from './time/steadyClock.js';

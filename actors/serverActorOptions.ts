@@ -8,10 +8,10 @@ import type { Settings } from '../machines/state/settings.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';
+import type { Random } from './basics/random.js';
+import type { TickLimits } from './basics/tickLimits.js';
 import type { Link } from './observing/linkOperators.js';
-import type { Random } from './random.js';
 import type { LogStore } from './store/logStore.js';
-import type { TickLimits } from './tickLimits.js';
 import type { Clock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
 

@@ -3,8 +3,8 @@
  * checked against cluster time. These parts post events to the statechart and emit diagnostics.
  */
 import type { ServerEvent } from '../machines/state/context.js';
+import type { Random } from './basics/random.js';
 import type { RaftEvent } from './observing/raftEvents.js';
-import type { Random } from './random.js';
 import type { Clock } from './time/clock.js';
 import { ClusterTime } from './time/clusterTime.js';
 import { DelayMeter } from './time/delayMeter.js';

@@ -1,5 +1,5 @@
 /** User-facing errors of the CLI: a one-line message and an exit code. */
-import { oneLine } from '../actors/sanitizeText.js';
+import { oneLine } from '../actors/basics/sanitizeText.js';
 
 /** Longer error messages are truncated. The CLI's own messages stay below this limit. */
 const messageCharsMax = 1000;

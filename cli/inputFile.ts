@@ -1,6 +1,6 @@
 /** Reads the input files of commands, and turns read and parse errors into one-line messages. */
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { likelyEncoding } from '../actors/textEncoding.js';
+import { likelyEncoding } from '../actors/basics/textEncoding.js';
 import { readBlocking } from '../services/mapReduce/tasks/nodeStdinReader.js';
 import { BadInput, parseJson } from '../sim/format/parseJson.js';
 import type { Schema } from '../sim/format/schema.js';

@@ -1,7 +1,7 @@
 /** Parsers for option values. Each throws InvalidArgumentError, which becomes a usage error. */
 
 import { InvalidArgumentError } from 'commander';
-import { isSupportedEncoding } from '../actors/textEncoding.js';
+import { isSupportedEncoding } from '../actors/basics/textEncoding.js';
 import {
   type Address,
   addressText,

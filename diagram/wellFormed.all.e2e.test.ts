@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { needs } from '../properties/testSupport/programs.js';
+import { needs } from '../properties/evidence/testSupport/programs.js';
 import type { Film } from '../sim/analysis/runRecording.js';
 import { drawBesideSource } from '../tools/pictures/chartWithSource.js';
 import { toHtml } from '../ui/runPage/toHtml.js';

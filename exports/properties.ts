@@ -1,13 +1,5 @@
 /** `raftchart/properties`: Raft's invariants, and the search for a schedule that violates one. */
-export type { ActivityAttempt, ActivityModel } from '../properties/actors/activitySimulator.js';
-export {
-  type ActorSearch,
-  type ActorSearchResult,
-  assertActorLaws,
-  playActors,
-  searchActors,
-} from '../properties/actors/assertActorLaws.js';
-export type { ActorInvariants, ActorsState } from '../properties/actors/instanceLaws.js';
+
 export { allLaws, lawsFor } from '../properties/laws/allLaws.js';
 export { clientLaws } from '../properties/laws/clients/clientLaws.js';
 export { definiteOutcomes } from '../properties/laws/clients/definiteOutcomes.js';
@@ -34,22 +26,22 @@ export { equalState } from '../properties/laws/raft/replicasAgree.js';
 export { stateMachineSafety } from '../properties/laws/raft/stateMachineSafety.js';
 export { successorIsReady } from '../properties/laws/raft/transferTargetReady.js';
 export {
-  assertRaft,
-  assertRaftAsync,
-  type RaftTestOptions,
-} from '../properties/ownRaft/assertRaft.js';
-export type {
-  AsyncRaftHost,
-  AsyncRaftPeer,
-  RaftHost,
-  RaftPeer,
-} from '../properties/ownRaft/raftPeer.js';
-export {
   assertProtocol,
   type ProtocolSearch,
   type ProtocolSearchResult,
   searchProtocol,
 } from '../properties/protocols/assertProtocol.js';
+export {
+  assertRaft,
+  assertRaftAsync,
+  type RaftTestOptions,
+} from '../properties/protocols/ownRaft/assertRaft.js';
+export type {
+  AsyncRaftHost,
+  AsyncRaftPeer,
+  RaftHost,
+  RaftPeer,
+} from '../properties/protocols/ownRaft/raftPeer.js';
 export { playProtocol } from '../properties/protocols/playProtocol.js';
 export type {
   NodeDefinition,
@@ -81,8 +73,20 @@ export {
   type Schedules,
   schedules,
 } from '../properties/search/schedules.js';
+export type {
+  ActivityAttempt,
+  ActivityModel,
+} from '../properties/services/actors/activitySimulator.js';
+export {
+  type ActorSearch,
+  type ActorSearchResult,
+  assertActorLaws,
+  playActors,
+  searchActors,
+} from '../properties/services/actors/assertActorLaws.js';
+export type { ActorInvariants, ActorsState } from '../properties/services/actors/instanceLaws.js';
 export {
   assertShardLaws,
   type ShardSearch,
   searchShards,
-} from '../properties/shards/assertShardLaws.js';
+} from '../properties/services/shards/assertShardLaws.js';

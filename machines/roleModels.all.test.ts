@@ -4,15 +4,19 @@
  * model. Both must then agree on role, term, vote, log, commit index and response.
  */
 import { describe, expect, it } from 'vitest';
-import { abstractServer } from '../properties/testSupport/charts/abstractServer.js';
-import { Figure2 } from '../properties/testSupport/charts/figure2.js';
+import { abstractServer } from '../properties/evidence/testSupport/charts/abstractServer.js';
+import { Figure2 } from '../properties/evidence/testSupport/charts/figure2.js';
 import {
   type ChartState,
   type RoleChart,
   roleChart,
-} from '../properties/testSupport/charts/roleChart.js';
-import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';
-import { logOfTerms, members, threeServers } from '../properties/testSupport/charts/script.js';
+} from '../properties/evidence/testSupport/charts/roleChart.js';
+import { roleEvents } from '../properties/evidence/testSupport/charts/roleEvents.js';
+import {
+  logOfTerms,
+  members,
+  threeServers,
+} from '../properties/evidence/testSupport/charts/script.js';
 import { type Role, roleOf } from './server.js';
 import { noSnapshot, type ServerEvent, type ServerInput } from './state/context.js';
 import type { Effect } from './state/effects.js';

@@ -5,9 +5,13 @@ import { createActor } from 'xstate';
 import {
   type EventBuilder,
   eventHistories,
-} from '../properties/testSupport/charts/eventHistories.js';
-import { appendEntries, entry, logOfTerms } from '../properties/testSupport/charts/script.js';
-import { slow } from '../properties/testSupport/sampling.js';
+} from '../properties/evidence/testSupport/charts/eventHistories.js';
+import {
+  appendEntries,
+  entry,
+  logOfTerms,
+} from '../properties/evidence/testSupport/charts/script.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { type Role, roleOf, type ServerSnapshot, server } from './server.js';
 import { noSnapshot, type ServerInput } from './state/context.js';
 import type { Effect } from './state/effects.js';

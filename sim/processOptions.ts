@@ -5,8 +5,8 @@ import {
   toBytesStateMachine,
 } from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry, Codec } from '../actors/applying/stateMachine.js';
+import type { Random } from '../actors/basics/random.js';
 import { ownFeatureLevel } from '../actors/capabilities.js';
-import type { Random } from '../actors/random.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
 import { walStore } from '../actors/store/wal/walStore.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { TraceLine } from '../actors/protocolTrace.js';
+import type { TraceLine } from '../actors/serverParts/protocolTrace.js';
 import { runningSum } from '../properties/search/play.js';
 import { threeServerSchedule } from '../properties/search/scheduleBuilders.js';
 import { simulate } from './simulation.js';

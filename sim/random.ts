@@ -4,7 +4,7 @@
  * the number of a timer. Adding or removing a fault therefore leaves unrelated draws unchanged, so
  * schedules can be shrunk, forked and compared.
  */
-import type { Random } from '../actors/random.js';
+import type { Random } from '../actors/basics/random.js';
 
 /** An id for each purpose of a random draw. Hashing it in makes the purposes independent. */
 export const purposes = {

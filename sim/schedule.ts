@@ -3,7 +3,7 @@
  * that a schedule does not mention works normally, so a minimized schedule contains only what
  * causes the failure.
  */
-import type { TickLimits } from '../actors/tickLimits.js';
+import type { TickLimits } from '../actors/basics/tickLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
 import type { Settings } from '../machines/state/settings.js';
 import type { FaultWindow } from './faults/fault.js';

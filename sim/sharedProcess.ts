@@ -3,7 +3,7 @@
  * own disks but share the process's clocks. A fault that pauses or kills one server pauses or kills
  * them all. The process restarts once no fault keeps any of its servers down.
  */
-import type { Random } from '../actors/random.js';
+import type { Random } from '../actors/basics/random.js';
 import type { ServerActor } from '../actors/serverActor.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
 import type { Clock } from '../actors/time/clock.js';

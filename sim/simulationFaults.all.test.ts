@@ -6,7 +6,7 @@ import {
   play,
   start,
   windows,
-} from '../properties/testSupport/runs/busyRun.js';
+} from '../properties/evidence/testSupport/runs/busyRun.js';
 import type { Fault, FaultWindow } from './faults/fault.js';
 import { benign } from './schedule.js';
 import type { Simulation } from './simulation.js';

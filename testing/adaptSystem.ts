@@ -1,6 +1,6 @@
 /** Gives both forms of a user's system one interface, and notices checks that cannot fail. */
 import type { AnyStateMachine } from 'xstate';
-import type { Warnings } from '../properties/warnings.js';
+import type { Warnings } from '../properties/search/warnings.js';
 import {
   type AnyHandlers,
   auditHandlers,

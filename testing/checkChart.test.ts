@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { slow } from '../properties/testSupport/sampling.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { checkChart } from './checkChart.js';
 
 /** An upload that is stuck for good once it has used its retries. */

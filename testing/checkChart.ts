@@ -19,7 +19,7 @@ import type {
 import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
-import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { AuditedModel } from './audit/auditedModel.js';
 import {
   agreesAtExtremes,

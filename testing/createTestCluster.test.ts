@@ -2,8 +2,8 @@ import { createServer as createTcpServer } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
-import { shortSleep } from '../properties/testSupport/eventually.js';
-import { slow } from '../properties/testSupport/sampling.js';
+import { shortSleep } from '../properties/evidence/testSupport/eventually.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import {
   createTestCluster,
   type TestCluster,

@@ -27,7 +27,7 @@ import type { ForwardRequest, Transport } from '../actors/transport/transport.js
 import { roleOf } from '../machines/server.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
-import { type OptionNames, type WarningOptions, Warnings } from '../properties/warnings.js';
+import { type OptionNames, type WarningOptions, Warnings } from '../properties/search/warnings.js';
 import { VirtualLinks } from '../sim/network/virtualLinks.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';

@@ -21,7 +21,7 @@ import {
   type TestPathResult,
 } from 'xstate/graph';
 import { withoutLoops } from '../machines/xstate/loopDetector.js';
-import { namesText, type WarningOptions, Warnings } from '../properties/warnings.js';
+import { namesText, type WarningOptions, Warnings } from '../properties/search/warnings.js';
 import {
   type GraphOptions,
   graphOptionNames,

@@ -2,11 +2,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { searchActors } from '../properties/actors/assertActorLaws.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { search } from '../properties/search/assertLaws.js';
-import { searchShards } from '../properties/shards/assertShardLaws.js';
-import { slow } from '../properties/testSupport/sampling.js';
-import type { WarningOptions } from '../properties/warnings.js';
+import type { WarningOptions } from '../properties/search/warnings.js';
+import { searchActors } from '../properties/services/actors/assertActorLaws.js';
+import { searchShards } from '../properties/services/shards/assertShardLaws.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { createTestCluster } from './createTestCluster.js';
 import { createTestModel } from './createTestModel.js';

@@ -3,7 +3,7 @@
 import { type AnyMachineSnapshot, type EventObject, transition } from 'xstate';
 import type { TestModelOptions } from 'xstate/graph';
 import { withoutLoops } from '../machines/xstate/loopDetector.js';
-import type { Warnings } from '../properties/warnings.js';
+import type { Warnings } from '../properties/search/warnings.js';
 import { runChecks } from './adaptSystem.js';
 import { keyText, messageOf } from './formatState.js';
 import type { ModelPlatform } from './model/modelPlatform.js';

@@ -1,7 +1,7 @@
 /** Membership changes in a test cluster. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
-import { slow } from '../properties/testSupport/sampling.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from './createTestCluster.js';
 
 const counter = fromReducer({

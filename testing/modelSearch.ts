@@ -14,8 +14,8 @@ import {
   activeStateNodes,
   parseBuiltInEvent,
 } from '../machines/xstate/xstateInternals.js';
-import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
-import { type OptionNames, suggestion, type Warnings } from '../properties/warnings.js';
+import { eventDescriptorsIn, isDescribed } from '../properties/search/eventDescriptors.js';
+import { type OptionNames, suggestion, type Warnings } from '../properties/search/warnings.js';
 import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
 import { InferredEvents } from './audit/inferredEvents.js';
 import { type ExploredPaths, type ExploreModelOptions, exploreModel } from './explore.js';

@@ -1,6 +1,6 @@
 /** Model-based tests of the MapReduce machines as servers host them, over every transition. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { slow } from '../properties/testSupport/sampling.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { job } from '../services/mapReduce/job/job.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
 import { board } from '../services/mapReduce/job/jobQueue.js';

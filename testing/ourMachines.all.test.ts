@@ -41,7 +41,11 @@ import {
   isStoring,
   isWritingSnapshot,
 } from '../machines/state/snapshotInstallation.js';
-import { logBase, members, threeServers } from '../properties/testSupport/charts/script.js';
+import {
+  logBase,
+  members,
+  threeServers,
+} from '../properties/evidence/testSupport/charts/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 

@@ -15,8 +15,8 @@ import { logStart } from '../machines/state/log.js';
 import { defaultSettings } from '../machines/state/settings.js';
 import { afterChunkAccepted } from '../machines/state/snapshotInstallation.js';
 import { createStepper, type Stepper } from '../machines/stepper.js';
-import { abstractServer } from '../properties/testSupport/charts/abstractServer.js';
-import { roleEvents } from '../properties/testSupport/charts/roleEvents.js';
+import { abstractServer } from '../properties/evidence/testSupport/charts/abstractServer.js';
+import { roleEvents } from '../properties/evidence/testSupport/charts/roleEvents.js';
 import {
   installSnapshot,
   logBase,
@@ -24,7 +24,7 @@ import {
   members,
   snapshotAt,
   threeServers,
-} from '../properties/testSupport/charts/script.js';
+} from '../properties/evidence/testSupport/charts/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 

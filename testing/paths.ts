@@ -4,7 +4,7 @@
  */
 import type { AnyStateMachine, EventFromLogic } from 'xstate';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
-import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import { costOf, type PathKind, type TestCase, withinBudget } from './budget.js';
 import { type Coverage, CoverageCounter } from './coverage.js';

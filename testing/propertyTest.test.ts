@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
-import { slow } from '../properties/testSupport/sampling.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { type PropertyFailed, propertyTest } from './propertyTest.js';
 import type { Sut } from './systemUnderTest.js';
 

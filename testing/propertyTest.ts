@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
-import { namesText, type OptionNames, Warnings } from '../properties/warnings.js';
+import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';

@@ -1,7 +1,7 @@
 /** Sends a path to a system, and compares the system with the machine after each step. */
 
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
-import { type OptionNames, Warnings } from '../properties/warnings.js';
+import { type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import type { ModelPath, PathStep } from './explore.js';
 import { messageOf } from './formatState.js';

@@ -10,7 +10,7 @@ import {
   sendTo,
   setup,
 } from 'xstate';
-import { eventually } from '../properties/testSupport/eventually.js';
+import { eventually } from '../properties/evidence/testSupport/eventually.js';
 import type { ActorConnection } from '../services/replicated/client/followChanges.js';
 import type { Instances } from '../services/replicated/instances.js';
 import {

@@ -9,8 +9,8 @@ import type {
 } from 'xstate';
 import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes, parseBuiltInEvent } from '../machines/xstate/xstateInternals.js';
-import { eventDescriptorsIn, isDescribed } from '../properties/eventDescriptors.js';
-import { suggestion, type Warnings } from '../properties/warnings.js';
+import { eventDescriptorsIn, isDescribed } from '../properties/search/eventDescriptors.js';
+import { suggestion, type Warnings } from '../properties/search/warnings.js';
 
 export interface Handlers<M extends AnyStateMachine> {
   /** The checks by state, such as `cart.empty` or `#id`. `*` checks a state that has no other. */

@@ -7,7 +7,7 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import { type AfterEventType, afterEventType } from '../machines/xstate/xstateInternals.js';
-import type { WarningOptions, Warnings } from '../properties/warnings.js';
+import type { WarningOptions, Warnings } from '../properties/search/warnings.js';
 import { messageOf } from './formatState.js';
 
 /**

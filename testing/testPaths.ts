@@ -39,7 +39,7 @@
  * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
-import { type OptionNames, Warnings } from '../properties/warnings.js';
+import { type OptionNames, Warnings } from '../properties/search/warnings.js';
 import type { System } from './adaptSystem.js';
 import { type Coverage, coverageText } from './coverage.js';
 import type { ExploredPaths } from './explore.js';

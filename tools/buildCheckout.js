@@ -23,8 +23,8 @@ const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const silentWaitMs = 5_000;
 /** The folders that hold no source of the build. Nor does any hidden folder or `node_modules`. */
 const ignoredFolders = new Set(
-  ['dist', 'data', 'docs', 'examples', 'fixtures', 'properties/spec', 'tools/site'].map((name) =>
-    path.join(root, name),
+  ['dist', 'data', 'docs', 'examples', 'fixtures', 'properties/evidence/spec', 'tools/site'].map(
+    (name) => path.join(root, name),
   ),
 );
 

@@ -22,7 +22,7 @@ export type Selection = 'none' | 'quick' | 'slow' | 'every';
  */
 const releaseFiles = [
   /(?:[Mm]utants|\/removal)\.all\./u,
-  /^properties\/(?:testSupport\/|search\/faultsCount\.)/u,
+  /^properties\/(?:evidence\/testSupport\/|search\/faultsCount\.)/u,
   /^tools\/deployTests\/\w+\.all\./u,
   /^cli\/machines\/deploy\.all\./u,
   /^services\/kv\/faultTests\/(?:jobQueues|bullmqGroups)\.all\./u,

@@ -11,7 +11,7 @@
  */
 import { type Entry, isCommandKind } from '../../machines/state/entry.js';
 import type { LogBase } from '../../machines/state/log.js';
-import { oneLine } from '../sanitizeText.js';
+import { oneLine } from '../basics/sanitizeText.js';
 
 /**
  * How long recording continues after the first entry that the recovered log did not have, in ms. A

@@ -1,5 +1,5 @@
 /** Builds a state machine from an initial state and a reducer function. */
-import { copyParts } from '../copyValue.js';
+import { copyParts } from '../basics/copyValue.js';
 import { concatChunks } from '../wire/bytes.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 

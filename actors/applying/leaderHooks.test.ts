@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { appended } from '../../properties/testSupport/charts/script.js';
+import { appended } from '../../properties/evidence/testSupport/charts/script.js';
 import {
   ActorHarness,
   stateMachineOf,
-} from '../../properties/testSupport/harnesses/actorHarness.js';
+} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
 import type { LeaderContext } from './leaderContext.js';
 import { LeaderHooks } from './leaderHooks.js';
 import { CannotApply } from './stateMachine.js';

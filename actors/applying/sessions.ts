@@ -20,7 +20,7 @@
 
 import { invariant } from '../../machines/basics/invariant.js';
 import type { Entry } from '../../machines/state/entry.js';
-import { ShortLivedMap } from '../shortLivedMap.js';
+import { ShortLivedMap } from '../basics/shortLivedMap.js';
 
 export interface SessionLimits {
   /** Maximum number of open sessions. Default 4,096. */

@@ -11,7 +11,7 @@
  * the topic is already past the caller's version. `watches.ts` adds the limits and the timeout of
  * watches that arrive as requests.
  */
-import { ShortLivedMap } from '../shortLivedMap.js';
+import { ShortLivedMap } from '../basics/shortLivedMap.js';
 import type { Cancel } from '../time/clock.js';
 
 /** The version of a topic that has ended or moved elsewhere. It ends every watch of the topic. */

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { Persist } from '../../machines/state/effects.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { textEntry } from '../../testing/contracts/logStoreHelpers.js';
 import { assertKeepsCommitted, DiskWrites } from './diskWrites.js';
 

@@ -3,7 +3,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../cli/freePorts.js';
 import { eventually } from '../../testing/contracts/transportPair.js';
-import { systemRandom } from '../random.js';
+import { systemRandom } from '../basics/random.js';
 import {
   ChangingCluster,
   findsMovedPeers,

@@ -1,6 +1,6 @@
 /** Membership changes over the in-memory network, in virtual time. */
 import { describe, it } from 'vitest';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { serverRandom } from '../../sim/random.js';
 import {
   findsPeersInLog,

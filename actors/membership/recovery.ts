@@ -9,8 +9,8 @@
 import { encodeConfiguration, serversOf } from '../../machines/state/configuration.js';
 import { proposal } from '../../machines/state/entry.js';
 import { singleServerConfiguration } from '../../machines/state/membershipChange.js';
+import { type Random, systemRandom } from '../basics/random.js';
 import { randomStoreId } from '../bootstrap.js';
-import { type Random, systemRandom } from '../random.js';
 import type { LogStore } from '../store/logStore.js';
 import type { FolderSurvey } from './inspectDataFolder.js';
 

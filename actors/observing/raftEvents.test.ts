@@ -9,11 +9,11 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/testSupport/charts/script.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
 import {
   ServerHarness,
   type ServerSetup,
-} from '../../properties/testSupport/charts/serverHarness.js';
+} from '../../properties/evidence/testSupport/charts/serverHarness.js';
 import { detectLostEntries, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 /** A test server that records the events of its latest step. */

@@ -8,8 +8,8 @@ import {
   conflicted,
   entry,
   members,
-} from '../../properties/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
+import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
 import { membersOf, statusOf } from './status.js';
 
 /** Returns a leader with unreplicated commands of these lengths, proposed at `wallMs`. */

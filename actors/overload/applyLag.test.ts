@@ -4,10 +4,10 @@ import {
   entriesAfter,
   fiveServers,
   logBase,
-} from '../../properties/testSupport/charts/script.js';
-import { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
-import { slow } from '../../properties/testSupport/sampling.js';
-import { playApplyLag } from '../../properties/testSupport/searches/embeddedServers/applyLagSearch.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
+import { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
+import { playApplyLag } from '../../properties/evidence/testSupport/searches/embeddedServers/applyLagSearch.js';
 import { ApplyLagThrottle, measureApplyLagMs } from './applyLag.js';
 
 it.each([

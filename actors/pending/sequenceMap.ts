@@ -8,7 +8,7 @@
  * CPU time.
  */
 import { filledArray } from '../../machines/basics/arrays.js';
-import { ShortLivedMap } from '../shortLivedMap.js';
+import { ShortLivedMap } from '../basics/shortLivedMap.js';
 
 const slotsMin = 64;
 /** A ring buffer with more slots than this is released as soon as it is empty. */

@@ -1,11 +1,11 @@
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import type { Dice } from '../../properties/testSupport/runs/dice.js';
-import { check } from '../../properties/testSupport/runs/programChecks.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,
   complete,
-} from '../../properties/testSupport/searches/components/checks.js';
+} from '../../properties/evidence/testSupport/searches/components/checks.js';
 import {
   BackupRequests,
   type BackupStep,

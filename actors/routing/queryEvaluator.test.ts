@@ -2,8 +2,8 @@ import { describe, expect, it, vi } from 'vitest';
 import {
   ActorHarness,
   stateMachineOf,
-} from '../../properties/testSupport/harnesses/actorHarness.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 import { backpressureOf, QueryEvaluator, whenAppliedLocally } from './queryEvaluator.js';
 

@@ -6,7 +6,7 @@ import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Clock } from '../time/clock.js';
 import type { TimeoutClock } from '../time/requestClock.js';
-import { TimeSlicer } from '../timeSlicer.js';
+import { TimeSlicer } from '../time/timeSlicer.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 import { StepRunner } from './stepRunner.js';

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import {
   ActorHarness,
   stateMachineOf,
-} from '../../properties/testSupport/harnesses/actorHarness.js';
+} from '../../properties/evidence/testSupport/harnesses/actorHarness.js';
 import {
   requested,
   startRouter,
   timeoutMs,
-} from '../../properties/testSupport/harnesses/routerHarness.js';
+} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
 import { decisionEntry, isDecision } from '../applying/logAhead.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';

@@ -12,10 +12,13 @@ import {
   requested,
   type SentRequest,
   startRouter,
-} from '../../properties/testSupport/harnesses/routerHarness.js';
-import { type Dice } from '../../properties/testSupport/runs/dice.js';
-import { check } from '../../properties/testSupport/runs/programChecks.js';
-import { attempt, checkSame } from '../../properties/testSupport/searches/components/checks.js';
+} from '../../properties/evidence/testSupport/harnesses/routerHarness.js';
+import { type Dice } from '../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../properties/evidence/testSupport/runs/programChecks.js';
+import {
+  attempt,
+  checkSame,
+} from '../../properties/evidence/testSupport/searches/components/checks.js';
 import { DeferredResult, type Steps } from '../applying/slicing.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import { type ForwardAnswer } from '../transport/transport.js';

@@ -1,8 +1,11 @@
 /** Tests the requests of a server that is elected before it has replayed its log. */
 import { expect, it } from 'vitest';
 import { proposal } from '../../machines/state/entry.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
-import { clusterName, inMemory } from '../../properties/testSupport/virtualNode/networks.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
+import {
+  clusterName,
+  inMemory,
+} from '../../properties/evidence/testSupport/virtualNode/networks.js';
 import { serverRandom } from '../../sim/random.js';
 import { nextEventLoopTick } from '../../testing/nodeTick.js';
 import { fromReducer } from '../applying/fromReducer.js';

@@ -5,8 +5,8 @@ import type { Snapshot } from '../../machines/state/context.js';
 import {
   type FailingCall,
   WatchedStore,
-} from '../../properties/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+} from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import type { SnapshotContent } from '../applying/snapshotContent.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { LocalSnapshots } from './localSnapshot.js';

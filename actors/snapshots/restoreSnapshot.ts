@@ -3,9 +3,9 @@ import type { LogBase } from '../../machines/state/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { SnapshotHead } from '../applying/snapshotContent.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';
+import { tickLimits } from '../basics/tickLimits.js';
 import { isOutOfSpace } from '../store/disk.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
-import { tickLimits } from '../tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 
 export interface RestoreOptions {

@@ -1,7 +1,7 @@
 /** Tests that a leader replaces a snapshot that it cannot read, on simulated disks. */
 import { describe, expect, it } from 'vitest';
+import { stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
-import { stateMachine } from '../../properties/testSupport/runs/busyRun.js';
 import type { SectorDisk } from '../../sim/disks/disk.js';
 import type { Host } from '../../sim/host.js';
 import { benign } from '../../sim/schedule.js';

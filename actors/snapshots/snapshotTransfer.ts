@@ -4,8 +4,8 @@ import type { SendChunk, StoreChunk } from '../../machines/state/effects.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { LogBase } from '../../machines/state/log.js';
 import type { InstallSnapshotRequest } from '../../machines/state/messages.js';
+import { tickLimits } from '../basics/tickLimits.js';
 import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore.js';
-import { tickLimits } from '../tickLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
 /** Returns a decoder that checks a snapshot's integrity, and that it ends at `expected`. */

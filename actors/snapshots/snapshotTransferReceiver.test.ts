@@ -6,8 +6,8 @@ import type { LogBase } from '../../machines/state/log.js';
 import {
   type FailingCall,
   WatchedStore,
-} from '../../properties/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+} from '../../properties/evidence/testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { encodeSnapshot } from './snapshotFormat.js';

@@ -5,14 +5,14 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname } from 'node:path';
-import type { Dice } from '../../properties/testSupport/runs/dice.js';
-import { holds, same } from '../../properties/testSupport/searches/components/checks.js';
+import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
+import { holds, same } from '../../properties/evidence/testSupport/searches/components/checks.js';
 import {
   drawBytes,
   errorWith,
   ignore,
   takeSteps,
-} from '../../properties/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/testSupport/searches/components/draws.js';
 import { concatChunks } from '../wire/bytes.js';
 import type { DiskFile, Done, GrowingFile, Release } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';

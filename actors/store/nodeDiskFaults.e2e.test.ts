@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { entry, identity } from '../testSupport/walHistory.fixture.js';
 import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
 import type { Recovered, SnapshotWriter } from './logStore.js';

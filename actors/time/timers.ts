@@ -10,7 +10,7 @@
  * listener is notified beforehand, so that followers are not kept waiting.
  */
 import type { SetTimer, TimerName } from '../../machines/state/effects.js';
-import type { Random } from '../random.js';
+import type { Random } from '../basics/random.js';
 import type { Cancel, Clock } from './clock.js';
 
 interface Timer {

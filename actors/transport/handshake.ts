@@ -9,8 +9,8 @@
  */
 
 import type { ServerId } from '../../machines/state/entry.js';
+import { oneLine, quoted } from '../basics/sanitizeText.js';
 import { ownFeatureLevel } from '../capabilities.js';
-import { oneLine, quoted } from '../sanitizeText.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
 import { type HandshakeRefusal } from './handshakeFormat.js';

@@ -9,7 +9,7 @@
  * (§6).
  */
 import type { ServerId } from '../../machines/state/entry.js';
-import { quoted } from '../sanitizeText.js';
+import { quoted } from '../basics/sanitizeText.js';
 import type { Reach, TransportOptions } from './transport.js';
 
 /** What a peer states about itself in a handshake. */

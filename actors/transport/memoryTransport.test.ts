@@ -1,7 +1,7 @@
 import { finalize } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import type { Message } from '../../machines/state/messages.js';
-import { slow } from '../../properties/testSupport/sampling.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { transportContract } from '../../testing/contracts/transportContract.js';
 import {
   closeTransport,

@@ -1,6 +1,6 @@
 /** The authenticated identity of a peer: the names that its TLS certificate proves, if any. */
 import type { ServerId } from '../../machines/state/entry.js';
-import { quoted } from '../sanitizeText.js';
+import { quoted } from '../basics/sanitizeText.js';
 
 /** What the connection itself proves about a peer, as opposed to what the peer claims. */
 export interface PeerIdentity {

@@ -10,8 +10,8 @@
  */
 
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import { ShortLivedMap } from '../basics/shortLivedMap.js';
 import { errorMessageOf } from '../raftError.js';
-import { ShortLivedMap } from '../shortLivedMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from './transport.js';
 

@@ -3,8 +3,11 @@
  * must refuse the rest with its own error.
  */
 
-import type { Dice } from '../../properties/testSupport/runs/dice.js';
-import { codeOrResult, same } from '../../properties/testSupport/searches/components/checks.js';
+import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
+import {
+  codeOrResult,
+  same,
+} from '../../properties/evidence/testSupport/searches/components/checks.js';
 import {
   decodeForwardRequest,
   decodeForwardResponse,

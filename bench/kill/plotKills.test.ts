@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/testSupport/sampling.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { themes } from '../plotTheme.js';
 import { killRows, plotKills } from './plotKills.js';
 import type { ProcessFault, Round } from './rounds.js';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import Fastify from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import type { LiveViewOptions } from '../../services/operations/monitoring/live/nodeLiveRoutes.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';

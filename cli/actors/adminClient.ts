@@ -1,5 +1,5 @@
 /** Connects the commands of `raftchart actors` to a server, and prints their results. */
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import type {
   ActiveStates,
   ActorAdmin,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
-import { slow } from '../../properties/testSupport/sampling.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { CliError } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
 import type { DiagramOptions } from './diagram.js';

@@ -1,6 +1,6 @@
 /** The standard output and error of the commands that load a user's charts. */
 import process from 'node:process';
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 
 const noteCharsMax = 1000;
 

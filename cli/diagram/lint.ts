@@ -1,6 +1,6 @@
 /** `raftchart lint`: finds machines as `raftchart diagram` does, and prints their faults. */
 import path from 'node:path';
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import { failingRules, type LintRule } from '../../diagram/lint/lintRules.js';
 import { readSource } from '../../services/loading/charts/nodeSourceFiles.js';
 import { badInput, CliError } from '../cliError.js';

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { createWebClient } from '../../services/replicated/web/webClient.js';
 import { freePorts } from '../freePorts.js';
 import type { CommandRun } from '../testSupport/commandRun.fixture.js';

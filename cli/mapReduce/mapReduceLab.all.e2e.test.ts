@@ -3,7 +3,7 @@ import { cpSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../properties/testSupport/sampling.js';
+import { triesAll } from '../../properties/evidence/testSupport/sampling.js';
 import { indexer } from '../../services/mapReduce/apps/indexer.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import type { MapReduceApp } from '../../services/mapReduce/job/app.js';

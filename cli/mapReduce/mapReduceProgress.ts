@@ -3,7 +3,7 @@
  * it prints one line per stage.
  */
 
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
 import type {
   JobProgress,

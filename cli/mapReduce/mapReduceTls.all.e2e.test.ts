@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import {
   exampleNames,

@@ -1,5 +1,5 @@
 /** `raftchart mapreduce worker`: runs tasks for a cluster, until Ctrl-C. */
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
 import { boardAt } from '../../services/mapReduce/mapReduceMachines.js';
 import type { JobsConnection } from '../../services/mapReduce/node/nodeConnect.js';

@@ -1,6 +1,6 @@
 /** `raftchart check`: checks a recorded history for linearizability or strict serializability. */
 import process from 'node:process';
-import { oneLine } from '../../actors/sanitizeText.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
 import type { HistoryModel } from '../../sim/format/historySchema.js';
 import { isJsonList } from '../../sim/format/parseJson.js';

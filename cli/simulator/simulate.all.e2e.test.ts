@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { sampleOf } from '../../properties/testSupport/sampling.js';
+import { sampleOf } from '../../properties/evidence/testSupport/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../tools/reference/traceSchema.js';
 import { CommandRun } from '../testSupport/commandRun.fixture.js';

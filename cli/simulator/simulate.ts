@@ -1,9 +1,7 @@
 /** `raftchart simulate`: runs clusters under faults, and minimizes any schedule that fails. */
 import path from 'node:path';
 import process from 'node:process';
-import { oneLine } from '../../actors/sanitizeText.js';
-import { kvSchedules } from '../../properties/kv/kvSchedules.js';
-import { type KvCase, playKv } from '../../properties/kv/playKv.js';
+import { oneLine } from '../../actors/basics/sanitizeText.js';
 import { TransitionCounter } from '../../properties/laws/transitionCounter.js';
 import {
   type Campaign,
@@ -14,6 +12,8 @@ import {
 import { writeReport } from '../../properties/search/nodeFailureReport.js';
 import { play, withTransitionCounter } from '../../properties/search/play.js';
 import { always, schedules } from '../../properties/search/schedules.js';
+import { kvSchedules } from '../../properties/services/kv/kvSchedules.js';
+import { type KvCase, playKv } from '../../properties/services/kv/playKv.js';
 import { defaultForkCount } from '../../sim/analysis/defaultForkCount.js';
 import type { Futures } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';

@@ -1,10 +1,11 @@
 /** Selects the system to simulate: one Raft cluster, or the multi-group key-value service. */
-import { validateRequest } from '../../properties/kv/kvCommands.js';
-import { filmKv, type KvCase, kvSimulation } from '../../properties/kv/playKv.js';
+
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { runningSum } from '../../properties/search/play.js';
 import { recordCase } from '../../properties/search/recordCase.js';
-import { groupFaultKinds } from '../../properties/shards/clusterFaults.js';
+import { validateRequest } from '../../properties/services/kv/kvCommands.js';
+import { filmKv, type KvCase, kvSimulation } from '../../properties/services/kv/playKv.js';
+import { groupFaultKinds } from '../../properties/services/shards/clusterFaults.js';
 import type { ForkableRun } from '../../sim/analysis/forkAnalysis.js';
 import type { Film } from '../../sim/analysis/runRecording.js';
 import type { FaultKind } from '../../sim/faults/fault.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createActor, toPromise } from 'xstate';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,

@@ -3,7 +3,7 @@
  * that majority withholds its votes until the lease ends (thesis §6.4.1).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/testSupport/charts/cases.js';
+import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,11 +14,11 @@ import {
   members,
   requestPreVote,
   requestVote,
-} from '../../properties/testSupport/charts/script.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
 import type {
   ServerHarness,
   StartServer,
-} from '../../properties/testSupport/charts/serverHarness.js';
+} from '../../properties/evidence/testSupport/charts/serverHarness.js';
 
 const leaseReads = { leaseReads: true };
 

@@ -3,15 +3,19 @@
  * or leader intervenes (§7).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/testSupport/charts/cases.js';
-import { appendEntries, logBase, snapshotAt } from '../../properties/testSupport/charts/script.js';
+import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import {
+  appendEntries,
+  logBase,
+  snapshotAt,
+} from '../../properties/evidence/testSupport/charts/script.js';
 import {
   chunkWrites,
   completing,
   followerOfThree,
   requestedChunks,
   snapshotChunk,
-} from '../../properties/testSupport/snapshots/snapshotFixtures.js';
+} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

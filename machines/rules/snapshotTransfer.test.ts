@@ -4,13 +4,13 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { start } from '../../properties/testSupport/charts/cases.js';
-import { appended } from '../../properties/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
+import { start } from '../../properties/evidence/testSupport/charts/cases.js';
+import { appended } from '../../properties/evidence/testSupport/charts/script.js';
+import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
 import {
   leaderOfTen,
   noTrailingEntries,
-} from '../../properties/testSupport/snapshots/snapshotFixtures.js';
+} from '../../properties/evidence/testSupport/snapshots/snapshotFixtures.js';
 import type { Snapshot } from '../state/context.js';
 import type { Effect, StoreChunk } from '../state/effects.js';
 import type { ServerId } from '../state/entry.js';

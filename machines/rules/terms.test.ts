@@ -4,7 +4,7 @@ import {
   type Cases,
   type ProtocolCase,
   runCases,
-} from '../../properties/testSupport/charts/cases.js';
+} from '../../properties/evidence/testSupport/charts/cases.js';
 import {
   appendEntries,
   appended,
@@ -14,11 +14,11 @@ import {
   preVote,
   requestVote,
   vote,
-} from '../../properties/testSupport/charts/script.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
 import type {
   ServerHarness,
   StartServer,
-} from '../../properties/testSupport/charts/serverHarness.js';
+} from '../../properties/evidence/testSupport/charts/serverHarness.js';
 import type { Message } from '../state/messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { start } from '../../properties/testSupport/charts/cases.js';
+import { start } from '../../properties/evidence/testSupport/charts/cases.js';
 import {
   appendEntries,
   requestPreVote,
   timeoutNow,
-} from '../../properties/testSupport/charts/script.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
 import { restartElectionTimer } from './terms.js';
 import { longestSilenceMs } from './timeouts.js';
 

@@ -3,10 +3,14 @@
  * servers vote for it (thesis §3.10).
  */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/testSupport/charts/cases.js';
-import { exchangeMessages } from '../../properties/testSupport/charts/exchangeMessages.js';
-import { appendEntries, timeoutNow, vote } from '../../properties/testSupport/charts/script.js';
-import type { ServerHarness } from '../../properties/testSupport/charts/serverHarness.js';
+import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import { exchangeMessages } from '../../properties/evidence/testSupport/charts/exchangeMessages.js';
+import {
+  appendEntries,
+  timeoutNow,
+  vote,
+} from '../../properties/evidence/testSupport/charts/script.js';
+import type { ServerHarness } from '../../properties/evidence/testSupport/charts/serverHarness.js';
 
 const timeoutNowCases: Cases = {
   'TimeoutNow starts an election immediately, without a pre-vote': (start) => {

@@ -1,11 +1,14 @@
 /** Elections from the voter's side (§5.2, §5.4.1; pre-vote, thesis §9.6). */
 import { expect } from 'vitest';
-import { type Cases, runCases } from '../../properties/testSupport/charts/cases.js';
-import { requestPreVote, requestVote } from '../../properties/testSupport/charts/script.js';
+import { type Cases, runCases } from '../../properties/evidence/testSupport/charts/cases.js';
+import {
+  requestPreVote,
+  requestVote,
+} from '../../properties/evidence/testSupport/charts/script.js';
 import type {
   ServerHarness,
   StartServer,
-} from '../../properties/testSupport/charts/serverHarness.js';
+} from '../../properties/evidence/testSupport/charts/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -1,8 +1,12 @@
 /** Tests `Log` against a model that keeps a plain array for every version. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { entriesAfter, entry, logBase } from '../../properties/testSupport/charts/script.js';
-import { slow } from '../../properties/testSupport/sampling.js';
+import {
+  entriesAfter,
+  entry,
+  logBase,
+} from '../../properties/evidence/testSupport/charts/script.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import type { Entry } from './entry.js';
 import { Log, type LogBase } from './log.js';
 

@@ -7,9 +7,9 @@ import { createActor, createMachine, type EventFrom } from 'xstate';
 import {
   type StateConfig,
   withoutOnePart,
-} from '../../properties/testSupport/charts/chartMutants.js';
-import { installSnapshot, logBase } from '../../properties/testSupport/charts/script.js';
-import { slow } from '../../properties/testSupport/sampling.js';
+} from '../../properties/evidence/testSupport/charts/chartMutants.js';
+import { installSnapshot, logBase } from '../../properties/evidence/testSupport/charts/script.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import {
   afterChunkAccepted,
   afterChunkStored,

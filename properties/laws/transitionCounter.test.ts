@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { server } from '../../machines/server.js';
 import { initialProgress, progressMachine } from '../../machines/state/progress.js';
+import { ScriptedDiskRun } from '../evidence/testSupport/runs/scriptedDiskRun.js';
+import { slow } from '../evidence/testSupport/sampling.js';
+import { assertCovered, NotCovered } from '../evidence/testSupport/searches/raft/coverage.js';
 import { play, search } from '../search/assertLaws.js';
 import { subchartCoverage } from '../search/subchartCoverage.js';
-import { ScriptedDiskRun } from '../testSupport/runs/scriptedDiskRun.js';
-import { slow } from '../testSupport/sampling.js';
-import { assertCovered, NotCovered } from '../testSupport/searches/raft/coverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { unreachable } from './unreachableTransitions.js';
 

@@ -8,7 +8,7 @@
  * Parts:
  * - protocol.ts: what the user writes.
  * - nodeCluster.ts and simulatedNode.ts run a user's code on the simulator, with the timers and
- *   random numbers of virtualGlobals.ts. `../ownRaft` shares them.
+ *   random numbers of virtualGlobals.ts. `./ownRaft` shares them.
  * - machineNode.ts runs one machine, and playProtocol.ts runs one case and checks the properties.
  * - timeScales.ts measures the machines' delays, from which protocolSchedules.ts generates cases.
  * - protocolCoverage.ts finds what no run reached.
@@ -30,7 +30,7 @@ import {
   unreachedWarnings,
   type WarningOptions,
   Warnings,
-} from '../warnings.js';
+} from '../search/warnings.js';
 import { ProtocolSimulation, playProtocol } from './playProtocol.js';
 import type { Protocol } from './protocol.js';
 import { ProtocolCoverage, type ProtocolUnreached } from './protocolCoverage.js';

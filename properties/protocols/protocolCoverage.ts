@@ -1,8 +1,8 @@
 /** Finds what the runs of a protocol left untested. */
 import type { AnyStateMachine, InspectionEvent } from 'xstate';
 import { parseBuiltInEvent, transitionsTakenIn } from '../../machines/xstate/xstateInternals.js';
-import { ChartCoverage, type Unreached } from '../actors/chartCoverage.js';
-import { eventDescriptorsIn, isDescribed } from '../eventDescriptors.js';
+import { eventDescriptorsIn, isDescribed } from '../search/eventDescriptors.js';
+import { ChartCoverage, type Unreached } from '../services/actors/chartCoverage.js';
 import type { Protocol } from './protocol.js';
 
 export interface ProtocolUnreached extends Unreached {

@@ -41,7 +41,6 @@ import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { failureReport, type ReportOptions, reportName } from '../../ui/runPage/failureReport.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
 import { TransitionCounter, type Transitions } from '../laws/transitionCounter.js';
-import { type OptionNames, type WarningOptions, Warnings } from '../warnings.js';
 import { rejectingAsyncActivities } from './asyncActivities.js';
 import {
   type Campaign,
@@ -56,6 +55,7 @@ import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } fro
 import { recordCase } from './recordCase.js';
 import { type ScheduleOptions, schedules } from './schedules.js';
 import { UncheckedResults } from './uncheckedResults.js';
+import { type OptionNames, type WarningOptions, Warnings } from './warnings.js';
 
 export interface Search<C = number, R = unknown> extends ScheduleOptions<C>, WarningOptions {
   /** The state machine to replicate (default: a running sum). Requires `command`. */

@@ -7,15 +7,15 @@ import * as reading from '../../machines/rules/reads.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { allLaws } from '../laws/allLaws.js';
-import { requiredOfLongCampaigns, requiredSituations } from '../laws/requiredSituations.js';
-import { type Mutant, provide, withMutant } from '../testSupport/mutants/mutant.js';
+import { type Mutant, provide, withMutant } from '../evidence/testSupport/mutants/mutant.js';
 import {
   commandsEvery,
   faultFree,
   mutantSchedules,
-} from '../testSupport/mutants/mutantSchedules.js';
-import { sampleOf, triesAll } from '../testSupport/sampling.js';
+} from '../evidence/testSupport/mutants/mutantSchedules.js';
+import { sampleOf, triesAll } from '../evidence/testSupport/sampling.js';
+import { allLaws } from '../laws/allLaws.js';
+import { requiredOfLongCampaigns, requiredSituations } from '../laws/requiredSituations.js';
 import { type Campaign, campaign } from './campaign.js';
 import { play } from './play.js';
 import { faultAt } from './scheduleBuilders.js';

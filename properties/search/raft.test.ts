@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { sampleOf, slow, triesAll } from '../evidence/testSupport/sampling.js';
 import { requiredSituations } from '../laws/requiredSituations.js';
-import { sampleOf, slow, triesAll } from '../testSupport/sampling.js';
 import { assertLaws, type Case, play } from './assertLaws.js';
 import { drawn } from './campaign.js';
 import { faultKinds, schedules } from './schedules.js';
 
-const counterexamples = new URL('../counterexamples/', import.meta.url);
+const counterexamples = new URL('../evidence/counterexamples/', import.meta.url);
 
 /** Runs that reach many situations. They go first, which only saves time. */
 const richRuns = [

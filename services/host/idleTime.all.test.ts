@@ -8,8 +8,8 @@ import { sessionLimits } from '../../actors/applying/sessions.js';
 import {
   GroupProcess,
   type RedisConnection,
-} from '../../properties/testSupport/searches/nodeHosts/nodeGroupProcess.js';
-import { VirtualNode } from '../../properties/testSupport/virtualNode/nodeVirtualNode.js';
+} from '../../properties/evidence/testSupport/searches/nodeHosts/nodeGroupProcess.js';
+import { VirtualNode } from '../../properties/evidence/testSupport/virtualNode/nodeVirtualNode.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { acquire, tryAcquire } from '../replicated/recipes/acquire.js';
 import { queue } from '../replicated/recipes/queue.js';

@@ -1,8 +1,8 @@
 /** Inspects and bootstraps the data folder of a server. */
 import { existsSync, readdir } from 'node:fs';
 import { join } from 'node:path';
+import { systemRandom } from '../../actors/basics/random.js';
 import { bootstrapStore } from '../../actors/bootstrap.js';
-import { systemRandom } from '../../actors/random.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';
 import { walStore } from '../../actors/store/wal/walStore.js';

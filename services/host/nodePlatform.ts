@@ -1,5 +1,5 @@
 /** Node's sockets, disks and clocks for a process. */
-import { systemRandom } from '../../actors/random.js';
+import { systemRandom } from '../../actors/basics/random.js';
 import { ServerActor } from '../../actors/serverActor.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';

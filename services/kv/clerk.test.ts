@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SessionTable } from '../../actors/applying/sessions.js';
 import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
-import { ManualClock } from '../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../properties/evidence/testSupport/manualClock.js';
 import { encodeCommand } from '../host/protocol/commandEncoding.js';
 import { errorReply } from '../host/protocol/reply.js';
 import { Clerk, KvError } from './clerk.js';

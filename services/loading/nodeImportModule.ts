@@ -13,7 +13,7 @@ import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import nodeModule from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { bomEncoding } from '../../actors/textEncoding.js';
+import { bomEncoding } from '../../actors/basics/textEncoding.js';
 
 /** Node's module format for each extension. */
 const formats: Readonly<Record<string, string>> = {

@@ -4,7 +4,10 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { jobSchedules, withBadRecords } from '../../properties/testSupport/runs/jobSchedules.js';
+import {
+  jobSchedules,
+  withBadRecords,
+} from '../../properties/evidence/testSupport/runs/jobSchedules.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { checkJob, type SimulatedEnd, simulateJob } from './testSupport/simulatedJob.fixture.js';
 

@@ -10,12 +10,12 @@
 import {
   burn,
   SimulatedInterrupter,
-} from '../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { checkBookkeeping } from '../../properties/testSupport/actorProbes/storeChecks.js';
-import { Dice } from '../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../properties/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../properties/testSupport/searches/components/checks.js';
-import { withLimits } from '../../properties/testSupport/searches/components/draws.js';
+} from '../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { checkBookkeeping } from '../../properties/evidence/testSupport/actorProbes/storeChecks.js';
+import { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../properties/evidence/testSupport/runs/programChecks.js';
+import { thrownBy } from '../../properties/evidence/testSupport/searches/components/checks.js';
+import { withLimits } from '../../properties/evidence/testSupport/searches/components/draws.js';
 import { Instances } from './instances.js';
 import { shardOf } from './log/sharding/shardsOfRequest.js';
 import { parseState } from './model/packing/packedState.js';

@@ -1,14 +1,14 @@
 /** Invalid options, requests, commands and snapshots. Each is refused, and changes nothing. */
 import { assign, createMachine } from 'xstate';
 import { decoder, encoder } from '../../actors/wire/utf8.js';
-import type { Dice } from '../../properties/testSupport/runs/dice.js';
+import type { Dice } from '../../properties/evidence/testSupport/runs/dice.js';
 import {
   check,
   checkEqual,
   outcomeOf,
   Violated,
-} from '../../properties/testSupport/runs/programChecks.js';
-import { refused } from '../../properties/testSupport/searches/cluster/world.js';
+} from '../../properties/evidence/testSupport/runs/programChecks.js';
+import { refused } from '../../properties/evidence/testSupport/searches/cluster/world.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { actorAdmin } from './admin/createActorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';

@@ -10,14 +10,14 @@ import { createStepper } from '../../machines/stepper.js';
 import {
   type EventBuilder,
   eventHistories,
-} from '../../properties/testSupport/charts/eventHistories.js';
+} from '../../properties/evidence/testSupport/charts/eventHistories.js';
 import {
   appendEntries,
   entry,
   logOfTerms,
   requestVote,
-} from '../../properties/testSupport/charts/script.js';
-import { slow } from '../../properties/testSupport/sampling.js';
+} from '../../properties/evidence/testSupport/charts/script.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
 const durable = {

@@ -1,5 +1,5 @@
 /** Reads and writes schedule files. Every field but `servers` has a default. */
-import { type TickLimits, tickLimits } from '../../actors/tickLimits.js';
+import { type TickLimits, tickLimits } from '../../actors/basics/tickLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/state/settings.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import { isGroupsSchedule } from '../groups/groupsSchedule.js';

@@ -1,5 +1,5 @@
 /** Virtual time: a discrete-event queue whose clock jumps from one event to the next. */
-import { placeInHeap } from '../../actors/binaryHeap.js';
+import { placeInHeap } from '../../actors/basics/binaryHeap.js';
 
 export interface ScheduledEvent {
   /** Due time, in virtual ms. */

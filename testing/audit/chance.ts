@@ -6,7 +6,7 @@
 import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
 import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes, evaluateGuard } from '../../machines/xstate/xstateInternals.js';
-import { isDescribed } from '../../properties/eventDescriptors.js';
+import { isDescribed } from '../../properties/search/eventDescriptors.js';
 import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';
 import { type Model, type ModelState, transitionsOf } from '../model/model.js';

@@ -3,7 +3,7 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
 import { statesIn } from '../../machines/xstate/stateNodes.js';
 import { activeStateNodes, parseBuiltInEvent } from '../../machines/xstate/xstateInternals.js';
-import { eventDescriptorsIn, isDescribed } from '../../properties/eventDescriptors.js';
+import { eventDescriptorsIn, isDescribed } from '../../properties/search/eventDescriptors.js';
 import { isPromise, testIdOf } from '../model/childActors.js';
 import { type Model, type ModelState } from '../model/model.js';
 import type { AuditedModel } from './auditedModel.js';

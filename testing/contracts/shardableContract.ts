@@ -1,7 +1,7 @@
 /** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { type WarningOptions, Warnings } from '../../properties/warnings.js';
+import { type WarningOptions, Warnings } from '../../properties/search/warnings.js';
 import type { Shardable, ShardPiece } from '../../services/sharding/shardable/shardable.js';
 import type { Shards } from '../../services/sharding/shardable/shardRanges.js';
 import { resultKey } from '../../sim/valueKey.js';

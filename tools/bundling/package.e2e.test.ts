@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../properties/testSupport/sampling.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { exportedModules } from './packageModules.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -28,7 +28,7 @@ function run(program: string, ...flags: readonly string[]): string {
 
 it('a source ships unless its path marks it as test code', slow, () => {
   const testCode =
-    /\.(?:test|fixture|contract|fuzz)\.|\/testSupport\/|^properties\/spec\/|^(?:tools|bench)\//u;
+    /\.(?:test|fixture|contract|fuzz)\.|\/testSupport\/|^(?:tools|bench|properties\/evidence)\//u;
   const folders = 'actors bench cli diagram exports machines properties services sim testing ui';
   const sources = ['index.ts', ...folders.split(' ').flatMap(filesIn)].filter((file) =>
     /(?<!\.d)\.[cm]?[jt]sx?$/u.test(file),
@@ -75,7 +75,8 @@ describe('a program loads neither the server nor the simulator if it only', () =
     /^machines\/(?:server|leader|rules)\b|^actors\/(?:server|store|routing|applying\/applier)/u;
   const services =
     /^services\/(?:host|kv|replicated\/(?:instances|applying|state\/instanceStore))\b/u;
-  const simulator = /^sim\/(?!random\.|valueKey\.)|^properties\/(?:laws|search)\//u;
+  const simulator =
+    /^sim\/(?!random\.|valueKey\.)|^properties\/(?:laws|search)\/(?!warnings|eventDescr)/u;
 
   it.each([
     {

@@ -7,7 +7,7 @@ export async function playgroundPage(project: string): Promise<string> {
   const file = (name: string) => path.join(project, name);
   const [script, worker] = await Promise.all([
     bundle(file('ui/playground/browser/main.tsx'), 'browser'),
-    bundle(file('properties/playground/browser/worker.ts'), 'browser'),
+    bundle(file('properties/search/playground/browser/worker.ts'), 'browser'),
   ]);
   const style = readStyles(project, [
     'ui/components/theme.css',

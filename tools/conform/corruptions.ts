@@ -1,5 +1,5 @@
 /** Damages conforming traces, to measure how much of a trace the validation really checks. */
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 
 export const corruptionKinds = ['changed field', 'dropped line', 'dropped and renumbered'] as const;
 

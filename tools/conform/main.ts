@@ -11,7 +11,7 @@
  */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 import { loadSpecification, ruleNamesIn } from './specification.js';
 import { describeRejection, parseTrace, validate } from './validate.js';
 

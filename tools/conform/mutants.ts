@@ -1,9 +1,9 @@
 /** Checks that validation rejects a trace of each safety mutant of the Raft core. */
 import { fork } from 'node:child_process';
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
+import { mutantTopics } from '../../properties/evidence/testSupport/mutants/allMutants.js';
+import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
 import type { Case } from '../../properties/search/campaign.js';
-import { mutantTopics } from '../../properties/testSupport/mutants/allMutants.js';
-import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
 import { mutantSources } from '../mutants/mutantVerdict.js';
 import { traceOf } from './simulatorTraces.js';
 import type { Specification } from './specification.js';

@@ -11,7 +11,7 @@ import {
   tracedEntry,
   tracedMessages,
   tracedState,
-} from '../../actors/protocolTrace.js';
+} from '../../actors/serverParts/protocolTrace.js';
 import { pushAll } from '../../machines/basics/arrays.js';
 import { server } from '../../machines/server.js';
 import { configuration, type Member, noConfiguration } from '../../machines/state/configuration.js';

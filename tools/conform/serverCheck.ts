@@ -12,7 +12,7 @@ import type {
   TracedMessage,
   TracedWrite,
   TraceRecord,
-} from '../../actors/protocolTrace.js';
+} from '../../actors/serverParts/protocolTrace.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import {
   type Durable,

@@ -1,5 +1,5 @@
 /** Produces protocol traces in the simulator. */
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 import type { server } from '../../machines/server.js';
 import { type Case, drawn } from '../../properties/search/campaign.js';
 import { runningSum } from '../../properties/search/play.js';

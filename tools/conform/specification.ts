@@ -1,4 +1,4 @@
-/** The types of `properties/spec/raft.qnt`, and their translation to those of a protocol trace. */
+/** The types of `properties/evidence/spec/raft.qnt`, and their translation to a protocol trace. */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import type {
   TracedEntry,
   TracedMessage,
   TracedState,
-} from '../../actors/protocolTrace.js';
+} from '../../actors/serverParts/protocolTrace.js';
 import type { ServerId } from '../../machines/state/entry.js';
 
 export type Config = Readonly<Record<keyof TracedConfiguration, ReadonlySet<ServerId>>>;
@@ -85,19 +85,19 @@ export interface Specification {
 
 /** This module runs from `.build/tools/conform`. */
 const pathOf = (file: string): string =>
-  fileURLToPath(new URL(`../../../properties/spec/${file}`, import.meta.url));
+  fileURLToPath(new URL(`../../../properties/evidence/spec/${file}`, import.meta.url));
 
-/** Loads a file of `properties/spec`. Throws if Quint is not installed there. */
+/** Loads a file of `properties/evidence/spec`. Throws if Quint is not installed there. */
 export function loadSpecification(file: string): Specification {
   if (!existsSync(pathOf('node_modules')))
-    throw new Error('Quint is not installed: run "npm ci --prefix properties/spec"');
+    throw new Error('Quint is not installed: run "npm ci --prefix properties/evidence/spec"');
   const quint = createRequire(import.meta.url)(pathOf('quint.cjs')) as {
     load(path: string): Specification;
   };
   return quint.load(pathOf(file));
 }
 
-/** Returns the names of the rules that a file of `properties/spec` defines. */
+/** Returns the names of the rules that a file of `properties/evidence/spec` defines. */
 export function ruleNamesIn(file: string): string[] {
   const matches = readFileSync(pathOf(file), 'utf8').matchAll(/(?:outcome\(|rule: )"(\w+)"/gu);
   return [...matches].map(([, name]) => name!);

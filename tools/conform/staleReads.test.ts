@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 import { findStaleRead } from './staleReads.js';
 
 function step(server: string, commitIndex: number, fields: object = {}): TraceLine {

@@ -2,7 +2,7 @@
  * Finds a stale read in a trace whose lines are in the order of real time. The rules of one server
  * cannot show that a read under a lease is fresh, because they have no clocks.
  */
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 
 interface StaleRead {
   readonly line: TraceLine;

@@ -5,7 +5,7 @@
  * servers therefore advance in any order in which no message arrives before it was sent. A message
  * that never becomes deliverable was sent by no server.
  */
-import type { TraceLine } from '../../actors/protocolTrace.js';
+import type { TraceLine } from '../../actors/serverParts/protocolTrace.js';
 import { type ClusterState, Forbidden, ServerCheck } from './serverCheck.js';
 import type { Prefix, Specification } from './specification.js';
 import { findStaleRead } from './staleReads.js';

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import { freeBasePort } from '../../cli/freePorts.js';
 import { redisClient } from '../../cli/testSupport/processes.fixture.js';
-import { eventually } from '../../properties/testSupport/eventually.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { FaultyServer } from '../../services/kv/faultTests/faultyServer.fixture.js';
 import { connect } from '../../services/replicated/server/client/nodeConnect.js';
 import {

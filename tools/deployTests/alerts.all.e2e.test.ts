@@ -9,8 +9,8 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { createAuthority } from '../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClientPort.js';
-import { eventually } from '../../properties/testSupport/eventually.js';
-import { needs } from '../../properties/testSupport/programs.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { toStored } from '../../services/replicated/model/state/commandCodec.js';
 import {
   patient,

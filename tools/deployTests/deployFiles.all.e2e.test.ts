@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { groupAddress } from '../../cli/cluster/client/groupPorts.js';
 import { hostedGroupsMax } from '../../cli/optionValues.js';
-import { needs } from '../../properties/testSupport/programs.js';
+import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { metricFamilies } from '../../services/operations/monitoring/metrics.js';
 import {
   deployPath,

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { projectWith } from '../../cli/testSupport/project.fixture.js';
-import { raftScenarios } from '../../properties/labScenarios/raft/raftScenarios.js';
+import { raftScenarios } from '../../properties/protocols/labScenarios/raft/raftScenarios.js';
 
 const folder = fileURLToPath(new URL('../../examples', import.meta.url));
 

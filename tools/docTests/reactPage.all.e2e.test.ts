@@ -2,8 +2,8 @@
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../properties/testSupport/eventually.js';
-import { needs } from '../../properties/testSupport/programs.js';
+import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { needs } from '../../properties/evidence/testSupport/programs.js';
 import {
   type BuiltPage,
   buildPage,

@@ -24,9 +24,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
-import type { Mutant } from '../../properties/testSupport/mutants/mutant.js';
-import { selectWorkloads } from '../../properties/testSupport/searches/allSearches.js';
+import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
+import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
+import { selectWorkloads } from '../../properties/evidence/testSupport/searches/allSearches.js';
 import { drawMutants, sampledMutant } from './mutantSample.js';
 import { mutantTable } from './mutantTable.js';
 import {

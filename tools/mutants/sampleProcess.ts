@@ -50,10 +50,12 @@ async function report(progress: SampleProgress): Promise<void> {
 
 async function runSearches(request: SampleRequest): Promise<void> {
   const { sources, shares, seed, msMax } = request;
-  register('../../properties/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
+  register('../../properties/evidence/testSupport/mutants/nodeMutantLoad.js', import.meta.url, {
     data: sources,
   });
-  const { allWorkloads } = await import('../../properties/testSupport/searches/allSearches.js');
+  const { allWorkloads } = await import(
+    '../../properties/evidence/testSupport/searches/allSearches.js'
+  );
   const { RunningSearch, nextInTurn } = await import('../search/runningSearch.js');
   const searches = [...shares].map(([name, share]) => {
     const workload = { ...allWorkloads.find((it) => it.name === name)!, share };

@@ -7,11 +7,11 @@
  * what an unknown outcome means. Times become ranks, because Porcupine needs integers.
  */
 import process from 'node:process';
+import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
+import { withMutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
 import { drawn } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
-import { allMutants } from '../../properties/testSupport/mutants/allMutants.js';
-import { withMutant } from '../../properties/testSupport/mutants/mutant.js';
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import { runningSum } from '../../sim/linearizability/runningSum.js';
 import type { Operation } from '../../sim/run.js';

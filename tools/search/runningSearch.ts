@@ -2,19 +2,19 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { violationLines } from '../../cli/simulator/simulationReport.js';
-import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
-import type { Case } from '../../properties/search/campaign.js';
 import type {
   AsyncSearch,
   ScheduleSearch,
   SeedSearch,
   Workload,
-} from '../../properties/testSupport/searches/allSearches.js';
-import { minimizeAsync } from '../../properties/testSupport/searches/minimizeAsync.js';
+} from '../../properties/evidence/testSupport/searches/allSearches.js';
+import { minimizeAsync } from '../../properties/evidence/testSupport/searches/minimizeAsync.js';
 import {
   GuidedCases,
   situationFeatures,
-} from '../../properties/testSupport/searches/raft/guidedCases.js';
+} from '../../properties/evidence/testSupport/searches/raft/guidedCases.js';
+import { undecidedLawName } from '../../properties/laws/clients/linearizability.js';
+import type { Case } from '../../properties/search/campaign.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
@@ -25,7 +25,7 @@ export interface RunningSearchOptions {
   readonly workload: Workload;
   readonly seed: number;
   readonly shrinkRunsMax: number;
-  /** Where failures are saved. Default: `properties/counterexamples`, whose files tests replay. */
+  /** Where failures are saved. Default: `properties/evidence/counterexamples`. */
   readonly failuresFolder?: string;
 }
 
@@ -130,7 +130,7 @@ export class RunningSearch {
       return violations.find(({ law }) => law === found.law);
     };
     console.log(`${this.name}: ${violationLines(found).join('\n')}`);
-    const { failuresFolder = 'properties/counterexamples', workload } = this.#options;
+    const { failuresFolder = 'properties/evidence/counterexamples', workload } = this.#options;
     const folder = join(failuresFolder, workload.search);
     const law = found.law
       .toLowerCase()

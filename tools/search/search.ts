@@ -31,7 +31,7 @@ const { durationValue, seedFromClock, seedValue, shardValue } = await import(
 const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
 const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
 const { allSearches, raftTransitions, selectWorkloads } = await import(
-  '../../properties/testSupport/searches/allSearches.js'
+  '../../properties/evidence/testSupport/searches/allSearches.js'
 );
 const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
@@ -142,7 +142,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number): void {
 async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
   const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
   const { assertCampaignCovered, NotCovered } = await import(
-    '../../properties/testSupport/searches/raft/coverage.js'
+    '../../properties/evidence/testSupport/searches/raft/coverage.js'
   );
   try {
     assertCampaignCovered({ runs, transitions: raftTransitions.result });
@@ -165,7 +165,10 @@ const command: Command = new Command('npm run search --')
   )
   .option('--coverage', 'with --only: measure the coverage of these searches again')
   .option('--no-coverage', 'do not measure the coverage, which slows the runs down')
-  .option('--failures <folder>', 'where to save failures; default: properties/counterexamples')
+  .option(
+    '--failures <folder>',
+    'where to save failures; default: properties/evidence/counterexamples',
+  )
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--shrink <runs>', 'the most runs for shrinking a failure', '300')
   .option('--replay <file>', 'play one saved case of the search that --only names')

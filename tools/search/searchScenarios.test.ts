@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { ScenarioFailed } from '../../properties/labScenarios/lab/scenarioAssertions.js';
-import { scenarios } from '../../properties/testSupport/labs/raft/scenarios.js';
+import { scenarios } from '../../properties/evidence/testSupport/labs/raft/scenarios.js';
+import { ScenarioFailed } from '../../properties/protocols/labScenarios/lab/scenarioAssertions.js';
 import { searchScenarios } from './searchScenarios.js';
 
 afterEach(() => {

@@ -1,11 +1,11 @@
 /** `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. */
 import type { CampaignShard } from '../../cli/simulator/runBatchOptions.js';
+import { playScenario } from '../../properties/evidence/testSupport/labs/lab/runScenario.js';
+import { scenarios } from '../../properties/evidence/testSupport/labs/raft/scenarios.js';
+import { playShardScenario } from '../../properties/evidence/testSupport/labs/shards/shardScenario.js';
+import { shardScenarios } from '../../properties/evidence/testSupport/labs/shards/shardScenarios.js';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
-import { playScenario } from '../../properties/testSupport/labs/lab/runScenario.js';
-import { scenarios } from '../../properties/testSupport/labs/raft/scenarios.js';
-import { playShardScenario } from '../../properties/testSupport/labs/shards/shardScenario.js';
-import { shardScenarios } from '../../properties/testSupport/labs/shards/shardScenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];
 const testCommand = 'npx vitest run --project unit properties';

@@ -7,9 +7,9 @@
 import * as fc from 'fast-check';
 import type { Entry } from '../../../machines/state/entry.js';
 import type { LogBase } from '../../../machines/state/log.js';
-import type { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { differenceOf } from '../../../properties/testSupport/runs/nodeDifference.js';
-import { Violated } from '../../../properties/testSupport/runs/programChecks.js';
+import type { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { differenceOf } from '../../../properties/evidence/testSupport/runs/nodeDifference.js';
+import { Violated } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { CountingDisk, damaged } from '../../testSupport/logFiles.fixture.js';
 import { entry, identity, nonZeroBytes } from '../../testSupport/walHistory.fixture.js';

@@ -1,6 +1,6 @@
 /** Reads tokens and PEM files, and normalizes the differences between editors. */
 import { readFileSync } from 'node:fs';
-import { bomEncoding } from '../../textEncoding.js';
+import { bomEncoding } from '../../basics/textEncoding.js';
 
 /** Returns the normalized text of a file. Throws an error that names the file. */
 export function readSecretFile(path: string): string {

@@ -11,10 +11,10 @@ import {
   appendEntries,
   installSnapshot,
   requestVote,
-} from '../../../properties/testSupport/charts/script.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { VirtualSockets } from '../../../properties/testSupport/virtualNode/nodeVirtualSockets.js';
+} from '../../../properties/evidence/testSupport/charts/script.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { VirtualSockets } from '../../../properties/evidence/testSupport/virtualNode/nodeVirtualSockets.js';
 import { collect } from '../../../testing/contracts/transportPair.js';
 import { SessionClient } from '../../client/sessionClient.js';
 import { encodeReport } from '../../membersFormat.js';

@@ -1,7 +1,7 @@
 /** `raftchart status`: prints each server's status as a table or JSON, once or repeatedly. */
 
 import process from 'node:process';
-import { oneLine } from '../../../actors/sanitizeText.js';
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { addressText } from '../../../actors/transport/address.js';
 import type { KvReport } from '../../../services/host/group/serverReport.js';
 import { repeatUntilAborted } from '../../polling.js';

@@ -8,7 +8,7 @@ import { createWriteStream } from 'node:fs';
 import { mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { systemRandom } from '../../../actors/random.js';
+import { systemRandom } from '../../../actors/basics/random.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { identityName } from '../../../actors/store/wal/walIdentity.js';
 import { groupFolder } from '../../../services/host/nodeDataFolder.js';

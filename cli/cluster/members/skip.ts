@@ -9,6 +9,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { notedIndexOf } from '../../../actors/applying/applyProgress.js';
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { type FolderSurvey, surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import {
   entryAt,
@@ -16,7 +17,6 @@ import {
   skipEntry,
   validateSkip,
 } from '../../../actors/membership/skipEntry.js';
-import { oneLine } from '../../../actors/sanitizeText.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { nodeProgressNote } from '../../../actors/store/nodeProgressNote.js';
 import { serversOf } from '../../../machines/state/configuration.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { createWebClient } from '../../../services/replicated/web/webClient.js';
 import { freePorts } from '../../freePorts.js';
 import { outputOf, Processes, redisClient } from '../../testSupport/processes.fixture.js';

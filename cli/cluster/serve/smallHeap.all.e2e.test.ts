@@ -1,6 +1,6 @@
 /** Servers of machines whose heap is smaller than their data. */
 import { expect, it } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { connect } from '../../../services/replicated/server/client/nodeConnect.js';
 import {
   patient,

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { clusterClientsContract } from '../../../services/kv/testSupport/clusterClients.contract.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';

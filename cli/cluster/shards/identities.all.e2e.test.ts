@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import type { KvServer } from '../../../services/host/hostProcess.js';
 import { foundKvServer } from '../../../services/host/nodeDataFolder.js';
 import type { KvGroupOptions } from '../../../services/host/serverOptions.js';

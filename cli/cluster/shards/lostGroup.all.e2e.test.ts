@@ -7,7 +7,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import type { KvServer } from '../../../services/host/hostProcess.js';
 import { foundKvServer } from '../../../services/host/nodeDataFolder.js';
 import { kvServer } from '../../../services/kv/service/nodeKvServer.js';

@@ -1,7 +1,7 @@
 /** Tests the procedures on groups in separate processes, some of which are killed meanwhile. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import type { MovesPreview } from '../../../services/sharding/admin/movePreview.js';
 import type { ShardsReport } from '../../../services/sharding/admin/shardsReport.js';
 import { freePorts } from '../../freePorts.js';

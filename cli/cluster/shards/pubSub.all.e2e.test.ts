@@ -1,6 +1,6 @@
 /** Pub/sub and writes between real processes that host different groups. */
 import { expect, it, onTestFinished } from 'vitest';
-import { eventually, shortSleep } from '../../../properties/testSupport/eventually.js';
+import { eventually, shortSleep } from '../../../properties/evidence/testSupport/eventually.js';
 import { keySlot } from '../../../services/host/protocol/keySlot.js';
 import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
 import { runInProcess } from '../../testSupport/inProcess.fixture.js';

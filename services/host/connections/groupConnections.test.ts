@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer } from '../../../actors/transport/transport.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { removalGraceMs } from '../../sharding/admin/groupRemoval.js';
 import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';
 import type { HostPlatform } from '../platform.js';

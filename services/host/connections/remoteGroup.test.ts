@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { isClientWrite, requestKindOf } from '../../kv/store/commands/commandTraits.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';

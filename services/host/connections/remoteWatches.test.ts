@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ForwardAnswer } from '../../../actors/transport/transport.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import type { GroupConnection } from './remoteGroup.js';
 import { RemoteWatches } from './remoteWatches.js';
 

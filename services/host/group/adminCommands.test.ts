@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
+import type { Random } from '../../../actors/basics/random.js';
 import { bootstrapStore } from '../../../actors/bootstrap.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../actors/observing/rxjsImports.js';
-import type { Random } from '../../../actors/random.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { proposal } from '../../../machines/state/entry.js';
 import { defaultSettings } from '../../../machines/state/settings.js';
-import { WatchedStore } from '../../../properties/testSupport/harnesses/watchedStore.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { WatchedStore } from '../../../properties/evidence/testSupport/harnesses/watchedStore.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { kvStateMachine } from '../../kv/store/kvStore.js';
 import { AdminCommands } from './adminCommands.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { isStampMismatch } from '../../sharding/admin/identityStamp.js';
 import { type GroupHooks, groupStateMachine } from './groupStateMachine.js';
 

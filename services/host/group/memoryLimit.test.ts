@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import { MemoryLimit } from './memoryLimit.js';
 

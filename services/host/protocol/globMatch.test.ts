@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../actors/applying/slicing.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { filterByGlobs, Glob, mayBeSlowGlob } from './globMatch.js';
 import { workMeter } from './workMeter.js';
 

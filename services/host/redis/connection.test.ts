@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { localPort } from '../../kv/testSupport/commandPort.contract.js';
 import {
   encodeWords,

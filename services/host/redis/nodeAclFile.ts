@@ -1,6 +1,6 @@
 /** Reads an ACL file, in UTF-8 or UTF-16. */
 import { readFileSync } from 'node:fs';
-import { likelyEncoding } from '../../../actors/textEncoding.js';
+import { likelyEncoding } from '../../../actors/basics/textEncoding.js';
 
 /**
  * Returns a value for the `acl` option: a function that reads the file each time it is called,

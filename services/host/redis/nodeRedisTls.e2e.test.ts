@@ -14,8 +14,8 @@ import {
   createAuthority,
 } from '../../../actors/testSupport/nodeTlsCertificates.fixture.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
-import { needs } from '../../../properties/testSupport/programs.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { needs } from '../../../properties/evidence/testSupport/programs.js';
 import { localPort } from '../../kv/testSupport/commandPort.contract.js';
 import { redisServer } from '../../kv/testSupport/redisServer.fixture.js';
 import { runTool } from '../../kv/testSupport/redisTools.fixture.js';

@@ -5,7 +5,7 @@ import { freeBasePort } from '../../../cli/freePorts.js';
 import { raftPortOffset } from '../../../cli/optionValues.js';
 import { TempWorkspace } from '../../../cli/testSupport/commandRun.fixture.js';
 import { runInProcess } from '../../../cli/testSupport/inProcess.fixture.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import type { ShardsReport } from '../../sharding/admin/shardsReport.js';

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../../../properties/testSupport/programs.js';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { needs } from '../../../properties/evidence/testSupport/programs.js';
+import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { ReplyWriter } from '../../host/redis/respReply.js';
 import {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { sha1Hex } from '../../host/protocol/sha1.js';
 import { chunks } from '../testSupport/corpus.fixture.js';

@@ -1,6 +1,6 @@
 /** Runs scripts with a pause at every possible point, and compares them with runs without one. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { chunks } from '../testSupport/corpus.fixture.js';
 import { randomChunk, seededRandom } from '../testSupport/programs.fixture.js';

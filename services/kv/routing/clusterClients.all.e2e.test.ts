@@ -3,7 +3,7 @@ import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import { eventually, hangTimeoutMs } from '../../../properties/testSupport/eventually.js';
+import { eventually, hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
 import { slotCount } from '../../host/protocol/keySlot.js';
 import type { CommandPort, OnOutcome } from '../../host/redis/commandPort.js';
 import { slotsOf } from '../store/slots.js';

@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { MovingGroups } from '../testSupport/movingGroups.fixture.js';

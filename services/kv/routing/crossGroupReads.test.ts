@@ -1,6 +1,6 @@
 /** Cross-group reads, which use local replicas and write no log entries. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';

@@ -4,7 +4,7 @@
  * where possible. Each group then confirms that the slots read from it have not changed.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import { TimeSlicer } from '../../../actors/timeSlicer.js';
+import { TimeSlicer } from '../../../actors/time/timeSlicer.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import type { OnOutcome, PortOutcome, ReadState } from '../../host/redis/commandPort.js';

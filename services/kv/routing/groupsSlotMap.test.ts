@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { encodeCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { encodeHealth } from '../../host/protocol/groupHealth.js';

@@ -1,6 +1,6 @@
 /** Commands and replies with more elements than a function call can take as arguments. */
 import { expect, it } from 'vitest';
-import { triesAll } from '../../../properties/testSupport/sampling.js';
+import { triesAll } from '../../../properties/evidence/testSupport/sampling.js';
 import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';

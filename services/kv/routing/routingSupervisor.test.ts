@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import type { GroupAccess } from '../../host/connections/hostedGroup.js';
 import { ok } from '../../host/protocol/reply.js';
 import type { OnOutcome } from '../../host/redis/commandPort.js';

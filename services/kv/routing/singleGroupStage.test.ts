@@ -1,7 +1,7 @@
 /** The order of pipelined commands in a process that has not learned of the other groups yet. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { instrumentPort } from '../../host/redis/commandPort.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ProposedEntry } from '../../../machines/state/entry.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { groupStateMachine } from '../../host/group/groupStateMachine.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';

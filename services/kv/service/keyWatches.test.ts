@@ -1,7 +1,7 @@
 /** Key watches on one server, whose entries and ticks the test controls. */
 import { describe, expect, it } from 'vitest';
 import type { Status } from '../../../actors/observing/status.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
 import { commandFromFields } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';

@@ -1,7 +1,7 @@
 /** Pub/sub from the bytes of a connection to the feed and back, with two processes and one log. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { type GroupStateMachine, groupStateMachine } from '../../host/group/groupStateMachine.js';
 import type { Reply } from '../../host/protocol/reply.js';
 import { workMeter } from '../../host/protocol/workMeter.js';

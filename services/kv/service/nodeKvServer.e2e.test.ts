@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import type { KvServer } from '../../host/hostProcess.js';
 import { foundKvServer, groupFolder } from '../../host/nodeDataFolder.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';

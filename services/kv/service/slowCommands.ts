@@ -5,7 +5,7 @@
  * commands behind a slow one do not hide it. A batch counts for its command with the most steps.
  */
 import type { Steps } from '../../../actors/applying/slicing.js';
-import { oneLine } from '../../../actors/sanitizeText.js';
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import type { Reply } from '../../host/protocol/reply.js';

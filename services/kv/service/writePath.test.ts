@@ -1,7 +1,7 @@
 /** Bounds the depth of a write's path, so that no layer that only forwards goes unnoticed. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { ServerActor } from '../../../actors/serverActor.js';
-import { playKv } from '../../../properties/kv/playKv.js';
+import { playKv } from '../../../properties/services/kv/playKv.js';
 import { benignGroups } from '../../../sim/groups/groupsSchedule.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { ShardSequencer } from '../../sharding/shards/routing/shardSequencer.js';

@@ -1,5 +1,5 @@
 /** Names a logged command and its keys, for the operator. */
-import { oneLine, quoted } from '../../../actors/sanitizeText.js';
+import { oneLine, quoted } from '../../../actors/basics/sanitizeText.js';
 import { reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { latin1 } from '../../host/protocol/latin1.js';
 import { sha1Hex } from '../../host/protocol/sha1.js';

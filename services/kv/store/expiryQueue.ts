@@ -2,7 +2,7 @@
  * A priority queue ordered by expiry time. It is a binary min-heap whose members store their own
  * index, so any member can be removed immediately and no stale entries accumulate.
  */
-import { placeInHeap } from '../../../actors/binaryHeap.js';
+import { placeInHeap } from '../../../actors/basics/binaryHeap.js';
 
 /** A queue member. `expiresAt` is in ms; the queue maintains `heapIndex`. */
 export interface Expiring {

@@ -1,6 +1,6 @@
 /** WATCH of a missing key, in the store: snapshots, slot moves and logs of earlier releases. */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';

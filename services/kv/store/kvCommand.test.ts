@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { allocateCommand, reservedOpcodes } from '../../host/protocol/commandEncoding.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { operation } from './kvCommand.js';

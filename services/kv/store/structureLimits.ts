@@ -1,6 +1,6 @@
 /**
  * The sizes at which the store splits its structures. The searches lower them
- * (`properties/kv/tinyStructures.ts`), so that small data takes the paths of large data.
+ * (`properties/services/kv/tinyStructures.ts`), so that small data takes the paths of large data.
  */
 export const structureLimits = {
   /**

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/state/entry.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import type { GroupAccess, HostedGroup } from '../../host/connections/hostedGroup.js';
 import { encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { slotCount } from '../../host/protocol/keySlot.js';

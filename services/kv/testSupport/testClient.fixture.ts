@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { AccessControl, type AccessControlOptions } from '../../host/redis/access/accessControl.js';
 import { loadRedisUsers } from '../../host/redis/checkRedisAuth.js';

@@ -1,6 +1,6 @@
 /** Reads the files that can define machines: modules, Vue and Svelte components, and JSON. */
 import { readFileSync } from 'node:fs';
-import { bomEncoding } from '../../../actors/textEncoding.js';
+import { bomEncoding } from '../../../actors/basics/textEncoding.js';
 
 export const modulePattern = /\.(?:[cm]?[jt]s|[jt]sx|vue|svelte)$/iu;
 

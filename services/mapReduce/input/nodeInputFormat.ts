@@ -5,7 +5,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
-import { bomEncoding } from '../../../actors/textEncoding.js';
+import { bomEncoding } from '../../../actors/basics/textEncoding.js';
 import { JobRefused } from '../job/jobRefused.js';
 
 /** How many bytes at the start of an input are normally read to detect its format. */

@@ -1,7 +1,7 @@
 /** Validates a job request, and submits it as a plan. A failure leaves nothing behind. */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { isSupportedEncoding } from '../../../actors/textEncoding.js';
+import { isSupportedEncoding } from '../../../actors/basics/textEncoding.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
 import type { Parameters } from '../job/app.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';

@@ -2,7 +2,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { oneLine } from '../../../actors/sanitizeText.js';
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { inheritedFlags } from '../../loading/nodeInheritedFlags.js';
 import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';

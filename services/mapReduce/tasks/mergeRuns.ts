@@ -1,5 +1,5 @@
 /** Merges sorted runs of pairs as a stream, using a binary heap, and groups the result by key. */
-import { placeInHeap } from '../../../actors/binaryHeap.js';
+import { placeInHeap } from '../../../actors/basics/binaryHeap.js';
 import type { Json } from '../job/app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 

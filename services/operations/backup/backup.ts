@@ -1,8 +1,9 @@
 /** The promise-based API for backup and restore. `backupReader.ts` explains the technique. */
+
+import { systemRandom } from '../../../actors/basics/random.js';
 import { type FoundOptions, randomStoreId } from '../../../actors/bootstrap.js';
 import { portOfClient } from '../../../actors/client/createClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
-import { systemRandom } from '../../../actors/random.js';
 import { internalsOf, type ServerInternals } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { BackupError, type BackupHeader } from './backupFormat.js';

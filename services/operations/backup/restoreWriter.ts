@@ -5,8 +5,9 @@
  * Each server of the new cluster is restored on its own. The cluster's identity is therefore not
  * random: it is derived from the backup's id and the new addresses.
  */
+
+import type { Random } from '../../../actors/basics/random.js';
 import { firstEntry, randomStoreId, restoredFingerprint } from '../../../actors/bootstrap.js';
-import type { Random } from '../../../actors/random.js';
 import {
   encodeSnapshotHead,
   FrameWriter,

@@ -2,10 +2,11 @@
  * Turns a server's events into rate-limited log lines. Only events that an operator may need to act
  * on are logged.
  */
+
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import type { FailedInstance } from '../../../actors/failedActors.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
-import { oneLine } from '../../../actors/sanitizeText.js';
 import type { LogLevel, LogRecord } from './logger.js';
 
 /** Minimum interval between two lines of the same kind, in ms. */

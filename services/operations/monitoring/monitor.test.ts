@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskSpace } from '../../../actors/store/disk.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { setUp } from '../testSupport/monitoredServers.fixture.js';
 import { applyDelayMsMax } from './catchUpTracker.js';
 import { diskTimeoutMs } from './monitor.js';

@@ -5,7 +5,7 @@ import type { StoreListener } from '../../../actors/store/logStore.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import type { Settings } from '../../../machines/state/settings.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { Monitor } from '../monitoring/monitor.js';
 
 const stateMachine = fromReducer({

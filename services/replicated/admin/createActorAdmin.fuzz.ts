@@ -5,12 +5,12 @@
  */
 
 import { RaftError } from '../../../actors/raftError.js';
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
 import {
   check,
   checkEqual,
   outcomeOf,
-} from '../../../properties/testSupport/runs/programChecks.js';
+} from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   type ActorAdmin,
   type AdminFilter,

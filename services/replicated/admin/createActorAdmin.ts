@@ -15,7 +15,7 @@
  * Limits: a bulk repair is not atomic, and misses instances that begin to match behind its cursor.
  */
 
-import { copyValue } from '../../../actors/copyValue.js';
+import { copyValue } from '../../../actors/basics/copyValue.js';
 import { asError, RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import {

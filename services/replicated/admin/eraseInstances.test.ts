@@ -1,14 +1,14 @@
 /** Tests the obstacles to an erasure, in virtual time. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   filesWithSecret,
   secret,
   user,
-} from '../../../properties/testSupport/searches/cluster/workloads/erasure.js';
-import { VirtualTime } from '../../../properties/testSupport/virtualTime.js';
+} from '../../../properties/evidence/testSupport/searches/cluster/workloads/erasure.js';
+import { VirtualTime } from '../../../properties/evidence/testSupport/virtualTime.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import type { EraseRequest } from '../../operations/admin/actorAdmin.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';

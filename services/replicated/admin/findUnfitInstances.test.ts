@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { backup } from '../../operations/backup/backup.js';
 import { StoredCharts } from '../model/state/storedCharts.js';
 import { definitionOf, replicate } from '../replicate.js';

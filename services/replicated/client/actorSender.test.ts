@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { SendQueue } from './sendQueue.js';
 

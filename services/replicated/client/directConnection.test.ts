@@ -3,10 +3,13 @@ import { assign, createMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import { bootstrapServer, createServer } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
-import { SimulatedInterrupter } from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
-import { clusterName, inMemory } from '../../../properties/testSupport/virtualNode/networks.js';
+import { SimulatedInterrupter } from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
+import {
+  clusterName,
+  inMemory,
+} from '../../../properties/evidence/testSupport/virtualNode/networks.js';
 import { nextEventLoopTick } from '../../../testing/nodeTick.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';

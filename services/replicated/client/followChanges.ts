@@ -4,9 +4,9 @@
  */
 
 import type { EventObject } from 'xstate';
+import { copyValue } from '../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import { withEnvelope } from '../../../actors/client/envelope.js';
-import { copyValue } from '../../../actors/copyValue.js';
 import type { Stream } from '../../../actors/observing/stream.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';

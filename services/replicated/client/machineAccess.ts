@@ -1,8 +1,8 @@
 /** `actor`, `list` and `count`, for a client with the machines' code or with only their names. */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { copyValue } from '../../../actors/basics/copyValue.js';
 import { Deadline } from '../../../actors/client/deadline.js';
-import { copyValue } from '../../../actors/copyValue.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';

@@ -12,13 +12,13 @@ import { filledArray } from '../../../machines/basics/arrays.js';
 import {
   drawBudgets,
   overrideLimits,
-} from '../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+} from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
 import {
   check,
   checkEqual,
   outcomeOf,
-} from '../../../properties/testSupport/runs/programChecks.js';
+} from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { storedKindOf } from '../model/state/commandCodec.js';
 import { replicate } from '../replicate.js';

@@ -4,7 +4,7 @@
  * browsers both use this code.
  */
 import type { AnyActor, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
-import { copyValue } from '../../../actors/copyValue.js';
+import { copyValue } from '../../../actors/basics/copyValue.js';
 import { observersOf } from '../../../machines/xstate/xstateInternals.js';
 import { pack, unpack } from '../model/packing/pack.js';
 import type { Unsubscribe } from '../reads/changes/watchable.js';

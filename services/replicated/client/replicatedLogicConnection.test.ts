@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { createCluster } from '../../../actors/cluster.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
-import { fromFirstVersion } from '../../../properties/testSupport/runs/programChecks.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { fromFirstVersion } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';

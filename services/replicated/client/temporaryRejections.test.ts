@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { encodeRelease } from '../model/semanticsVersions.js';
 import type { SendResult } from '../model/state/instanceCommand.js';

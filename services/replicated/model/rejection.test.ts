@@ -4,8 +4,8 @@ import { overloadRefusal } from '../../../machines/state/outcome.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+} from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { interrupterOption, replicate } from '../replicate.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { fromTransition } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
 import { shards } from '../../sharding/shards/planning/shardController.js';
 import { sharded } from '../../sharding/shards/sharded.js';

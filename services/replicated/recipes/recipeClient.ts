@@ -1,9 +1,9 @@
 /** Code that the clients of locks, queues and other recipes share: ids, retries and watches. */
 
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
+import { type Random, systemRandom } from '../../../actors/basics/random.js';
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, type RetryPolicy, sleep } from '../../../actors/time/retry.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';

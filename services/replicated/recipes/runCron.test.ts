@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
 import { cron } from './cron.js';
 import { every, runCron, runnerOf } from './runCron.js';

@@ -2,7 +2,7 @@
  * Tests the shard controller in the simulator: the cases of MIT 6.824 lab 4A, and invalid requests.
  */
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { countShardsByGroup, ownerOf } from '../../sharding/shardable/shardRanges.js';
 import { shards } from '../../sharding/shards/planning/shardController.js';
 import type { ShardConfiguration } from '../../sharding/shards/shardConfiguration.js';

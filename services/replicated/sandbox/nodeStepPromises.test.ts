@@ -1,7 +1,7 @@
 import { promiseHooks } from 'node:v8';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { collectGarbage } from '../../../actors/testSupport/nodeGarbage.fixture.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { beginBatch, inSandbox } from './sandbox.js';
 
 let nowMs = 1e9;

@@ -10,7 +10,7 @@
  * Limits: the callback of a timer or of I/O is no continuation, and the hook misses a promise on a
  * full stack. Only Node has the hooks.
  */
-import { oneLine } from '../../../actors/sanitizeText.js';
+import { oneLine } from '../../../actors/basics/sanitizeText.js';
 import { running } from './stepContext.js';
 
 type Hooks = typeof import('node:v8').promiseHooks;

@@ -4,10 +4,10 @@
  * of the earliest semantics. Afterwards the platform must be as it was.
  */
 
-import { Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../properties/testSupport/searches/components/checks.js';
-import { times } from '../../../properties/testSupport/searches/components/draws.js';
+import { Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { thrownBy } from '../../../properties/evidence/testSupport/searches/components/checks.js';
+import { times } from '../../../properties/evidence/testSupport/searches/components/draws.js';
 import { enterLocalTime, enterTraps, enterUtc } from '../log/legacy/nondeterminismGuards.js';
 import { unpack } from '../model/packing/pack.js';
 import { enterSandbox, inSandbox } from './sandbox.js';

@@ -1,6 +1,6 @@
 /** Deterministic time and randomness for replicated machines, derived from the log entry. */
 
-import { systemRandom } from '../../../actors/random.js';
+import { systemRandom } from '../../../actors/basics/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { fnvOfText } from '../../../actors/wire/fnv.js';
 import type { Microsteps } from '../../../machines/xstate/loopDetector.js';

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
-import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../admin/findUnfitInstances.js';

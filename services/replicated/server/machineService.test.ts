@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { encodeHealth } from '../../host/protocol/groupHealth.js';
 import { errorReply } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';

@@ -8,8 +8,8 @@ import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { probePort } from '../../../cli/freePorts.js';
 import { proposal } from '../../../machines/state/entry.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { HostProcess } from '../../host/hostProcess.js';
 import { groupFolder, hasMachinesMarker } from '../../host/nodeDataFolder.js';
 import {

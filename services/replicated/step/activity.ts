@@ -3,7 +3,7 @@
  * the log and delivered to the machine as events.
  */
 import { type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
-import { systemRandom } from '../../../actors/random.js';
+import { systemRandom } from '../../../actors/basics/random.js';
 import { localProgress, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */

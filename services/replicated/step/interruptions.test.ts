@@ -3,9 +3,9 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+} from '../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { pack } from '../model/packing/pack.js';
 import { interrupterOption, replicate } from '../replicate.js';

@@ -8,7 +8,7 @@
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { rankSuccessors } from '../../../actors/successors.js';
+import { rankSuccessors } from '../../../actors/membership/successors.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import { backoffMs, type RetryPolicy } from '../../../actors/time/retry.js';
 import type { VersionsByServer } from '../../../actors/versionStatus.js';

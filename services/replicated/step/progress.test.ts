@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, waitFor } from 'xstate';
-import { overrideLimits } from '../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { canRun } from '../leader/activities/workerCode.js';
 import { replicate } from '../replicate.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';

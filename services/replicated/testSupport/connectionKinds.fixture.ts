@@ -3,7 +3,7 @@ import { createCluster } from '../../../actors/cluster.js';
 import { bootstrapServer, createServer } from '../../../actors/server.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';

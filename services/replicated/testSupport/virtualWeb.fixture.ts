@@ -1,6 +1,6 @@
 /** Web clients and handlers in virtual time, with a network between them that a test disturbs. */
 import { type AnyActorLogic, createActor, type EventObject } from 'xstate';
-import type { Random } from '../../../actors/random.js';
+import type { Random } from '../../../actors/basics/random.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ActorConnection } from '../client/followChanges.js';
 import type { Fetch } from '../web/platform.js';

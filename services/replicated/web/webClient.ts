@@ -1,6 +1,7 @@
 /** The browser's side of `raftchart/web`. See `webHandler.ts` for an overview. */
+
+import { type Random, systemRandom } from '../../../actors/basics/random.js';
 import { RaftError } from '../../../actors/raftError.js';
-import { type Random, systemRandom } from '../../../actors/random.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { encodeBase64 } from '../../../actors/wire/base64.js';
 import type { MachinesByName, Replicated } from '../replicate.js';

@@ -9,8 +9,8 @@
 import { RaftError } from '../../../actors/raftError.js';
 import { type ReadOptions } from '../../../actors/server.js';
 import { filledArray } from '../../../machines/basics/arrays.js';
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check, checkEqual } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   type HttpExchange,
   type ResponseHeaders,

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
-import { eventually } from '../../../properties/testSupport/eventually.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { ShardedClient } from '../../sharding/shards/shardedClient.js';
 import { machines, openRules, write } from '../testSupport/journal.fixture.js';

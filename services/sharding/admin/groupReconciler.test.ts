@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';

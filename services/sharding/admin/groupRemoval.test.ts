@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { integer } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';

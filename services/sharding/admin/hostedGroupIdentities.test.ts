@@ -1,6 +1,6 @@
 /** Tests when a server counts as moved, and when its group counts as a possible copy. */
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { type GroupIdentity, isDisplaced, withSite } from '../shards/identity/groupIdentity.js';
 import { HostedIdentities, siteOf } from './hostedGroupIdentities.js';
 

@@ -6,10 +6,10 @@
  * therefore does not undo an operator's transfer.
  */
 
+import { rankSuccessors } from '../../../actors/membership/successors.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Observable } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
-import { rankSuccessors } from '../../../actors/successors.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { VersionsByServer } from '../../../actors/versionStatus.js';
 import type { ServerId } from '../../../machines/state/entry.js';

@@ -1,7 +1,7 @@
 /** Tests that `shards locate` never joins a group with a copy or a namesake of its peers. */
 import { expect, it } from 'vitest';
 import type { MembersReport } from '../../../actors/membersFormat.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import type { ShardGroups } from '../shards/shardConfiguration.js';

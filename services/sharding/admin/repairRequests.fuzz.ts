@@ -4,9 +4,9 @@
  * or join a group with a copy or a namesake, and must otherwise reach every group.
  */
 
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../properties/testSupport/runs/programChecks.js';
-import { checkSame } from '../../../properties/testSupport/searches/components/checks.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import { checkSame } from '../../../properties/evidence/testSupport/searches/components/checks.js';
 import { addressesOf } from '../shards/shardConfiguration.js';
 import {
   addressOf,

@@ -4,13 +4,13 @@
  * change is refused exactly if a documented rule forbids it, and otherwise does what it previews.
  */
 
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkFields,
   checkSame,
-} from '../../../properties/testSupport/searches/components/checks.js';
+} from '../../../properties/evidence/testSupport/searches/components/checks.js';
 import { planErrorCodeOf } from '../shards/planErrors.js';
 import { addressesOf, type ShardConfiguration, unplanned } from '../shards/shardConfiguration.js';
 import {

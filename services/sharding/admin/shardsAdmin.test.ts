@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { errorReply, integer } from '../../host/protocol/reply.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import type { PortOutcome } from '../../host/redis/commandPort.js';

@@ -4,9 +4,12 @@
  * slots have arrived, `failed` only without an effect, `undecided` only after a full timeout.
  */
 
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../properties/testSupport/runs/programChecks.js';
-import { attempt, checkSame } from '../../../properties/testSupport/searches/components/checks.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
+import {
+  attempt,
+  checkSame,
+} from '../../../properties/evidence/testSupport/searches/components/checks.js';
 import { planErrors } from '../shards/planErrors.js';
 import { nextConfiguration, type ShardsEvent } from '../shards/planning/nextConfiguration.js';
 import {

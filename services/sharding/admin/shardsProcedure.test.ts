@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { planErrors } from '../shards/planErrors.js';
 import { AdminClient, type AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';

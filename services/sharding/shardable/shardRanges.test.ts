@@ -1,7 +1,7 @@
 /** Tests that shard assignments are complete and even, and move as few shards as possible. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   balanceShards,
   countShardsByGroup,

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { moveShards, planShards, type ShardConnection, shardsAt } from './moveShards.js';
 import { jsonShardCodec } from './shardCodec.js';
 import { ShardedClient } from './shardedClient.js';

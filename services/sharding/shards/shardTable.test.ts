@@ -3,7 +3,7 @@
  * now, again or never.
  */
 import { describe, expect, it, vi } from 'vitest';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import {
   afterEntry,
   explore,

@@ -5,13 +5,13 @@
  * locks, the redirects, the ends of watches and the validation of reads.
  */
 
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkFields,
   checkSame,
-} from '../../../properties/testSupport/searches/components/checks.js';
+} from '../../../properties/evidence/testSupport/searches/components/checks.js';
 import { parseRedirect, unescapeRedirect } from '../shardable/shardable.js';
 import {
   errorText,

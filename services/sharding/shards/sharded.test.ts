@@ -4,7 +4,7 @@ import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { Watches } from '../../../actors/transport/watches.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import {
   type Shardable,
   ShardElsewhere,

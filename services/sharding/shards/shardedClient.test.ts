@@ -1,7 +1,7 @@
 /** Tests the sharded client with a bank whose accounts are spread over two clusters. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { fromShardReducer } from './fromShardReducer.js';
 import { sharded } from './sharded.js';
 import { ShardedClient } from './shardedClient.js';

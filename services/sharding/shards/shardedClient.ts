@@ -2,8 +2,9 @@
  * The promise-based client of a sharded state machine. Its `RoutedConnection` routes
  * commands to groups, follows redirects, and coordinates transactions.
  */
+
+import { copyValue } from '../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
-import { copyValue } from '../../../actors/copyValue.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import type { Shardable } from '../shardable/shardable.js';

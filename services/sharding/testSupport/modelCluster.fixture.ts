@@ -2,10 +2,13 @@
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { type MembersReport } from '../../../actors/membersFormat.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
-import { checkSame, complete } from '../../../properties/testSupport/searches/components/checks.js';
-import { recordOf } from '../../../properties/testSupport/searches/components/draws.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  checkSame,
+  complete,
+} from '../../../properties/evidence/testSupport/searches/components/checks.js';
+import { recordOf } from '../../../properties/evidence/testSupport/searches/components/draws.js';
 import { kvAdminCodec } from '../../kv/service/kvAdminCodec.js';
 import { type ShardsAdminOptions } from '../admin/shardsAdmin.js';
 import { type ShardsCheckOptions } from '../admin/shardsCheck.js';

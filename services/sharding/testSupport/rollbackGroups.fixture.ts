@@ -2,7 +2,7 @@
  * Groups of counters whose logs a test can cut short. Each group is one sharded state machine with
  * its leader's duties. Requests and responses between groups are delayed, and may be reordered.
  */
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { rangeContaining } from '../shardable/shardRanges.js';
 import type { ShardOrder, ShardVerdict } from '../shards/controlCommands.js';
 import { isRecovering } from '../shards/identity/groupIdentity.js';

@@ -1,6 +1,6 @@
 /** Ranges of shards as plain lists, for the models of fuzzers. */
 
-import { type Dice } from '../../../properties/testSupport/runs/dice.js';
+import { type Dice } from '../../../properties/evidence/testSupport/runs/dice.js';
 import { type ShardRange, type Shards } from '../shardable/shardRanges.js';
 
 export function numbersBelow(count: number): number[] {

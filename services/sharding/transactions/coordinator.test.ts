@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { Coordinator, commandsToSend, type SendCommand } from './coordinator.js';
 
 const parts = ['a', 'b', 'c', 'd'].map((group) => ({ group, commands: [1] }));

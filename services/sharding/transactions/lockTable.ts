@@ -1,7 +1,7 @@
 /** Holds one group's transaction locks, and validates and runs the commands of a transaction. */
 
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
-import { ShortLivedMap } from '../../../actors/shortLivedMap.js';
+import { ShortLivedMap } from '../../../actors/basics/shortLivedMap.js';
 import { invariant } from '../../../machines/basics/invariant.js';
 import type { ShardObjection } from '../shardable/shardable.js';
 import type { CommandResult, ParticipantResult } from './transactionCommand.js';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { readTransaction } from './readTransaction.js';
 
 it('reads nothing, and lets the caller take locks, if a query spans several groups', () => {

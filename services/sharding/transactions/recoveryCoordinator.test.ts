@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { RecoveryCoordinator } from './recoveryCoordinator.js';
 
 it('asks again for a decision that is unreadable, and does not take it for an abort', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { LivenessProbe } from './livenessProbe.js';
 import { bytesReadingsCodec } from './readValidationCodec.js';
 import { transact } from './transact.js';

@@ -1,8 +1,8 @@
 /** Tests transaction batching: each member gets its own results and is not blocked by others. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
-import { ManualClock } from '../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../shards/sharded.js';
 import { type Append, shardedTexts } from '../testSupport/shardedTexts.fixture.js';

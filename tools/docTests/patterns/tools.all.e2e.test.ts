@@ -7,8 +7,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import * as xstate from 'xstate';
 import { outputOf } from '../../../cli/testSupport/processes.fixture.js';
 import { projectWith } from '../../../cli/testSupport/project.fixture.js';
-import { type ActorSearch, assertActorLaws } from '../../../properties/actors/assertActorLaws.js';
-import type { ActorsState } from '../../../properties/actors/instanceLaws.js';
+import {
+  type ActorSearch,
+  assertActorLaws,
+} from '../../../properties/services/actors/assertActorLaws.js';
+import type { ActorsState } from '../../../properties/services/actors/instanceLaws.js';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { activity } from '../../../services/replicated/step/activity.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';

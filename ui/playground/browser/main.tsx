@@ -12,7 +12,7 @@
  * - `../tools.ts` and `../edits.ts` change schedules. `../lessons.ts` and `../knownBugs.ts` are
  *   data. `../pendingChanges.ts` describes an edit while the worker simulates it.
  * - `../link.ts` is the format of links.
- * - `properties/playground` is the worker. It adds the invariants, the mutants and the search.
+ * - `properties/search/playground` is the worker. It adds the invariants, mutants and search.
  * - `session.ts` holds the page's state, and `player.ts` its cursor. The components only read them.
  * - `ui/components` has the drawings that all pages share.
  * - `tools/bundling/playgroundPage.ts` bundles page and worker into one HTML file.

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../../cli/freePorts.js';
-import { needs } from '../../../../properties/testSupport/programs.js';
+import { needs } from '../../../../properties/evidence/testSupport/programs.js';
 import { withSubcommands } from '../../../host/redis/commands/command.js';
 import { redisCommands } from './commandTable.js';
 

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { needs } from '../../../../properties/testSupport/programs.js';
+import { needs } from '../../../../properties/evidence/testSupport/programs.js';
 import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { transactionCommands } from '../../../host/redis/commands/transactionCommands.js';
 import { storeCommands } from '../../store/commands/commandTable.js';

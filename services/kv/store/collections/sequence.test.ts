@@ -1,7 +1,7 @@
 /** Compares a sequence with an array, under random changes, new generations and copies. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
 import { Sequence } from './sequence.js';

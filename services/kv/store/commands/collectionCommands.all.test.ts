@@ -1,7 +1,7 @@
 /** What holds for every type of collection, packed into its record and as a tree. */
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../../actors/applying/slicing.js';
-import { sampleOf } from '../../../../properties/testSupport/sampling.js';
+import { sampleOf } from '../../../../properties/evidence/testSupport/sampling.js';
 import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { TransactionEncoder } from '../../../host/protocol/transactionEncoder.js';

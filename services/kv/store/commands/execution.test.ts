@@ -1,7 +1,7 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { FieldReader } from '../../../host/protocol/fields.js';
 import { keyHash } from '../../../host/protocol/keySlot.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../../host/protocol/latin1.js';
 import { sha1Hex } from '../../../host/protocol/sha1.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { encodeViewUrl } from '../../../../actors/membersFormat.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { headlineOf } from '../../../../ui/liveView/headline.js';
 import { History } from '../../../../ui/liveView/history.js';
 import { setUp } from '../../testSupport/monitoredServers.fixture.js';

@@ -9,9 +9,12 @@
 
 import { assign, createMachine } from 'xstate';
 import { filledArray } from '../../../../machines/basics/arrays.js';
-import { SimulatedInterrupter } from '../../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
+import { SimulatedInterrupter } from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  check,
+  checkEqual,
+} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { type AbortCode } from '../../model/abortReason.js';
 import { toStored } from '../../model/state/commandCodec.js';

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
+} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
 import { interrupterOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';

@@ -21,7 +21,7 @@
 import type { LeaderContext } from '../../../../actors/applying/leaderContext.js';
 import type { LogAhead } from '../../../../actors/applying/logAhead.js';
 import { supports } from '../../../../actors/capabilities.js';
-import { rankSuccessors } from '../../../../actors/successors.js';
+import { rankSuccessors } from '../../../../actors/membership/successors.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import type {
   ServerVersions,

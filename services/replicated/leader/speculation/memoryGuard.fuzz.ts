@@ -3,16 +3,19 @@
  * instances that never end. The loans must match a ledger.
  */
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  check,
+  checkEqual,
+} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
 import {
   interleave,
   sumOf,
   times,
   withLimits,
-} from '../../../../properties/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
 import { receiptLimits } from '../../model/state/ids/receipts.js';
 import { type Instance } from '../../model/state/instance.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { slow } from '../../../../properties/testSupport/sampling.js';
-import { ClusterRun } from '../../../../properties/testSupport/searches/cluster/clusterRun.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
+import { ClusterRun } from '../../../../properties/evidence/testSupport/searches/cluster/clusterRun.js';
 import { benignGroups } from '../../../../sim/groups/groupsSchedule.js';
 
 async function playTurns(options: { readonly groupCount: number; [name: string]: unknown }) {

@@ -3,8 +3,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import type { LimitOverrides } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
+import type { LimitOverrides } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { limits } from '../../model/limits.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRelease, newestSemantics } from '../../model/semanticsVersions.js';

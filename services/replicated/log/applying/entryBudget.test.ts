@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createActor, createMachine, enqueueActions, raise } from 'xstate';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import type { Shardable } from '../../../sharding/shardable/shardable.js';
 import { sharded } from '../../../sharding/shards/sharded.js';
 import type { BatchResult, SendResult } from '../../model/state/instanceCommand.js';

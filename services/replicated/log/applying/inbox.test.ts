@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
-import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { replicate } from '../../replicate.js';

@@ -5,9 +5,9 @@ import { assign, createMachine } from 'xstate';
 import {
   burn,
   SimulatedInterrupter,
-} from '../../../../properties/testSupport/actorProbes/simulatedInterrupter.js';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { interrupterOption, replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Deployment } from '../../testSupport/deployment.fixture.js';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { createMachine, raise } from 'xstate';
-import { overrideLimits } from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
+import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { createTestCluster } from '../../../../testing/createTestCluster.js';
 import { replicate } from '../../replicate.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { IncomingMoves } from '../../../sharding/shards/moves/incomingMoves.js';
 import { ShardMover } from '../../../sharding/shards/moves/shardMover.js';
 import type { Instances } from '../../instances.js';

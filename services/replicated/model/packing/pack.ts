@@ -23,7 +23,7 @@
  * replication, and is rejected with its path, unless an {@link Extension} encodes it.
  */
 
-import { builtInClassOf } from '../../../../actors/copyValue.js';
+import { builtInClassOf } from '../../../../actors/basics/copyValue.js';
 import { decodeBase64, encodeBase64 } from '../../../../actors/wire/base64.js';
 import { onDate } from '../../sandbox/stepContext.js';
 import { RealDate } from '../../sandbox/virtualDate.js';

@@ -9,17 +9,20 @@ import {
   beginSnapshotCheck,
   checkBookkeeping,
   checkMove,
-} from '../../../../properties/testSupport/actorProbes/storeChecks.js';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
+} from '../../../../properties/evidence/testSupport/actorProbes/storeChecks.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  check,
+  checkEqual,
+} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
 import {
   around,
   interleave,
   sumOf,
   times,
-} from '../../../../properties/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { countInstances, listInstances } from '../../client/listInstances.js';
 import {
   InstancesSnapshotReader,

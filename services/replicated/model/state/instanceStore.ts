@@ -4,7 +4,7 @@
  * counters belongs to one shard (`shards.ts`).
  */
 
-import { placeInHeap } from '../../../../actors/binaryHeap.js';
+import { placeInHeap } from '../../../../actors/basics/binaryHeap.js';
 import { supports } from '../../../../actors/capabilities.js';
 import { pushAll } from '../../../../machines/basics/arrays.js';
 import { limits } from '../limits.js';

@@ -1,8 +1,8 @@
 /** The client that `connect` returns: a connection that also works without the machines' code. */
 import type { AnyStateMachine, OutputFrom, Snapshot, SnapshotFrom } from 'xstate';
+import { copyValue } from '../../../../actors/basics/copyValue.js';
 import { type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
-import { copyValue } from '../../../../actors/copyValue.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
 import type { ActorConnection } from '../../client/followChanges.js';

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import process from 'node:process';
+import { oneLine } from '../../../../actors/basics/sanitizeText.js';
 import { urgentCall } from '../../../../actors/client/asyncClient.js';
-import { oneLine } from '../../../../actors/sanitizeText.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';

@@ -1,9 +1,9 @@
 /** Keeps one development server for each folder, and restarts it with the machines of each call. */
 import path from 'node:path';
 import process from 'node:process';
+import { copyValue } from '../../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
-import { copyValue } from '../../../../actors/copyValue.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import { systemClock } from '../../../../actors/time/clock.js';

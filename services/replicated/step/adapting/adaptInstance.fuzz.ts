@@ -6,8 +6,11 @@
  * exactly the instances that cannot be adapted.
  */
 
-import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check, checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  check,
+  checkEqual,
+} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { stepSemanticsOf } from '../../log/stepSemanticsOf.js';

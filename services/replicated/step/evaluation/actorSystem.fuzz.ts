@@ -3,9 +3,9 @@
  * single actors of the earliest semantics, and deep charts whose transitions take the fast path.
  */
 import { type AnyStateMachine, assign, createActor, createMachine, fromTransition } from 'xstate';
-import { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { checkEqual } from '../../../../properties/testSupport/runs/programChecks.js';
-import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
+import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { checkEqual } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
 import { limits } from '../../model/limits.js';
 import { copyJson } from '../../model/packing/pack.js';
 import { type ComputedDraft } from '../../model/stepResult.js';

@@ -18,8 +18,8 @@ import {
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+} from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../../../testing/createTestCluster.js';
 import { withClusterTime } from '../../client/clusterTime.js';
 import { pack } from '../../model/packing/pack.js';

@@ -25,7 +25,7 @@ import {
   createActor,
   type EventObject,
 } from 'xstate';
-import { copyParts } from '../../../../actors/copyValue.js';
+import { copyParts } from '../../../../actors/basics/copyValue.js';
 import { asError } from '../../../../actors/raftError.js';
 import { withLazyFields } from '../../../../actors/wire/lazyFields.js';
 import { linkDefinitionOf, replyType } from '../../../../machines/xstate/replicatedParts.js';

@@ -5,9 +5,9 @@ import { createActor, createMachine, enqueueActions, fromCallback, fromTransitio
 import {
   type LimitOverrides,
   overrideLimits,
-} from '../../../../properties/testSupport/actorProbes/limitOverrides.js';
-import { thrownBy } from '../../../../properties/testSupport/searches/components/checks.js';
-import { times } from '../../../../properties/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
+import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { times } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { activity } from '../activity.js';

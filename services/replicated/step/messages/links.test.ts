@@ -10,7 +10,7 @@ import {
   stopChild,
   toPromise,
 } from 'xstate';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { attachSearch } from '../../leader/searchHooks.js';

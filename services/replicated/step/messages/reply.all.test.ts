@@ -4,8 +4,11 @@ import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { createActor, createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../../../actors/cluster.js';
-import { assertActorLaws, searchActors } from '../../../../properties/actors/assertActorLaws.js';
-import { fromFirstVersion } from '../../../../properties/testSupport/runs/programChecks.js';
+import { fromFirstVersion } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import {
+  assertActorLaws,
+  searchActors,
+} from '../../../../properties/services/actors/assertActorLaws.js';
 import { checkChart } from '../../../../testing/checkChart.js';
 import { testPaths } from '../../../../testing/testPaths.js';
 import { sharded } from '../../../sharding/shards/sharded.js';

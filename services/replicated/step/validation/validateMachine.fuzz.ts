@@ -1,7 +1,10 @@
 /** Fuzzes the check with which `replicate` refuses unsafe charts. */
 import { assign, createMachine, fromCallback, fromPromise, log, spawnChild } from 'xstate';
-import type { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { checkEqual, outcomeOf } from '../../../../properties/testSupport/runs/programChecks.js';
+import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import {
+  checkEqual,
+  outcomeOf,
+} from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import { replicate } from '../../replicate.js';
 import { activity } from '../activity.js';
 

@@ -1,8 +1,8 @@
 /** Sends each request to one of several servers. After a failure, backs off and tries the next. */
 
+import type { Random } from '../../../../actors/basics/random.js';
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { asError, RaftError } from '../../../../actors/raftError.js';
-import type { Random } from '../../../../actors/random.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { backoffMs } from '../../../../actors/time/retry.js';
 import type { Fetch } from '../platform.js';

@@ -9,7 +9,7 @@ import {
   type SnapshotFrom,
   type StateValue,
 } from 'xstate';
-import { copyValue } from '../../../../actors/copyValue.js';
+import { copyValue } from '../../../../actors/basics/copyValue.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import { pack, unpack } from '../../model/packing/pack.js';
 import type { VisibleState } from '../protocol.js';

@@ -1,8 +1,8 @@
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import type { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../../properties/testSupport/runs/programChecks.js';
-import { checkSame } from '../../../../properties/testSupport/searches/components/checks.js';
-import { recordOf } from '../../../../properties/testSupport/searches/components/draws.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
+import { checkSame } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { recordOf } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { PeerMonitor } from './peerMonitor.js';
 
 type Statuses = Record<string, any>;

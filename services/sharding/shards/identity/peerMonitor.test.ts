@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { planErrors } from '../planErrors.js';
 import { PeerMonitor, recoveryObstacle } from './peerMonitor.js';
 

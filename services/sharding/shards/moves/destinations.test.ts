@@ -1,6 +1,6 @@
 /** Rebalances a store between two groups on a virtual clock, under the limits on moves. */
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { encodeCommand } from '../../../host/protocol/commandEncoding.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
 import { slotCodec } from '../../../host/protocol/slotCodec.js';

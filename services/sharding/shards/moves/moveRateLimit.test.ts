@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { MoveRateLimit } from './moveRateLimit.js';
 
 it('gives no credit for idle time, and forgets its debt when the limit is lifted', () => {

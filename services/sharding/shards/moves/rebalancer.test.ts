@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { type Add, shardedCounters } from '../../testSupport/shardedCounters.fixture.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { jsonShardCodec } from '../shardCodec.js';

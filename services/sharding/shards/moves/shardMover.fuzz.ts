@@ -4,14 +4,14 @@
  * on rate and memory, and the source must record the decision that the destination has made.
  */
 
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import type { Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../../properties/testSupport/runs/programChecks.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import type { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,
-} from '../../../../properties/testSupport/searches/components/checks.js';
-import { recordOf } from '../../../../properties/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { recordOf } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import { numbersBelow, rangesOf, shardsIn } from '../../testSupport/shardLists.fixture.js';
 import { Destinations } from './destinations.js';

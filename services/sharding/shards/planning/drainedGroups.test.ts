@@ -1,7 +1,7 @@
 /** Tests the removal of a group while transactions name it as their last participant. */
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { SyncPromise } from '../../../../sim/groups/syncPromise.js';
 import { fromShardReducer } from '../fromShardReducer.js';
 import { jsonShardCodec as codec } from '../shardCodec.js';

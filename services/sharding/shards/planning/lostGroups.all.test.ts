@@ -3,7 +3,7 @@
  * in flight. The lost group keeps running, partitioned and unaware.
  */
 import { expect, it } from 'vitest';
-import { triesAll } from '../../../../properties/testSupport/sampling.js';
+import { triesAll } from '../../../../properties/evidence/testSupport/sampling.js';
 import {
   afterEntry,
   explore,

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 
 /** Returns the first command that the planner `a` proposes after the other groups' reports. */

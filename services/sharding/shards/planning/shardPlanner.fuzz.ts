@@ -4,13 +4,13 @@
  * the fewest moves, and a recovery must give each shard to the group with its newest copy.
  */
 
-import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   checkFields,
   checkSame,
-} from '../../../../properties/testSupport/searches/components/checks.js';
-import { recordOf } from '../../../../properties/testSupport/searches/components/draws.js';
+} from '../../../../properties/evidence/testSupport/searches/components/checks.js';
+import { recordOf } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { ownerOf } from '../../shardable/shardRanges.js';
 import {
   drawRange,

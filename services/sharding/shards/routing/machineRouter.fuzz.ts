@@ -5,13 +5,13 @@
  */
 
 import { RaftError } from '../../../../actors/raftError.js';
-import { type Dice } from '../../../../properties/testSupport/runs/dice.js';
-import { check } from '../../../../properties/testSupport/runs/programChecks.js';
+import { type Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
+import { check } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import {
   attempt,
   checkSame,
   complete,
-} from '../../../../properties/testSupport/searches/components/checks.js';
+} from '../../../../properties/evidence/testSupport/searches/components/checks.js';
 import { allShards, RollbackGroups } from '../../testSupport/rollbackGroups.fixture.js';
 import { type Add, shardedCounters } from '../../testSupport/shardedCounters.fixture.js';
 import { LivenessProbe } from '../../transactions/livenessProbe.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { jsonShardCodec, type ShardCodec } from '../shardCodec.js';
 import { overloadError } from './groupQueue.js';
 import { MachineRouter } from './machineRouter.js';

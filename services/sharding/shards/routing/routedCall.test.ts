@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { timerMsMax } from '../../../../actors/client/deadline.js';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { type RequestKind, RoutedCall, type RoutedCallOptions } from './routedCall.js';
 
 function start(options: RoutedCallOptions['options'], kind: RequestKind = 'execute') {

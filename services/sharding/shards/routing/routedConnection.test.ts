@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import { RaftError } from '../../../../actors/raftError.js';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { jsonShardCodec } from '../shardCodec.js';
 import { OwnerLoader } from './ownerLoader.js';
 import { RoutedConnection } from './routedConnection.js';

@@ -2,9 +2,10 @@
  * A promise-based connection to all groups of a sharded state machine, while groups join and leave.
  * `connect`, `serveMachines` and `ShardedClient` differ only in where their groups come from.
  */
+
+import { copyValue } from '../../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
 import { sendInEnvelope, withoutEnvelope } from '../../../../actors/client/envelope.js';
-import { copyValue } from '../../../../actors/copyValue.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import type { Clock } from '../../../../actors/time/clock.js';

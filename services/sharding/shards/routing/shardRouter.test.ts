@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
-import { slow } from '../../../../properties/testSupport/sampling.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import { unplanned } from '../shardConfiguration.js';
 import { RoutingTable } from './routingTable.js';

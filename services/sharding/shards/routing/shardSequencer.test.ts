@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../../properties/testSupport/manualClock.js';
+import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { ShardSequencer } from './shardSequencer.js';
 
 /** A message is its number of commands, and an outcome the number of those that have run. */
