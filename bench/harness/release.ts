@@ -11,12 +11,17 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 
-const commits = { '0.4.0': 'fa191271', '0.5.0': '6e51ab7', '0.6.0': '5f7fcfcc' } as const;
+const commits = {
+  '0.4.0': 'fa191271',
+  '0.5.0': '6e51ab7',
+  '0.6.0': '5f7fcfcc',
+  '0.7.0': '47bd6dd0',
+} as const;
 
 export type Release = keyof typeof commits;
 
 /** The latest release, against which the next one is qualified. */
-export const previousRelease = { version: '0.6.0', featureLevel: 7 } as const;
+export const previousRelease = { version: '0.7.0', featureLevel: 8 } as const;
 
 export interface BuiltRelease {
   /** The checkout. Its `dist` has the package, and its `.build` a module for each source. */
