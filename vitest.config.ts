@@ -2,6 +2,7 @@
  * The test projects, which run in this order: tests without input or output, real processes.
  * `tools/testModes.ts` says which tests each command runs.
  */
+import { randomInt } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
@@ -79,8 +80,16 @@ const quickTestFlags = [
   ...(process.version.startsWith('v20.') ? ['--interrupt-budget=600000'] : []),
 ];
 
+/** Returns a random seed, unless the variable `SEED` repeats an earlier run. */
+function seedOfProperties(): number {
+  const seed = Number(process.env.SEED ?? randomInt(2 ** 31));
+  if (!Number.isInteger(seed)) throw new Error(`SEED must be an integer: ${process.env.SEED}`);
+  return seed;
+}
+
 function projectsOf(mode: string) {
   const usesBuild = isTestMode(mode);
+  const freshSeed = mode === 'properties' ? seedOfProperties() : undefined;
   const excluded = [...ignoredFolders.map((name) => `**/${name}/**`), ...excludedIn(mode)];
   return Object.entries(projectFiles).map(([name, { include, exclude }], groupOrder) => ({
     plugins: [...(usesBuild ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
@@ -89,7 +98,7 @@ function projectsOf(mode: string) {
       sequence: { groupOrder },
       include,
       exclude: [...exclude, ...excluded],
-      provide: { mode, triesAll: mode === 'all' || mode === 'release' },
+      provide: { mode, triesAll: mode === 'all' || mode === 'release', freshSeed },
       tags: [{ name: 'slow' }],
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
@@ -116,7 +125,8 @@ function projectsOf(mode: string) {
 
 export default defineConfig(({ mode }) => ({
   test: {
-    reporters: ['default', './tools/testSupport/summaryReporter.ts'],
+    // In this order, a run ends with its failures and its count of tests.
+    reporters: ['./tools/testSupport/summaryReporter.ts', 'default'],
     // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
     sequence: { sequencer: LongestFirstSequencer },

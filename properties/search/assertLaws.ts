@@ -14,9 +14,9 @@
  * - campaign.ts runs many cases and merges their results; minimize.ts shrinks a failure.
  * - ../laws holds the invariants. Each also counts the situations that exercise it ("sometimes"
  *   assertions), and `assertTried` fails if a required one never occurred.
- * - transitionCounter.ts, coverage.ts and unreachableTransitions.ts measure transition coverage of
- * the statecharts; targetedSchedules.ts reaches the rare transitions.
- * - ../mutants injects known bugs, to verify that the search finds them.
+ * - ../laws/transitionCounter.ts measures which transitions of the statecharts were taken, and
+ *   targetedSchedules.ts reaches the rare ones.
+ * - ../evidence/testSupport/mutants injects known bugs, to verify that the search finds them.
  *
  * Invariants:
  * - A case determines its run, so every failure can be replayed.

@@ -23,10 +23,19 @@ it('the README, the manual and the help open with the summary of the package', (
   expect(program('', {} as Actions).description()).toBe(description);
 });
 
-it('the README quotes the follower’s statechart as it is', () => {
+it('the README quotes the sources as they are, apart from comments and omissions', () => {
+  const files = [
+    'machines/follower.ts',
+    'properties/electionSafety.test.ts',
+    'actors/serverModel.test.ts',
+    'examples/isolateLeader.js',
+  ];
   const codeOf = (text: string) => text.replaceAll(/\/\/.*|\s/gu, '');
-  const [quote] = /^AppendEntriesRequest: [^`]+/mu.exec(textOf('README.md'))!;
-  expect(codeOf(textOf('machines/follower.ts'))).toContain(codeOf(quote));
+  const quotes = textOf('README.md').match(/(?<=^```javascript\n)[^`]+/gmu)!;
+  expect(quotes).toHaveLength(files.length);
+  for (const [i, file] of files.entries())
+    for (const part of quotes[i]!.split(/\/\/ ….*/u))
+      expect(codeOf(textOf(file))).toContain(codeOf(part));
 });
 
 describe('the user’s part of the manual', () => {

@@ -59,7 +59,7 @@ describe('the counter', () => {
 
 describe('the isolated leader', () => {
   it('is replaced by votes that the example prints', async () => {
-    const lines = (await outputOf('reference/isolateLeader.js')).trim().split('\n');
+    const lines = (await outputOf('isolateLeader.js')).trim().split('\n');
     const [oldLeader, newLeader] = [lines[0]!.slice(0, 2), lines.at(-1)!.slice(0, 2)];
     expect(newLeader).not.toBe(oldLeader);
     expect(lines.at(-2)).toMatch(new RegExp(`→ ${newLeader} RequestVoteResponse`, 'u'));

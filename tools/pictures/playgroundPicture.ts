@@ -1,4 +1,4 @@
-/** Writes the README's screenshot of the playground: the lesson on Figure 8 of the Raft paper. */
+/** Writes the manual's screenshot of the playground: the lesson on Figure 8 of the Raft paper. */
 import { fileURLToPath } from 'node:url';
 import { playgroundPage } from '../bundling/playgroundPage.js';
 import { writeScreenshot } from './screenshot.js';

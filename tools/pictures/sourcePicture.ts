@@ -1,5 +1,5 @@
 /**
- * Draws the README's picture of the candidate statechart next to its source code. Run `node
+ * Draws the candidate statechart next to its source code, for the manual's internals. Run `node
  * .build/tools/pictures/sourcePicture.js` in the project folder. A test fails if the picture is out
  * of date.
  */

@@ -11,6 +11,8 @@ declare module 'vitest' {
     readonly triesAll: boolean;
     /** The mode of vitest: see `tools/testModes.ts`. */
     readonly mode?: string;
+    /** The seed of `npm run properties`. All other commands use fixed seeds. */
+    readonly freshSeed?: number | undefined;
   }
 }
 
