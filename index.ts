@@ -165,6 +165,7 @@ export {
   type ActivityOptions,
   type ActivityWork,
   activity,
+  type InstanceCall,
   type ProgressCall,
   type RetryOptions,
 } from './services/replicated/step/activity.js';

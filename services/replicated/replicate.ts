@@ -183,7 +183,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly history?: false | { readonly [K in keyof Ms]?: HistoryOptions | false };
   /**
    * Called on the leader when a plain function action throws or rejects, and when a rejected
-   * message cannot return because its sender has ended. Default: print the error.
+   * message cannot return because its sender has ended. If `retry.when` throws, it is called in the
+   * process that ran the activity. Default: print the error.
    */
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
@@ -376,6 +377,7 @@ export function replicate<Ms extends MachinesByName>(
       charts: chartSetOf(newest).id,
       texts: activityTextsOf(newest),
       releases,
+      onActionError,
       onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
     });
   };

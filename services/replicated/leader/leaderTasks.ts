@@ -8,6 +8,7 @@ import type { SystemCommand } from '../model/systemCommand.js';
 import { type Heartbeat, workerLimits } from '../model/workerProtocol.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { runDetached } from '../sandbox/nodeActivityScope.js';
+import { publicAddressOf } from '../step/machineVersions.js';
 import { ActivityRunner } from './activities/activityRunner.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
@@ -67,6 +68,8 @@ export class LeaderTasks {
       leaderContext,
       getStore,
       onAttemptEnded: (attempt) => diagnostics.reportAttempt(attempt),
+      onActionError: options.onActionError,
+      instanceAt: (address) => publicAddressOf(releases.newest, address),
       intercept: options.intercept,
       knownWorkers: options.workerFeed.workers,
       replacesWorkers: releases.isDevelopment || views.isSimulated,

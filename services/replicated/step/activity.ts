@@ -2,9 +2,10 @@
  * Defines activities: side effects that the leader or a worker runs. Their outcomes are written to
  * the log and delivered to the machine as events.
  */
-import { type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
+import { type AnyActorRef, type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/basics/random.js';
-import { localProgress, withProgress } from './progress.js';
+import { hostedActor } from '../../../machines/xstate/xstateInternals.js';
+import { localProgress, withHiddenField, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
 export interface ActivityCall<I = unknown> {
@@ -24,7 +25,7 @@ export interface ActivityCall<I = unknown> {
   readonly token: number;
   /**
    * An idempotency key of at most 64 characters. It is the same for all attempts of one invocation,
-   * and differs between invocations.
+   * and differs between invocations. Work that begins again after a restore is a new invocation.
    */
   readonly id: string;
   /** The number of this attempt, from 1. Attempts that were interrupted count too. */
@@ -32,7 +33,7 @@ export interface ActivityCall<I = unknown> {
 }
 
 /**
- * The whole argument of an activity's function. `C` is the type of its checkpoint. These three
+ * The argument of an activity that reports progress. `C` is the type of its checkpoint. These three
  * fields are not enumerable, so `{ ...call }` lacks them.
  */
 export interface ProgressCall<I = unknown, C = any> extends ActivityCall<I> {
@@ -53,6 +54,19 @@ export interface ProgressCall<I = unknown, C = any> extends ActivityCall<I> {
   readonly saveCheckpoint: (checkpoint: C) => Promise<void>;
 }
 
+/** The whole argument of an activity's function. These two fields are not enumerable either. */
+export interface InstanceCall<I = unknown, C = any> extends ProgressCall<I, C> {
+  /**
+   * The name that the instance's machine has in `replicate`. Outside a cluster it is the `id` of the
+   * root actor's machine.
+   */
+  readonly machine: string;
+  /** The key of the instance. Outside a cluster it is the `id` of the root actor. */
+  readonly key: string;
+}
+
+export type InvokingInstance = Pick<InstanceCall, 'machine' | 'key'>;
+
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
 export interface RetryOptions {
@@ -64,7 +78,10 @@ export interface RetryOptions {
   readonly factor?: number;
   /** The longest delay, in ms. Default: one minute, or `delayMs` if that is longer. */
   readonly delayMsMax?: number;
-  /** Returns whether an error is worth another attempt. By default every error is. */
+  /**
+   * Returns whether an error is worth another attempt. By default every error is. If this function
+   * throws, the attempt is retried, and `onActionError` of `replicate` receives what it threw.
+   */
   readonly when?: (error: any) => boolean;
 }
 
@@ -103,7 +120,7 @@ export interface ActivityOptions<Concurrency = number> {
 }
 
 export interface ActivityDefinition extends ActivityOptions<AnyConcurrency> {
-  readonly work: (call: ProgressCall) => PromiseLike<unknown>;
+  readonly work: (call: InstanceCall) => PromiseLike<unknown>;
 }
 
 /** The longest delay that the platform's timers support, in ms. */
@@ -141,7 +158,7 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * ```
  */
 export function activity<O, I = unknown, C = any>(
-  work: (call: ProgressCall<I, C>) => PromiseLike<O>,
+  work: (call: InstanceCall<I, C>) => PromiseLike<O>,
   options: ActivityOptions<AnyConcurrency<NoInfer<I>>> = {},
 ): PromiseActorLogic<O, I> {
   validateOptions(options);
@@ -149,12 +166,26 @@ export function activity<O, I = unknown, C = any>(
   const logic = fromPromise<O, I>(({ input, signal, self }) => {
     prefix ??= randomPrefix();
     const id = `${prefix}-${self.sessionId}`;
-    return work(
-      withProgress({ input, signal, token: 0, id, attempt: 1 }, localProgress(self, signal)),
-    );
+    const call = withInstance({ input, signal, token: 0, id, attempt: 1 }, localInstanceOf(self));
+    return work(withProgress(call, localProgress(self, signal)));
   });
   definitionsByLogic.set(logic, { ...options, work: work as ActivityDefinition['work'] });
   return logic;
+}
+
+export function withInstance<T extends object>(
+  call: T,
+  { machine, key }: InvokingInstance,
+): T & InvokingInstance {
+  withHiddenField(call, 'machine', machine);
+  return withHiddenField(call, 'key', key) as T & InvokingInstance;
+}
+
+/** Outside a cluster, the root actor takes the place of the instance. */
+function localInstanceOf(actor: AnyActorRef): InvokingInstance {
+  const parent = hostedActor.parentOf(actor);
+  if (parent !== undefined) return localInstanceOf(parent);
+  return { machine: actor.getSnapshot().machine?.id ?? '', key: actor.id };
 }
 
 /** The prefix gives activities outside a cluster distinct ids in each process. */
@@ -193,11 +224,15 @@ function assertInRange(name: string, value: unknown, min: number, max: number): 
   throw new RangeError(`${name}: ${String(value)} is not a number from ${min} to ${max}`);
 }
 
-/** Returns the delay before the next attempt in ms, or undefined if the error is final. */
+/**
+ * Returns the delay before the next attempt in ms, or undefined if the error is final. If the user's
+ * code throws, it has not declared the error final, so the usual delay applies.
+ */
 export function retryDelayMs(
   retry: RetryOptions | undefined,
   failures: number,
   error: unknown,
+  onThrown?: (thrown: unknown) => void,
 ): number | undefined {
   if (retry === undefined || failures >= retry.attempts) return undefined;
   try {
@@ -205,8 +240,8 @@ export function retryDelayMs(
     const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
     if (typeof retryAfterMs === 'number' && retryAfterMs >= 0)
       return Math.ceil(Math.min(retryAfterMs, timerMsMax));
-  } catch {
-    return undefined;
+  } catch (thrown) {
+    onThrown?.(thrown);
   }
   const { delayMs = 1_000, factor = 2, delayMsMax = Math.max(delayMs, 60_000) } = retry;
   const growth = Math.min(factor ** (failures - 1), timerMsMax);

@@ -25,17 +25,19 @@ interface ProgressFunctions {
   readonly saveCheckpoint: (checkpoint: unknown) => Promise<void>;
 }
 
-/** The fields are not enumerable, because activities clone, post or store their argument's rest. */
+/** The field is not enumerable, because activities clone, post or store their argument's rest. */
+export function withHiddenField<T extends object>(call: T, name: string, value: unknown): T {
+  return Object.defineProperty(call, name, { value, writable: true, configurable: true });
+}
+
 export function withProgress<T extends object, C>(
   call: T,
   { sendBack, saveCheckpoint }: ProgressFunctions,
   checkpoint?: C,
 ): T & ProgressFunctions & { readonly checkpoint: C | undefined } {
-  const hide = (name: string, value: unknown): T =>
-    Object.defineProperty(call, name, { value, writable: true, configurable: true });
-  hide('checkpoint', checkpoint);
-  hide('sendBack', sendBack);
-  return hide('saveCheckpoint', saveCheckpoint) as never;
+  withHiddenField(call, 'checkpoint', checkpoint);
+  withHiddenField(call, 'sendBack', sendBack);
+  return withHiddenField(call, 'saveCheckpoint', saveCheckpoint) as never;
 }
 
 /** Returns the functions of a call. `read` returns their arguments, or throws for wrong ones. */

@@ -33,9 +33,11 @@ import {
   type ActivityCall,
   type ActivityDefinition,
   activityDefinitionOf,
+  type InstanceCall,
+  type InvokingInstance,
   logicNameOf,
-  type ProgressCall,
   retryDelayMs,
+  withInstance,
 } from '../../step/activity.js';
 import { endedError, type Progress, progressFunctions, withProgress } from '../../step/progress.js';
 import { runLogic } from './runLogic.js';
@@ -56,6 +58,10 @@ export interface EndedAttempt {
 
 export interface RunOptions {
   readonly onAttemptEnded: (attempt: EndedAttempt) => void;
+  /** Receives the errors of `retry.when`. */
+  readonly onActionError?: ((error: unknown, address: string) => void) | undefined;
+  /** Returns the instance at an address, as the code names it. Default: its stored name. */
+  readonly instanceAt?: (address: string) => InvokingInstance;
   readonly clock: Clock;
   /** Returns the log's version of the step semantics. */
   readonly getSemanticsLevel: () => number;
@@ -70,7 +76,7 @@ export interface RunOptions {
 export interface OfferedAttempt {
   readonly pending: InvokedActivity;
   readonly logic: AnyActorLogic;
-  readonly call: ProgressCall;
+  readonly call: InstanceCall;
   readonly done: (outcome: ActivityOutcome) => void;
   /** The clock of the server or the worker. */
   readonly clock: Clock;
@@ -197,7 +203,7 @@ export class ActivityRun {
 
   #runAttempt(refusal?: Error): void {
     if (this.#isStopped) return;
-    const { clock, propose } = this.#options;
+    const { clock, propose, instanceAt = parseAddress } = this.#options;
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
@@ -241,8 +247,9 @@ export class ActivityRun {
     };
     const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors);
     withProgress(callFields, progress, saved);
+    withInstance(callFields, instanceAt(instance.address));
     // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
-    const call = withLazyFields<ProgressCall>(callFields, ['signal'], () => controller.signal);
+    const call = withLazyFields<InstanceCall>(callFields, ['signal'], () => controller.signal);
     const [pending, logic] = [this.#pending, this.#logic];
     if (isTracing()) this.#startSpan(call);
     const isTakenOver = () =>
@@ -348,6 +355,7 @@ export class ActivityRun {
             this.#definition?.retry,
             failures + this.#localFailureCount + 1,
             outcome.error,
+            (thrown) => this.#reportWhenError(thrown),
           )
         : undefined;
     const thrown = 'error' in outcome ? outcome.error : undefined;
@@ -371,6 +379,13 @@ export class ActivityRun {
         : { retryInMs: delayMs, lastError: lastError! };
     this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
     this.#proposeNext();
+  }
+
+  #reportWhenError(cause: unknown): void {
+    const problem = `retry.when of ${this.#displayName} threw, so the attempt is retried`;
+    const error = new Error(`${problem}: ${describeThrown(cause).message}`, { cause });
+    const { clock, onActionError } = this.#options;
+    clock.defer(() => onActionError?.(error, this.#pending.instance.address));
   }
 
   #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {

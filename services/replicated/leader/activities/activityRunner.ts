@@ -40,7 +40,7 @@ import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js'
 export type { ActivityOutcome } from './activityRun.js';
 
 export interface RunnerOptions
-  extends Pick<RunOptions, 'onAttemptEnded' | 'intercept'>,
+  extends Pick<RunOptions, 'onAttemptEnded' | 'onActionError' | 'instanceAt' | 'intercept'>,
     DispatcherOptions {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;

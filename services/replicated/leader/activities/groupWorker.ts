@@ -15,7 +15,7 @@ import {
   heartbeatMsOf,
   workerLimits,
 } from '../../model/workerProtocol.js';
-import type { Releases } from '../../step/machineVersions.js';
+import { publicAddressOf, type Releases } from '../../step/machineVersions.js';
 import { ActivityRun, type RunOptions } from './activityRun.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 
@@ -33,7 +33,7 @@ export interface WorkerPort {
 }
 
 export interface GroupWorkerOptions
-  extends Pick<RunOptions, 'clock' | 'onAttemptEnded' | 'intercept'>,
+  extends Pick<RunOptions, 'clock' | 'onAttemptEnded' | 'onActionError' | 'intercept'>,
     Pick<Heartbeat, 'worker' | 'concurrency' | 'leaseMs' | 'charts' | 'texts' | 'startedAtMs'> {
   readonly releases: Releases;
   /** The logic of the activities of all those versions, by their keys. */
@@ -93,6 +93,7 @@ export class GroupWorker {
     };
     this.#runOptions = {
       ...options,
+      instanceAt: (address) => publicAddressOf(releases.newest, address),
       getSemanticsLevel: () => this.#semanticsLevel,
       findActivity: (number) => this.#attempts.get(number)?.activity,
       propose: (command, done) =>

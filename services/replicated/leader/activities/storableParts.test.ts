@@ -60,13 +60,10 @@ it('storable parts end at a depth of 20, and may have exactly the length of a st
   ]);
 });
 
-it('delays grow up to their limit, unless `when` declines or throws', () => {
+it('delays grow up to their limit, unless `when` declines', () => {
   const retry = { attempts: 9, delayMs: 10, factor: 3, delayMsMax: 50, when: JSON.parse };
   expect([1, 2, 3].map((failures) => retryDelayMs(retry, failures, 'true'))).toEqual([10, 30, 50]);
-  expect(['false', '{'].map((error) => retryDelayMs(retry, 1, error))).toEqual([
-    undefined,
-    undefined,
-  ]);
+  expect(['false', '{'].map((error) => retryDelayMs(retry, 1, error))).toEqual([undefined, 10]);
 });
 
 it('the first 100,000 values of a result are kept, counting the result itself', () => {
