@@ -31,7 +31,10 @@ export type Output = string | number | undefined | Iterable<string | number>;
 
 /** The members of an app other than `map`. */
 interface AppBase<V extends Json> {
-  /** Called once per key, with all its values. The values are streamed and can be read once. */
+  /**
+   * Called once per key, with all its values. The values are streamed, and a second loop over them
+   * throws. A member of arrays, such as `length`, reads them all into memory if it is used first.
+   */
   reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
   /** Merges two values of one key within a map task, so that there is less intermediate data. */
   combine?(a: V, b: V): V;

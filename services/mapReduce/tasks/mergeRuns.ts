@@ -1,6 +1,7 @@
 /** Merges sorted runs of pairs as a stream, using a binary heap, and groups the result by key. */
 import { placeInHeap } from '../../../actors/basics/binaryHeap.js';
 import type { Json } from '../job/app.js';
+import { ValueStream } from './lazyArray.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 
 interface RunHead {
@@ -63,7 +64,7 @@ export function* groupPairs(entries: Iterable<KeyValues>): Generator<KeyGroup> {
   try {
     while (cursor.next.done !== true) {
       const { key } = cursor.next.value;
-      yield { key, values: valuesOfKey(key, cursor) };
+      yield { key, values: new ValueStream(valuesOfKey(key, cursor)) };
       while (hasKey(key, cursor.next)) cursor.next = iterator.next();
     }
   } finally {

@@ -17,6 +17,7 @@ import {
   splitOf,
 } from '../job/jobPlan.js';
 import { CurrentRecord } from './currentRecord.js';
+import { LazyArray } from './lazyArray.js';
 import { mergeRuns } from './mergeRuns.js';
 import { writeFiles, writeRun } from './nodeAtomicFile.js';
 import { MapCalls } from './nodeCallMapFunction.js';
@@ -256,7 +257,7 @@ async function mapSplit(
   }
   const lines = new SplitLines({ split: { ...split, title: name }, leftOut, record, offset });
   try {
-    if (!lines.isInsideLine) await calls.call((emit) => app.map(name, lines, emit));
+    if (!lines.isInsideLine) await calls.call((emit) => app.map(name, new LazyArray(lines), emit));
   } finally {
     lines.close();
   }
