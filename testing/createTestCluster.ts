@@ -28,6 +28,7 @@ import { roleOf } from '../machines/server.js';
 import type { ServerId } from '../machines/state/entry.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
 import { type OptionNames, type WarningOptions, Warnings } from '../properties/search/warnings.js';
+import type { Host } from '../sim/host.js';
 import { VirtualLinks } from '../sim/network/virtualLinks.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
@@ -45,6 +46,11 @@ export interface TestClusterOptions<C, R, Q = never, A = never> extends WarningO
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
+  /**
+   * The date at which virtual time starts, as a `Date` or in ms since 1970. It must lie in the
+   * years 1970 to 2999 (default 2020-01-01 in UTC).
+   */
+  readonly startDate?: Date | number | undefined;
   /** Creates the state machine of a server, such as the result of `replicate` or `fromReducer`. */
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   /**
@@ -105,6 +111,7 @@ const optionNames: OptionNames<TestClusterOptions<unknown, unknown>> = {
   servers: true,
   newcomers: true,
   seed: true,
+  startDate: true,
   stateMachine: true,
   link: true,
 };
@@ -161,15 +168,18 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const { servers = 3, newcomers = 0, seed = 0, stateMachine, link } = options;
     assertCount('servers', servers, 1);
     assertCount('newcomers', newcomers, 0);
+    const startMs = startMsOf(options.startDate ?? epochMs);
     const schedule = {
       ...benign(servers + newcomers, Number.POSITIVE_INFINITY),
       ...(newcomers === 0 ? {} : { founders: servers }),
     };
     const laws = lawsFor();
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
+    for (const { time } of this.#simulation.servers as readonly Host<C, R>[])
+      time.jump(startMs - epochMs, () => {});
     const exact = exactClock(this.#simulation.surroundings.clock);
     // Clients such as `runCron` compare their wall time with the timestamps of the log.
-    this.clock = { ...exact, wallMs: () => epochMs + Math.floor(exact.monotonicMs()) };
+    this.clock = { ...exact, wallMs: () => startMs + Math.floor(exact.monotonicMs()) };
     this.scheduler = clockScheduler(this.clock);
     // Stamp RPCs with the cluster's time, because the servers' own clocks are not comparable.
     this.rpcs$ = this.#rpcs.rpcs$.pipe(map((rpc) => ({ ...rpc, atMs: this.clock.monotonicMs() })));
@@ -329,6 +339,14 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       this.#rpcs.set(id, actor.rpcs$);
     }
   }
+}
+
+function startMsOf(date: Date | number): number {
+  const ms: unknown = date.valueOf();
+  if (typeof ms === 'number' && ms >= 0 && ms < Date.UTC(3000, 0)) return Math.floor(ms);
+  throw new RangeError(
+    `startDate: ${String(date)} is not a Date or a number of ms in the years 1970 to 2999`,
+  );
 }
 
 function assertCount(name: string, count: number, min: number): void {

@@ -6,6 +6,10 @@
  * as free for instances and migrations. If it is full nevertheless, new ids are refused. Neither
  * happens while the ids take a small share of the limit, because that would risk duplicates and
  * free almost nothing.
+ *
+ * The memory of other groups and servers changes without notice, so the task polls if it has to
+ * respect their limits. Otherwise it sleeps until an id is due or the state changes, which lets a
+ * test cluster skip idle time.
  */
 import type { LeaderContext } from '../../../../../actors/applying/leaderContext.js';
 import { supports } from '../../../../../actors/capabilities.js';
@@ -29,6 +33,8 @@ const protectedFraction = 0.1;
 /** The limit for the ids of a group whose process has no `maxmemory`, as under `createServer`. */
 const embeddedBytesMax = 1024 * 1024 * 1024;
 const warningIntervalMs = 10 * 60 * 1_000;
+/** Bounds the delay of an expiry after a jump of the wall clock. */
+const sleepMsMax = 60 * 60 * 1_000;
 
 type IdMemory = Pick<GroupMemory, 'usedBytes' | 'leastFreeBytes'> & Partial<GroupMemory>;
 
@@ -43,7 +49,7 @@ export interface IdExpiryOptions {
 
 export class IdExpiry {
   readonly #options: IdExpiryOptions;
-  /** Whether a poll or a proposal is pending. */
+  /** Whether a poll or a proposal is pending. It is false during a sleep. */
   #isBusy = false;
   #isStopped = false;
   #cancelPoll: Cancel | undefined;
@@ -64,6 +70,7 @@ export class IdExpiry {
     )
       return;
     this.#isBusy = true;
+    this.#cancelPoll?.();
     const { clock } = this.#options.leaderContext;
     this.#cancelPoll = scheduleRetry(clock, 'background', () => this.#poll());
   }
@@ -71,6 +78,15 @@ export class IdExpiry {
   stop(): void {
     this.#isStopped = true;
     this.#cancelPoll?.();
+  }
+
+  /** Waits until the oldest id can expire, early or as usual. */
+  #sleep(ageMs: number): void {
+    const { leaderContext, idKeptMs } = this.#options;
+    const dueAgeMs = ageMs < receiptLimits.keptMsMin ? receiptLimits.keptMsMin : idKeptMs;
+    const delayMs = Math.min(dueAgeMs - ageMs, sleepMsMax);
+    this.#isBusy = false;
+    this.#cancelPoll = leaderContext.clock.schedule(delayMs, () => this.reconcile());
   }
 
   #poll(): void {
@@ -87,7 +103,7 @@ export class IdExpiry {
       this.#isBusy = false;
       this.reconcile();
     };
-    if (command === undefined) return rest();
+    if (command === undefined) return memory === undefined ? this.#sleep(ageMs) : rest();
     if (command.isEarly === true && nowMs - this.#warnedMs >= warningIntervalMs) {
       this.#warnedMs = nowMs;
       onEarlyExpiry(ageMs);
