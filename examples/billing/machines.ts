@@ -91,7 +91,11 @@ const account = setup({
 
 const charts = { invoice, account };
 
-export const machines = replicate(charts, { indexes: { invoice: ['customer'] } });
+export const machines = replicate(charts, {
+  indexes: { invoice: ['customer'] },
+  // A repeated request must find a cancelled invoice, or it would create the invoice again.
+  finalKeptMs: 7 * 86_400_000,
+});
 
 /** What pages may do at `--web`: they follow their own instances, and change nothing. */
 export const access: WebHandlerOptions<typeof charts, string> = {

@@ -1,0 +1,71 @@
+/** Repeats the tutorial's checkout and a request of the billing example in virtual time. */
+import { fileURLToPath } from 'node:url';
+import { createJiti } from 'jiti';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import * as xstate from 'xstate';
+import { type Replicated, replicate } from '../../services/replicated/replicate.js';
+import { activity } from '../../services/replicated/step/activity.js';
+import { sendToInstance } from '../../services/replicated/step/messages/sendToInstance.js';
+import { createTestCluster } from '../../testing/createTestCluster.js';
+import { documentBlocks } from './documentBlocks.fixture.js';
+
+interface MachinesModule {
+  readonly machines: Replicated<any>;
+}
+
+const nightMs = 20 * 3_600_000;
+const virtualModules = { raftchart: { activity, replicate, sendToInstance }, xstate };
+const loaderOptions = { virtualModules, fsCache: false, moduleCache: false };
+const blocks = documentBlocks().filter(({ page }) => page === 'docs/tutorial.md');
+const versionsOf = (name: string): readonly string[] =>
+  blocks.flatMap(({ file, text }) => (file === name ? [text] : []));
+
+async function run(source: string, modules: object = {}): Promise<unknown> {
+  const options = { ...loaderOptions, virtualModules: { ...virtualModules, ...modules } };
+  return createJiti(import.meta.url, options).evalModule(source, {
+    filename: fileURLToPath(new URL('block.ts', import.meta.url)),
+    async: true,
+  });
+}
+
+it.each([0, 1])(
+  'the checkout of shop %i gives the same result the next morning',
+  async (number) => {
+    const { machines } = (await run(versionsOf('shop.js')[number]!)) as MachinesModule;
+    const cluster = createTestCluster({ stateMachine: machines });
+    const log = vi.spyOn(console, 'log').mockImplementation(() => {});
+    onTestFinished(() => log.mockRestore());
+    onTestFinished(() => cluster.stop());
+    const client = { actor: machines.actor.bind(machines, cluster), stop() {} };
+    const source = versionsOf('checkout.js')[0]!.replace('process.argv.slice(2)', "['1', '500']");
+    const checkout = () =>
+      cluster.settled(run(source, { 'raftchart/client': { connect: () => client } }), nightMs);
+
+    await checkout();
+    const result = log.mock.lastCall!;
+    expect(result.slice(0, 2)).toEqual(['1', 'paid']);
+    log.mockClear();
+    await cluster.advance(nightMs);
+    await checkout();
+    // A second charge would print a line too.
+    expect(log.mock.calls).toEqual([result]);
+  },
+);
+
+it('a cancelled invoice is not created again the next morning', async () => {
+  const file = fileURLToPath(new URL('../../examples/billing/machines.ts', import.meta.url));
+  const { machines } = await createJiti(import.meta.url, loaderOptions).import<MachinesModule>(
+    file,
+  );
+  const cluster = createTestCluster({ stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const invoice = machines.actor(cluster, 'invoice', '7');
+  const input = { customer: 'ann', title: 'tea', cents: 500 };
+  await cluster.settled(invoice.start({ input }));
+  await cluster.settled(invoice.execute({ type: 'cancel' }));
+  await cluster.advance(nightMs);
+  expect(await cluster.settled(invoice.start({ input }))).toMatchObject({
+    created: false,
+    snapshot: { value: 'cancelled' },
+  });
+});
