@@ -7,6 +7,7 @@ import type { ServerId } from '../machines/state/entry.js';
 import type { Settings } from '../machines/state/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
 import { copyValue } from './basics/copyValue.js';
+import { type KnownOptions, warnOfUnknownOptions } from './basics/warnings.js';
 import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
@@ -68,6 +69,15 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
 
+const knownOptions: KnownOptions<ClusterOptions<unknown, unknown>> = {
+  servers: true,
+  stateMachine: true,
+  codec: true,
+  settings: true,
+  inspect: true,
+  link: true,
+};
+
 /**
  * Bootstraps and starts a cluster. Resolves once it has a leader.
  *
@@ -87,6 +97,7 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
 export async function createCluster<C, R, Q = never, A = never>(
   options: ClusterOptions<C, R, Q, A>,
 ): Promise<Cluster<C, R, Q, A>> {
+  warnOfUnknownOptions('createCluster', options, knownOptions);
   const { codec = jsonCodec } = options;
   if (!(Number.isInteger(options.servers) && options.servers >= 1 && options.servers <= 7)) {
     throw new RangeError(`servers: ${options.servers} is not a whole number from 1 to 7`);

@@ -48,6 +48,7 @@ export {
 
 import { changedXstateInternal } from '../machines/xstate/xstateSelfTest.js';
 import { copyValue } from './basics/copyValue.js';
+import { type KnownOptions, warnOfUnknownOptions } from './basics/warnings.js';
 import { sendInEnvelope } from './client/envelope.js';
 import { UnsupportedXstate } from './xstateVersion.js';
 
@@ -188,6 +189,26 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   readonly holdLevel?: number | undefined;
 }
 
+const knownOptions: KnownOptions<ServerOptions<unknown, unknown>> = {
+  id: true,
+  cluster: true,
+  servers: true,
+  stateMachine: true,
+  transport: true,
+  store: true,
+  codec: true,
+  clock: true,
+  random: true,
+  settings: true,
+  timeoutMs: true,
+  commandBytesMax: true,
+  watches: true,
+  inspect: true,
+  link: true,
+  protocolTrace: true,
+  holdLevel: true,
+};
+
 /**
  * Creates a server. It does nothing until `start` is called.
  *
@@ -213,6 +234,7 @@ export interface ServerOptions<C, R, Q = never, A = never> {
 export function createServer<C, R, Q = never, A = never>(
   options: ServerOptions<C, R, Q, A>,
 ): Server<C, R, Q, A> {
+  warnOfUnknownOptions('createServer', options, knownOptions);
   return new AsyncServer(options);
 }
 

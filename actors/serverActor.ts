@@ -56,6 +56,7 @@ import { ApplyProgress } from './applying/applyProgress.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import type { SnapshotContent } from './applying/snapshotContent.js';
+import { warnOfUnknownOptions } from './basics/warnings.js';
 import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
@@ -166,6 +167,7 @@ export class ServerActor {
     const { random, transport, store, stateMachine } = options;
     this.id = options.id;
     this.#options = options;
+    warnOfUnknownOptions('settings', options.settings, defaultSettings);
     this.#settings = { ...defaultSettings, ...options.settings };
     const settingsError = settingsFlaw(this.#settings);
     if (settingsError !== undefined) throw new RangeError(settingsError);

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { readSecretFile } from '../actors/transport/tcp/nodeSecretFile.js';
-import { nearestName } from '../diagram/nearestName.js';
+import { nearestName } from '../machines/basics/nearestName.js';
 
 export const environmentHelp =
   'Each option can come from an environment variable: --drain-ms from RAFTCHART_DRAIN_MS.\n' +

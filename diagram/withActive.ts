@@ -1,6 +1,7 @@
 /** Marks the active states of a chart. Every output format highlights the marked states. */
+
+import { nearestName } from '../machines/basics/nearestName.js';
 import { type Chart, type ChartState, statesOf } from './chart.js';
-import { nearestName } from './nearestName.js';
 
 /**
  * Returns the chart with the named states and their ancestors marked as active. A name is a state's

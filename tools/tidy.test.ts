@@ -353,7 +353,7 @@ describe('time, randomness and I/O', () => {
     // The steps of these machines get log time from `Date`.
     'properties/evidence/testSupport/actorProbes/peers/messagingMachines.ts',
     'services/replicated/leader/activities/reportActionError.ts',
-    'services/replicated/client/listWarnings.ts',
+    'actors/basics/warnings.ts',
     'services/replicated/model/packing/platformBuffer.ts',
     'services/replicated/log/legacy/nondeterminismGuards.ts',
     'services/replicated/sandbox/sandbox.ts',

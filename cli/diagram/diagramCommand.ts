@@ -1,6 +1,11 @@
 /** Declares the `diagram` and `lint` commands, their options and their help texts. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { failingRules, lintRules, warningRules } from '../../diagram/lint/lintRules.js';
+import {
+  advisoryRules,
+  failingRules,
+  lintRules,
+  warningRules,
+} from '../../diagram/lint/lintRules.js';
 import type { DiagramOptions } from './diagram.js';
 import { builtInChartNames, diagramFormats } from './diagramNames.js';
 import type { LintOptions } from './lint.js';
@@ -48,6 +53,9 @@ ${ruleList(failingRules)}
 
 Rules that warn, or fail with --strict:
 ${ruleList(warningRules)}
+
+Rules that only warn, even with --strict:
+${ruleList(advisoryRules)}
 
 A comment "// raftchart-ignore RULE" in or above a finding's line accepts it.
 The exit code is 1 for findings, and 2 if a machine could not be checked.`;

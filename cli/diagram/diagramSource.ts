@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { ChartOptions } from '../../diagram/chart.js';
 import { withCode } from '../../diagram/hiddenCode.js';
-import { nearestName } from '../../diagram/nearestName.js';
+import { nearestName } from '../../machines/basics/nearestName.js';
 import { isJson, modulePattern } from '../../services/loading/charts/nodeSourceFiles.js';
 import { badInput, type CliError } from '../cliError.js';
 import { type BuiltInChart, builtInCharts } from './builtInCharts.js';

@@ -5,6 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterAll, describe, expect, it } from 'vitest';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
+import { projectWith } from '../testSupport/project.fixture.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-lint-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -101,4 +102,22 @@ describe('raftchart lint', () => {
     const { status, stderr } = lint(...args.split(' '));
     expect([status, stderr]).toEqual([2, expect.stringContaining(message)]);
   });
+});
+
+it('an advisory rule warns, and does not fail even a strict run', async () => {
+  const source = `import { instance, sendToInstance } from 'raftchart';
+    import { createMachine } from 'xstate';
+    export const order = createMachine({
+      entry: sendToInstance('stock', 'lamp', { type: 'take' }),
+      on: { '@undelivered': '.soldOut' },
+      initial: 'paying',
+      states: {
+        paying: { invoke: { src: instance('payment'), onError: 'cancelled' } },
+        cancelled: {},
+        soldOut: { type: 'final' },
+      },
+    });`;
+  const run = projectWith({ 'order.js': source }).run('lint', 'order.js', '--strict');
+  expect(await run.ended, run.stderr).toBe(0);
+  expect(run.output()).toMatch(/order.js:5: warning: .*\(mixed-undelivered\)/u);
 });

@@ -1,7 +1,7 @@
 /** `raftchart lint`: finds machines as `raftchart diagram` does, and prints their faults. */
 import path from 'node:path';
 import { oneLine } from '../../actors/basics/sanitizeText.js';
-import { failingRules, type LintRule } from '../../diagram/lint/lintRules.js';
+import { failingRules, type LintRule, warningRules } from '../../diagram/lint/lintRules.js';
 import { readSource } from '../../services/loading/charts/nodeSourceFiles.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -111,7 +111,8 @@ async function lintReport(
       hasIgnoreComment(item),
   );
   const open = unique.filter((item) => !accepted.includes(item));
-  const fails = ({ rule }: LocatedFinding) => strict === true || rule in failingRules;
+  const fails = ({ rule }: LocatedFinding) =>
+    rule in failingRules || (strict === true && rule in warningRules);
   const [findings, warnings] = [open.filter(fails), open.filter((item) => !fails(item))];
   return { machines: origins.length, findings, warnings, accepted, errors, skipped };
 }

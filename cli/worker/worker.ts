@@ -49,7 +49,8 @@ async function work(file: string, flags: WorkerFlags, http: HttpPort): Promise<v
   const signalled = once(new StopSignals().signal, 'abort').then(() => undefined);
   const client = await Promise.race([signalled, connectWhenUp(flags).catch(throwAsCliError)]);
   if (client === undefined) return;
-  const worker = startWorker(machines, client, { ...flags, startedAtMs });
+  const { concurrency, leaseMs, drainMs } = flags;
+  const worker = startWorker(machines, client, { concurrency, leaseMs, drainMs, startedAtMs });
   http.handler = { ...worker.monitoring, drain: () => {}, close: () => {} };
   void worker.ready.then(() => console.log(`worker ${worker.id} runs the activities of ${file}`));
   await signalled;

@@ -1,6 +1,7 @@
 /** What all lint rules share: one machine in its several forms, and the findings so far. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { listOf } from '../../machines/basics/arrays.js';
+import { nearestName } from '../../machines/basics/nearestName.js';
 import {
   type BuiltInFunction,
   implementationsOf,
@@ -10,7 +11,6 @@ import {
   transitionsByEvent,
 } from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, type ChartTransition, chartOf } from '../chart.js';
-import { nearestName } from '../nearestName.js';
 import { ChartGraph, isOnDone } from './chartGraph.js';
 import type { LintRule } from './lintRules.js';
 

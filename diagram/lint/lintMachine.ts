@@ -3,7 +3,8 @@
  *
  * Parts: `flowRules.ts` and `triggerRules.ts` check the chart that XState would run, and
  * `configRules.ts` finds what XState ignores. `implementationRules.ts` reads actions, guards and
- * actors, and `receiverRules.ts` follows their events. All report through `lintContext.ts`.
+ * actors, and `receiverRules.ts` follows their events. `undeliveredRule.ts` is for replicated
+ * machines. All report through `lintContext.ts`.
  *
  * A rule stays silent about a value that could not be computed.
  */
@@ -13,6 +14,7 @@ import { checkFlow } from './flowRules.js';
 import { checkImplementations } from './implementationRules.js';
 import { type Finding, LintContext, type WrittenMachine } from './lintContext.js';
 import { checkReceivers } from './receiverRules.js';
+import { checkUndelivered } from './undeliveredRule.js';
 
 /** By default, the machine counts as written for XState 5, with every value known. */
 export function lintMachine(
@@ -30,7 +32,13 @@ export function lintMachine(
     repeatedKeysOf: () => [],
     ...written,
   });
-  for (const check of [checkConfig, checkFlow, checkImplementations, checkReceivers])
+  for (const check of [
+    checkConfig,
+    checkFlow,
+    checkImplementations,
+    checkReceivers,
+    checkUndelivered,
+  ])
     check(context);
   return context.findings;
 }

@@ -25,6 +25,11 @@ export const warningRules = {
   'dead-transition': 'the event of a transition cannot arrive',
 } as const;
 
-export const lintRules = { ...failingRules, ...warningRules };
+/** These rules never fail, because a correct machine may break them. */
+export const advisoryRules = {
+  'mixed-undelivered': 'one handler takes returned messages and late outputs',
+} as const;
+
+export const lintRules = { ...failingRules, ...warningRules, ...advisoryRules };
 
 export type LintRule = keyof typeof lintRules;

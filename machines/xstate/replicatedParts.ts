@@ -1,7 +1,10 @@
-/** Recognizes `reply` and `instance` in a chart, even if another copy of raftchart made them. */
+/** Recognizes `reply`, `sendToInstance` and `instance` in a chart, from any copy of raftchart. */
 
 /** The type of the event that `reply` emits. */
 export const replyType = 'xstate.replicated.reply';
+
+/** The type of the event that `sendToInstance` emits. */
+export const messageType = 'xstate.replicated.message';
 
 export type ChildKey<Input> =
   | string

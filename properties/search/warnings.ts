@@ -1,5 +1,5 @@
 /** Warnings of the testing functions: the reasons why a test checks less than it seems to. */
-import { nearestName } from '../../diagram/nearestName.js';
+import { nearestName } from '../../machines/basics/nearestName.js';
 
 export interface WarningOptions {
   /** Whether each warning fails the test (default false). */

@@ -30,12 +30,12 @@
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Surroundings } from '../../actors/applying/stateMachine.js';
+import { type KnownOptions, warnOfUnknownOptions, warnOnce } from '../../actors/basics/warnings.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { ActorConnection } from './client/followChanges.js';
-import { warnOnce } from './client/listWarnings.js';
 import { MachineAccess } from './client/machineAccess.js';
 import type { ReplicatedLogic } from './client/replicatedLogic.js';
 import { upgrade as upgradeLog } from './client/requestUpgrade.js';
@@ -291,6 +291,29 @@ export function definitionOf(replicated: Replicated<any>): Definition {
   return definition;
 }
 
+const knownOptions: KnownOptions<ReplicateOptions<MachinesByName>> = {
+  input: true,
+  create: true,
+  indexes: true,
+  finalKeptMs: true,
+  idKeptMs: true,
+  effects: true,
+  traps: true,
+  version: true,
+  before: true,
+  autoUpgrade: true,
+  storedAs: true,
+  migrate: true,
+  migratePayloads: true,
+  compareEveryMs: true,
+  rewriteHistoryBeforeMs: true,
+  stepTimeoutMs: true,
+  history: true,
+  onActionError: true,
+};
+
+const knownHistoryOptions: KnownOptions<HistoryOptions> = { entries: true, payloads: true };
+
 /**
  * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
  * instance of it; throws {@link NotReplicable} with all problems found. The state of an instance is
@@ -316,6 +339,10 @@ export function replicate<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms> = {},
 ): Replicated<Ms> {
+  warnOfUnknownOptions('replicate', options, knownOptions);
+  warnOfUnknownOptions('replicate: input', options.input, machines);
+  for (const [name, history] of Object.entries(options.history || {}))
+    warnOfUnknownOptions(`replicate: history.${name}`, history, knownHistoryOptions);
   const { compareEveryMs = compareEveryMsDefault, rewriteHistoryBeforeMs = 0 } = options;
   assertIntegerInRange(
     'rewriteHistoryBeforeMs',

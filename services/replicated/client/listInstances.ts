@@ -1,5 +1,6 @@
 /** Lists and counts instances across all groups. Each shard counts once, even while it migrates. */
 
+import { warnOnce } from '../../../actors/basics/warnings.js';
 import { Deadline } from '../../../actors/client/deadline.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
@@ -18,7 +19,6 @@ import {
   summarize,
 } from '../reads/listing/scanInstances.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
-import { warnOnce } from './listWarnings.js';
 import { rejectionTextOf, sendRequest } from './sendRequest.js';
 
 export interface ListedState extends ReleaseTag {

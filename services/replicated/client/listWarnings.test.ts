@@ -47,7 +47,7 @@ it('warns of values that no filter matches, and still finds the others', async (
 
 it('a process prints at most 100 different warnings', async () => {
   // A copy of the module has its own count.
-  const { pathname } = new URL('listWarnings.ts', import.meta.url);
+  const { pathname } = new URL('../../../actors/basics/warnings.ts', import.meta.url);
   const { warnOnce } = await import(/* @vite-ignore */ `${pathname}?copy`);
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());

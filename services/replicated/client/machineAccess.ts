@@ -20,10 +20,10 @@ import {
   publicNameOf,
   storedNameOf,
 } from '../step/machineVersions.js';
+import { checkListOptions } from './checkOptions.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
 import type { ActorConnection } from './followChanges.js';
 import { countInstances, type ListedState, listInstances } from './listInstances.js';
-import { checkListOptions } from './listWarnings.js';
 import {
   type ReplicatedLogic,
   type ReplicatedLogicOptions,

@@ -70,6 +70,7 @@ import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { ActorSender, type EventBatch } from './actorSender.js';
 import { awaitCatchUp } from './awaitCatchUp.js';
 import { chartlessSnapshot, placeholderChart } from './chartlessSnapshot.js';
+import { checkCallOptions } from './checkOptions.js';
 import { withClusterTime } from './clusterTime.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
 import {
@@ -260,6 +261,7 @@ class InstanceProxy {
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
       retry: async (callOptions?: CallOptions) => {
+        checkCallOptions('retry', callOptions);
         const deadline = new Deadline(this.#clock, callOptions);
         const first = await this.#executeOperatorCommand('retry', callOptions);
         const catchUp = async () => this.#executeOperatorCommand('catchUp', deadline.nextOptions());
@@ -267,6 +269,7 @@ class InstanceProxy {
         return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
       },
       forget: async (callOptions?: CallOptions) => {
+        checkCallOptions('forget', callOptions);
         await this.#executeOperatorCommand('forget', callOptions);
       },
       read: async (options?: ReadOptions) =>
@@ -279,6 +282,7 @@ class InstanceProxy {
   }
 
   #query(options?: ReadOptions): Promise<InstanceView | undefined> {
+    checkCallOptions('read', options);
     return sendRequest(this.#connection, 'query', this.#instanceQuery(), options);
   }
 
@@ -294,6 +298,7 @@ class InstanceProxy {
 
   async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
     assertStartOptions(options);
+    checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);
     const { index, created = false } = result;
@@ -301,6 +306,7 @@ class InstanceProxy {
   }
 
   async #execute(event: EventObject, options?: ExecuteOptions & EventOptions) {
+    checkCallOptions('execute', options);
     const packed = copyPacked(pack(event, 'event'));
     const fields = eventFieldsOf(options);
     if (options?.id === undefined && fields === undefined) {

@@ -7,6 +7,7 @@ import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { FitCheck, type UpgradeCheckResult, type UpgradeQuery } from '../step/adapting/fitCheck.js';
+import { checkCallOptions } from './checkOptions.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
 import { rejectionTextOf, sendRequest } from './sendRequest.js';
 
@@ -20,6 +21,7 @@ export async function upgrade(
   target: number,
   options?: CallOptions,
 ): Promise<void> {
+  checkCallOptions('upgrade', options);
   const callOptions = { ...options };
   const query = (group: ActorConnection, page: number): Promise<UpgradeCheckResult> =>
     sendRequest(group, 'query', { upgrade: target, page } satisfies UpgradeQuery, callOptions);

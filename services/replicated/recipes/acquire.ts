@@ -1,5 +1,6 @@
 /** The client of a lock or semaphore: waits for a permit, then keeps renewing its lease. */
 import type { SnapshotFrom } from 'xstate';
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
@@ -24,6 +25,15 @@ export class Grant extends Lease {
   }
 }
 
+const knownOptions: KnownOptions<AcquireOptions> = {
+  holder: true,
+  leaseMs: true,
+  marginMs: true,
+  signal: true,
+  clock: true,
+  random: true,
+};
+
 /**
  * Waits for a permit, and meanwhile keeps renewing the caller's place in the queue. If the signal
  * aborts, rejects with the signal's reason. If the queue is full or the connection has stopped,
@@ -44,6 +54,7 @@ export class Grant extends Lease {
  * ```
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
+  warnOfUnknownOptions('acquire', options, knownOptions);
   return new Acquisition(logic, options).waitUntilGranted();
 }
 
@@ -52,6 +63,7 @@ export async function tryAcquire(
   logic: SemaphoreLogic,
   options: AcquireOptions = {},
 ): Promise<Grant | undefined> {
+  warnOfUnknownOptions('tryAcquire', options, knownOptions);
   return new Acquisition(logic, options).tryOnce();
 }
 

@@ -1,4 +1,6 @@
 /** The client of a queue: pushes items, and takes them one at a time under a lease. */
+
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import type { Queue, TakenItem } from './queue.js';
@@ -85,7 +87,16 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
 /** How often a waiting consumer polls for an item if it has seen no change in the queue, in ms. */
 const pollIntervalMs = 10_000;
 
+const knownOptions: KnownOptions<TakeOptions> = {
+  leaseMs: true,
+  marginMs: true,
+  signal: true,
+  clock: true,
+  random: true,
+};
+
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
+  warnOfUnknownOptions('take', options, knownOptions);
   const client = new RecipeClient(options);
   const leaseTimes = validateLeaseTimes(options);
   const { claim } = client;

@@ -1,5 +1,6 @@
 /** The cron client. Every server runs it, and competes for each scheduled run of a job. */
 import type { SnapshotFrom } from 'xstate';
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
@@ -59,6 +60,19 @@ export function every(periodMs: number, offsetMs = 0): Schedule {
   return { next: (ms) => (Math.floor((ms - offsetMs) / periodMs) + 1) * periodMs + offsetMs };
 }
 
+const knownOptions: KnownOptions<RunCronOptions> = {
+  schedule: true,
+  runner: true,
+  missed: true,
+  graceMs: true,
+  delivery: true,
+  leaseMs: true,
+  marginMs: true,
+  signal: true,
+  clock: true,
+  random: true,
+};
+
 /**
  * Runs `work` for each scheduled time that this runner claims, one run at a time. Resolves once the
  * signal has aborted and the last run has ended. Rejects with a `RaftError` if the connection
@@ -87,6 +101,7 @@ export async function runCron(
   work: Work,
   options: RunCronOptions,
 ): Promise<void> {
+  warnOfUnknownOptions('runCron', options, knownOptions);
   const { signal } = options;
   const runner = new CronRunner(logic, work, options);
   try {

@@ -1,7 +1,36 @@
 /** `serveMachines`: the library form of `raftchart serve --machines`. */
 
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import type { Replicated } from '../replicate.js';
 import type { MachineServer, ServeMachinesOptions } from './machineServer.js';
+
+const knownOptions: KnownOptions<ServeMachinesOptions> = {
+  id: true,
+  folder: true,
+  listen: true,
+  cluster: true,
+  servers: true,
+  bootstrap: true,
+  groups: true,
+  adminPort: true,
+  adminHost: true,
+  adminTls: true,
+  announce: true,
+  redisPort: true,
+  redisHost: true,
+  redisTls: true,
+  password: true,
+  acl: true,
+  noPasswordBeyondLoopback: true,
+  tls: true,
+  clientToken: true,
+  plainTextBeyondLoopback: true,
+  dataBytesMax: true,
+  drainMs: true,
+  settings: true,
+  protocolTrace: true,
+  holdLevel: true,
+};
 
 /**
  * Starts one server of a cluster that hosts the machines, in one group or several.
@@ -28,6 +57,7 @@ export async function serveMachines(
   machines: Replicated<any>,
   options: ServeMachinesOptions,
 ): Promise<MachineServer> {
+  warnOfUnknownOptions('serveMachines', options, knownOptions);
   // A program that only imports `raftchart/node` does not pay for loading the process.
   return (await import('./nodeMachineServer.js')).startMachineServer(machines, options);
 }

@@ -4,6 +4,11 @@
  */
 import { type AnyActorRef, type AnyEventObject, fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/basics/random.js';
+import {
+  type KnownOptions,
+  warnOfUnknownOptions,
+  warnOnce,
+} from '../../../actors/basics/warnings.js';
 import { hostedActor } from '../../../machines/xstate/xstateInternals.js';
 import { localProgress, withHiddenField, withProgress } from './progress.js';
 
@@ -57,8 +62,8 @@ export interface ProgressCall<I = unknown, C = any> extends ActivityCall<I> {
 /** The whole argument of an activity's function. These two fields are not enumerable either. */
 export interface InstanceCall<I = unknown, C = any> extends ProgressCall<I, C> {
   /**
-   * The name that the instance's machine has in `replicate`. Outside a cluster it is the `id` of the
-   * root actor's machine.
+   * The name that the instance's machine has in `replicate`. Outside a cluster it is the `id` of
+   * the root actor's machine.
    */
   readonly machine: string;
   /** The key of the instance. Outside a cluster it is the `id` of the root actor. */
@@ -194,13 +199,33 @@ function randomPrefix(): string {
   return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');
 }
 
+const knownOptions: KnownOptions<ActivityOptions> = {
+  retry: true,
+  timeoutMs: true,
+  concurrency: true,
+  interruptionsMax: true,
+  workerOnly: true,
+};
+
+const knownRetryOptions: KnownOptions<RetryOptions> = {
+  attempts: true,
+  delayMs: true,
+  factor: true,
+  delayMsMax: true,
+  when: true,
+};
+
 function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
+  warnOfUnknownOptions('activity', options, knownOptions);
+  warnOfUnknownOptions('activity: retry', options.retry, knownRetryOptions);
   const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
   assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
   validateConcurrency(concurrency ?? 1);
   assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);
   if (retry === undefined) return;
+  if (retry.when?.constructor.name === 'AsyncFunction')
+    warnOnce('retry.when is async, so every error is retried; make it synchronous');
   assertInRange('retry.attempts', retry.attempts, 1, infinity);
   assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);
   assertInRange('retry.delayMsMax', retry.delayMsMax ?? 0, 0, timerMsMax);
@@ -225,8 +250,8 @@ function assertInRange(name: string, value: unknown, min: number, max: number): 
 }
 
 /**
- * Returns the delay before the next attempt in ms, or undefined if the error is final. If the user's
- * code throws, it has not declared the error final, so the usual delay applies.
+ * Returns the delay before the next attempt in ms, or undefined if the error is final. If the
+ * user's code throws, it has not declared the error final, so the usual delay applies.
  */
 export function retryDelayMs(
   retry: RetryOptions | undefined,

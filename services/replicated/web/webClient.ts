@@ -1,6 +1,7 @@
 /** The browser's side of `raftchart/web`. See `webHandler.ts` for an overview. */
 
 import { type Random, systemRandom } from '../../../actors/basics/random.js';
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { encodeBase64 } from '../../../actors/wire/base64.js';
@@ -63,6 +64,16 @@ export interface WebClient<R = unknown, Contexts = object> {
   close(): void;
 }
 
+const knownOptions: KnownOptions<WebClientOptions> = {
+  headers: true,
+  credentials: true,
+  whenFailed: true,
+  version: true,
+  fetch: true,
+  clock: true,
+  random: true,
+};
+
 /**
  * Creates a client for the handler at a URL, or at several URLs, which it tries in turn. One client
  * per page is enough, because it watches all instances with a single long poll.
@@ -84,6 +95,7 @@ export function createWebClient<R = unknown, Contexts = object>(
   url: string | URL | readonly (string | URL)[],
   options: WebClientOptions = {},
 ): WebClient<R, Contexts> {
+  warnOfUnknownOptions('createWebClient', options, knownOptions);
   const { headers = {}, credentials = 'include', clock = systemClock() } = options;
   const { whenFailed = 'end' } = options;
   if (!['end', 'wait'].includes(whenFailed))

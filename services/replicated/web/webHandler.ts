@@ -21,6 +21,8 @@
  * - The events of one client for one instance are applied in order, and each at most once.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  */
+
+import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { fetchExchange } from '../../operations/http/fetchExchange.js';
 import {
@@ -62,6 +64,18 @@ export interface WebHandler {
   readonly close: () => void;
 }
 
+const knownOptions: KnownOptions<WebHandlerOptions<MachinesByName, unknown>> = {
+  identify: true,
+  authorize: true,
+  view: true,
+  emitted: true,
+  explain: true,
+  origins: true,
+  limits: true,
+  onError: true,
+  clock: true,
+};
+
 /**
  * Creates the HTTP handler for `createWebClient`. The connection is a server, a cluster or a
  * client. Everything is refused unless `authorize` allows it.
@@ -93,6 +107,7 @@ export function createWebHandler<Ms extends MachinesByName, User = undefined>(
   connection: ActorConnection,
   options: WebHandlerOptions<Ms, User> = {},
 ): WebHandler {
+  warnOfUnknownOptions('createWebHandler', options, knownOptions);
   const endpoint = createEndpoint(machines, connection, options);
   const close = () => endpoint.close();
   return {

@@ -1,5 +1,6 @@
 /** `connect`: the client of `raftchart dev` and `raftchart serve --machines`. */
 
+import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import type { MachinesByName } from '../../replicate.js';
 import type { MachinesClient } from './machinesClient.js';
 import { type ConnectOptions, openClient } from './nodeOpenClient.js';
@@ -7,6 +8,25 @@ import { type ConnectOptions, openClient } from './nodeOpenClient.js';
 interface HasMachines {
   readonly types?: { readonly machines: MachinesByName };
 }
+
+const knownOptions: KnownOptions<ConnectOptions> = {
+  cluster: true,
+  timeoutMs: true,
+  version: true,
+  tls: true,
+  token: true,
+  plainTextBeyondLoopback: true,
+  handshakeMs: true,
+  reconnectMinMs: true,
+  reconnectMaxMs: true,
+  stayMs: true,
+  silenceMs: true,
+  queueBytesMax: true,
+  messageBytesMax: true,
+  requestsMax: true,
+  watchesMax: true,
+  watchHoldMs: true,
+};
 
 /**
  * Connects to replicated machines, in one group or several. `addresses` are some of those in
@@ -35,6 +55,7 @@ export async function connect<R extends HasMachines = HasMachines>(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
 ): Promise<MachinesClient<NonNullable<R['types']>['machines']>> {
+  warnOfUnknownOptions('connect', options, knownOptions);
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
   return openClient(seeds, ownOptions) as never;
 }

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { oneLine } from '../../../../actors/basics/sanitizeText.js';
+import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import { urgentCall } from '../../../../actors/client/asyncClient.js';
 import { type Clock, systemClock } from '../../../../actors/time/clock.js';
 import { backoffMs, sleep } from '../../../../actors/time/retry.js';
@@ -48,6 +49,14 @@ export interface ActivityWorker extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+const knownOptions: KnownOptions<ActivityWorkerOptions> = {
+  concurrency: true,
+  leaseMs: true,
+  drainMs: true,
+  log: true,
+  startedAtMs: true,
+};
+
 /**
  * Runs the activities of the machines in this process, for all groups behind a connection. While a
  * worker is connected, the leaders run none themselves.
@@ -76,6 +85,7 @@ export function startWorker(
   connection: ActorConnection,
   options: ActivityWorkerOptions = {},
 ): ActivityWorker {
+  warnOfUnknownOptions('startWorker', options, knownOptions);
   if (typeof machines?.createWorker !== 'function')
     throw new TypeError('expected the result of replicate()');
   if (typeof connection?.watch !== 'function')

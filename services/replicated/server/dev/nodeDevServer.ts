@@ -1,7 +1,15 @@
 /** `devServer`: the library form of `raftchart dev`. */
 
+import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import type { MachinesByName, Replicated } from '../../replicate.js';
 import type { DevServer, DevServerOptions } from './devServer.js';
+
+const knownOptions: KnownOptions<DevServerOptions> = {
+  folder: true,
+  port: true,
+  access: true,
+  onUnfit: true,
+};
 
 /**
  * Starts one durable server for development. Another call for the same folder, in this process or
@@ -25,5 +33,6 @@ export async function devServer<Ms extends MachinesByName, User = undefined>(
   machines: Replicated<Ms>,
   options: DevServerOptions<Ms, User> = {},
 ): Promise<DevServer> {
+  warnOfUnknownOptions('devServer', options, knownOptions);
   return (await import('./nodeReloadingServer.js')).loadMachines(machines, options);
 }

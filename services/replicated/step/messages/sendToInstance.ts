@@ -8,10 +8,12 @@ import {
   type MachineContext,
   type ParameterizedObject,
 } from 'xstate';
+import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import { computedEvent } from '../../../../machines/xstate/computedEvent.js';
+import { messageType } from '../../../../machines/xstate/replicatedParts.js';
 import type { Message } from '../../model/state/instance.js';
 
-export const messageType = 'xstate.replicated.message';
+export { messageType };
 
 /** With a `link`, `machine` is the name under which the receiver is stored. */
 export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
@@ -53,6 +55,8 @@ export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = 
 
 export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
 
+const knownOptions: KnownOptions<MessageOptions> = { returnUnhandled: true, create: true };
+
 /**
  * Creates an action that sends `event` to the instance of `machine` with this key, and begins that
  * instance if needed. The message is delivered exactly once, and in order with the other messages
@@ -88,8 +92,10 @@ export function sendToInstance<
   machine: Computed<string, ActionArgs<C, Trigger, E>, P>,
   key: Computed<string, ActionArgs<C, Trigger, E>, P>,
   event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
-  { returnUnhandled, create }: MessageOptions = {},
+  options: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
+  warnOfUnknownOptions('sendToInstance', options, knownOptions);
+  const { returnUnhandled, create } = options;
   if (create !== undefined && typeof create !== 'boolean')
     throw new TypeError('sendToInstance: create must be true or false');
   return emit(

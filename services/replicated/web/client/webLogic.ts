@@ -12,6 +12,7 @@ import type {
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../../actors/raftError.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
+import { checkCallOptions } from '../../client/checkOptions.js';
 import { withClusterTime } from '../../client/clusterTime.js';
 import {
   assertStartOptions,
@@ -145,6 +146,7 @@ export class WebProxy {
       restoreSnapshot: (persisted: object) => this.#restore(persisted),
       execute: (event: EventObject, options?: WebExecuteOptions) => this.#execute(event, options),
       read: async (options: WebCallOptions = {}) => {
+        checkCallOptions('read', options);
         const request = { op: 'read', ...this.#address } as const;
         const call = this.#parts.channel.call(request, withTimeout(options));
         return this.#snapshotOrPlaceholder((await call).response.state, false);
@@ -182,6 +184,7 @@ export class WebProxy {
 
   async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {
     assertStartOptions(options);
+    checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
@@ -192,6 +195,7 @@ export class WebProxy {
   }
 
   async #execute(event: EventObject, { id, ...options }: WebExecuteOptions & EventOptions = {}) {
+    checkCallOptions('execute', options);
     const submission = { events: [packCopy(event, 'event')], id, ...eventFieldsOf(options) };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
     const [outcome = { handled: false }] = result.outcomes;
