@@ -233,6 +233,7 @@ export class ServerActor {
       applier: () => this.#applier,
       applyLoop: () => this.#applyLoop,
       hasPeers: () => this.#peerIds().length > 0,
+      whenAwake: (run) => this.#time.timers.whenAwake(run),
       pollVersions: (done) => this.pollVersions(done),
     });
     this.#applier = new Applier({

@@ -1,6 +1,6 @@
 /** Replicated actors in a test cluster can start at any date, and wait for days without polling. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { assign, createMachine, raise } from 'xstate';
+import { assign, createActor, createMachine, raise } from 'xstate';
 import { actorAdmin } from '../services/replicated/admin/createActorAdmin.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { activity } from '../services/replicated/step/activity.js';
@@ -35,23 +35,29 @@ const job = createMachine({
 });
 
 function open(startDate?: Date | number) {
-  const machines = replicate({ job }, { finalKeptMs: 99 * hourMs });
+  // With `before`, the leader also follows the versions of the servers.
+  const machines = replicate(
+    { job },
+    { finalKeptMs: 99 * hourMs, version: 2, before: replicate({ job }) },
+  );
   const cluster = createTestCluster({ stateMachine: machines, startDate });
   onTestFinished(() => cluster.stop());
   const send = async (type: string, id: string, key = 'a'): Promise<readonly number[]> => {
     const call = machines.actor(cluster, 'job', key).execute({ type }, { id });
     return (await cluster.settled(call)).snapshot.context.stamps;
   };
-  return { cluster, send };
+  return { machines, cluster, send };
 }
 
 it.each(Object.keys(waits))(
   'an instance with an id waits for its %s without polling',
   async (type) => {
-    const { cluster, send } = open();
+    const { machines, cluster, send } = open();
     await send('stamp', 'first', 'paused');
     await cluster.settled(actorAdmin(cluster).pause({ machine: 'job', key: 'paused' }));
     await send(type, 'second');
+    const watcher = createActor(machines.actor(cluster, 'job', 'paused')).start();
+    onTestFinished(() => void watcher.stop());
     await cluster.advance(hourMs);
     const schedule = vi.spyOn(VirtualClock.prototype, 'schedule');
     onTestFinished(() => schedule.mockRestore());

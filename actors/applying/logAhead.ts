@@ -38,6 +38,8 @@ export interface LogAhead<C> {
   lowestKnownLevel(): number;
   /** Asks all members for their versions. Calls `done` once, asynchronously. */
   pollVersions(done: (versions: VersionsByServer) => void): void;
+  /** Calls `run` at once, or if a test cluster is skipping idle time, when that time ends. */
+  whenAwake?(run: () => void): void;
   /** Asks this leader to transfer its leadership. Returns false if a transfer is under way. */
   handOver(to: ServerId): boolean;
   /** Returns an entry, which may be uncommitted. Returns undefined beyond the end of the log. */

@@ -16,7 +16,8 @@ import type { AdmissionControl } from './admissionControl.js';
 import type { ApplyLoop } from './applyLoop.js';
 import { Mailbox } from './mailbox.js';
 
-export interface LookAheadOptions extends Pick<LogAhead<Uint8Array>, 'hasPeers' | 'pollVersions'> {
+export interface LookAheadOptions
+  extends Required<Pick<LogAhead<Uint8Array>, 'hasPeers' | 'pollVersions' | 'whenAwake'>> {
   readonly server: {
     readonly isLeader: boolean;
     readonly isStopped: boolean;
@@ -88,6 +89,7 @@ export class LookAhead {
       term: () => server.term,
       hasPeers: this.#options.hasPeers,
       lowestKnownLevel: () => server.featureLevels.lowestAssuming(Number.POSITIVE_INFINITY),
+      whenAwake: this.#options.whenAwake,
       pollVersions: this.#options.pollVersions,
       handOver: (to) => {
         if (!this.#mayPropose) return false;

@@ -49,6 +49,7 @@ export class Timers {
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
+  readonly #resumeListeners: (() => void)[] = [];
 
   constructor(clock: Clock, random: Random, listener: TimersListener) {
     this.#clock = clock;
@@ -98,7 +99,14 @@ export class Timers {
         this.set({ type: 'setTimer', timer: name, minMs: periodMs, maxMs: periodMs });
         if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
       }
+      for (const run of this.#resumeListeners.splice(0)) run();
     };
+  }
+
+  /** Calls `run` at once, or if the timers are suspended, when they resume. */
+  whenAwake(run: () => void): void {
+    if (this.#isSuspended) this.#resumeListeners.push(run);
+    else run();
   }
 
   stop(): void {

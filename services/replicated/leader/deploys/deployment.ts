@@ -44,7 +44,7 @@ import { leaderStatus } from './describeVersions.js';
 export interface DeploymentHost {
   readonly log: Pick<
     LogAhead<unknown>,
-    'clock' | 'term' | 'commitIndex' | 'pollVersions' | 'handOver'
+    'clock' | 'term' | 'commitIndex' | 'pollVersions' | 'whenAwake' | 'handOver'
   >;
   readonly releases: Releases;
   readonly tryInstance: Upgrader['tryInstance'];
@@ -328,7 +328,13 @@ export class Deployment {
       const plan = this.lacksCode && this.plan();
       // This entry needs a seal, so that an idle group switches too.
       if (typeof plan === 'object') this.#leader?.propose({ kind: 'flush' });
-      if (this.#leader !== undefined) this.#planAfter(plan === 'wait' ? pollMs / 10 : pollMs);
+      const planAgain = (): void => {
+        if (this.#leader !== undefined) this.#planAfter(plan === 'wait' ? pollMs / 10 : pollMs);
+      };
+      // The versions of the members cannot change while a test cluster is idle.
+      const { log } = this.#host;
+      if (this.lacksCode || this.#isUpgradeDue || log.whenAwake === undefined) planAgain();
+      else log.whenAwake(planAgain);
     });
   }
 
