@@ -99,6 +99,13 @@ export const capabilities = {
   turns: 8,
   /** A stored chart describes its `always`, `after`, `onDone` and `onError` transitions. */
   reactions: 8,
+
+  /** Replicated actors: a receiver that has failed or throws keeps what its sender does not take. */
+  keptMessages: 9,
+  /** A call can reject an event that no transition takes, and can share its id with a `start`. */
+  strictCalls: 9,
+  /** The command `upgrade` has the version of the step semantics in a field of its own. */
+  separateRules: 9,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -10,6 +10,30 @@ export interface FailedInstance {
   readonly stack?: string;
 }
 
+/**
+ * Why a message between instances was dropped:
+ *
+ * - `final`, `missing`, `unhandled`: it came back for that reason, and its sender did not take it.
+ * - `failed`, `threw`: the same, and the receiver's inbox or its dead letters had reached a limit.
+ * - `expired`: it was a dead letter of an instance that has ended and was removed.
+ * - `discarded`: it was a dead letter that an operator has discarded, or whose instance was
+ *   forgotten before its end.
+ * - `lateOutput`: a child had ended before its cancellation arrived, and its parent did not take
+ *   the output.
+ */
+export type DropReason = (typeof dropReasons)[number];
+
+export const dropReasons = [
+  'final',
+  'missing',
+  'unhandled',
+  'failed',
+  'threw',
+  'expired',
+  'discarded',
+  'lateOutput',
+] as const;
+
 /** Trouble that fails no instance. Only a server that runs the machines emits these events. */
 export type InstanceWarning =
   /** An attempt of an activity threw. Without `retryInMs` it was the last. */
@@ -34,6 +58,17 @@ export type InstanceWarning =
   | { readonly type: 'workWaitsForMemory'; readonly work: string; readonly advice?: string }
   /** A worker lacks activities of the active charts, or in development has outdated code. */
   | { readonly type: 'workerDiffers'; readonly worker: string; readonly reason: string }
+  /** A message on which this instance threw has become a dead letter. */
+  | (FailedInstance & { readonly type: 'deadLetterKept'; readonly eventType: string })
+  /** `count` messages for this instance were dropped. `eventType` is that of the first. */
+  | {
+      readonly type: 'messagesDropped';
+      readonly machine: string;
+      readonly key: string;
+      readonly eventType: string;
+      readonly reason: DropReason;
+      readonly count: number;
+    }
   /** Timers wait to fire, and the earliest was due `ms` ago. */
   | { readonly type: 'timersLate'; readonly ms: number }
   /** `count` messages between instances wait for delivery, the oldest for `ms`. */

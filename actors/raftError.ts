@@ -33,6 +33,7 @@ export type RejectionReason =
   | 'needsInput'
   | 'timedOut'
   | 'missing'
+  | 'unhandled'
   | 'ended'
   | 'failed'
   | 'paused'

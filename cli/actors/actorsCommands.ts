@@ -25,6 +25,7 @@ const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
   pause: 'hold back the timers, activities and messages of instances, and reject their events',
   resume: 'let paused instances continue',
   forget: 'remove instances in any state',
+  discard: 'remove the dead letters of instances',
 };
 
 export function addActorsCommands(raftchart: Command, actions: Actions): void {

@@ -319,7 +319,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onTracedStep: (step) =>
         this.#leaderTasks && traceStep(step, this.#leaderTasks.leaderContext.clock),
       onSideEffects: (draft) => this.#leaderTasks?.runSideEffects(draft),
-      onDeadLetter: (address, error) => this.#leaderTasks?.reportDeadLetter(address, error),
+      onUndelivered: (sender, error) => this.#leaderTasks?.reportUndelivered(sender, error),
+      onDeadLetter: (...letter) =>
+        this.#leaderTasks && this.#diagnostics.reportDeadLetter(...letter),
+      onDropped: (...drop) => this.#leaderTasks && this.#diagnostics.reportDropped(...drop),
       onClaim: (pending) => this.#leaderTasks?.runner.start(pending),
       onOutcome: (outcome) => this.#leaderTasks?.runner.onOutcome(outcome),
       onHeartbeat: (heartbeat) => {

@@ -39,6 +39,8 @@ export interface AdminFilter {
   readonly condition?: InstanceCondition | undefined;
   /** Values that fields of the context must have. It needs `machine`. */
   readonly context?: ContextFilter | undefined;
+  /** Selects the receivers that have dead letters, including those that were never created. */
+  readonly deadLetters?: true | undefined;
 }
 
 export interface AdminPageRequest {
@@ -96,6 +98,13 @@ export interface InstanceSummary extends InstanceName {
   readonly error?: string;
   /** When the instance was paused. A failed instance may be paused as well. */
   readonly pausedAtMs?: number;
+  /** The number of its dead letters. Absent if it has none. */
+  readonly deadLetters?: number;
+  /**
+   * Set for a receiver that has dead letters but does not exist, as when it threw at the message
+   * that would have created it. Its `status` is then `stopped`, and its `value` is empty.
+   */
+  readonly isMissing?: true;
 }
 
 export interface ErrorDescription {
@@ -153,6 +162,12 @@ export interface WaitingMessage {
   readonly to: InstanceName;
   readonly event: AdminEvent;
   readonly sinceMs: number;
+}
+
+/** A message on which its receiver threw, and which its sender did not take back. */
+export interface DeadLetter extends WaitingMessage {
+  /** The start of the error's message, from the latest delivery. */
+  readonly error: string;
 }
 
 export interface AdminEvent {
@@ -271,6 +286,10 @@ export interface ActorAdmin {
   describe(instance: InstanceName): Promise<InstanceDescription | null>;
   /** Returns the recent steps, oldest first. Resolves with null if the instance does not exist. */
   history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
+  /** Returns the number of a receiver's dead letters, and the oldest 100. It need not exist. */
+  deadLetters(
+    instance: InstanceName,
+  ): Promise<{ readonly count: number; readonly messages: readonly DeadLetter[] }>;
   /** Returns a page of the stored instances, for `findUnfitInstances`. The format may change. */
   dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
   /** @internal Returns the progress of a deploy, also while some groups are down. */
@@ -284,8 +303,15 @@ export interface ActorAdmin {
   send(
     request: RepairRequest & { readonly event: AdminEvent; readonly id?: string | undefined },
   ): Promise<RepairResult>;
-  /** Resumes a failed instance, or starts the next attempt of an activity without its delay. */
-  retry(request: RepairRequest): Promise<RepairResult>;
+  /**
+   * Resumes a failed instance, or starts the next attempt of an activity without its delay. With
+   * `messages`, it then delivers the dead letters again. If any remain, the outcome is `rejected`.
+   */
+  retry(
+    request: RepairRequest & { readonly messages?: boolean | undefined },
+  ): Promise<RepairResult>;
+  /** Removes the dead letters of an instance. */
+  discard(request: RepairRequest): Promise<RepairResult>;
   /**
    * Stops an instance until `resume`. Its timers and messages wait, its activities are aborted, and
    * the events of clients are rejected.
@@ -293,7 +319,7 @@ export interface ActorAdmin {
   pause(request: RepairRequest): Promise<RepairResult>;
   /** Applies the messages and timers that have waited, in order, and runs the activities again. */
   resume(request: RepairRequest): Promise<RepairResult>;
-  /** Removes an instance in any state, with its history. */
+  /** Removes an instance in any state, with its history and its dead letters. */
   forget(request: RepairRequest): Promise<RepairResult>;
   /** @internal Erases forgotten instances from the files of all servers. */
   erase?(request: EraseRequest): Promise<EraseResult>;
@@ -318,10 +344,11 @@ export const readOperations = [
   'list',
   'describe',
   'history',
+  'deadLetters',
   'dump',
   'deploy',
 ] as const;
-export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget'] as const;
+export const repairOperations = ['send', 'retry', 'pause', 'resume', 'forget', 'discard'] as const;
 export const changeOperations = ['start', ...repairOperations, 'erase'] as const;
 
 export type RepairOperation = (typeof repairOperations)[number];

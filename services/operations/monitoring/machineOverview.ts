@@ -42,6 +42,11 @@ export interface InstanceStatistics {
   /** How long the earliest timer has been due, or 0. */
   readonly timerLagMs: number;
   readonly outbox: { readonly count: number; readonly length: number; readonly ageMs: number };
+  /** The number of messages that wait for paused or failed instances. */
+  readonly inboxMessages?: number;
+  readonly deadLetters?: number;
+  /** How many messages the group has dropped, by reason. */
+  readonly droppedMessages?: Readonly<Record<string, number>>;
   readonly historyLength: number;
   readonly ids?: IdStatistics;
   /** How many steps the process has interrupted, in any of its groups. */

@@ -13,7 +13,15 @@ import type { InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../model/state/instanceCommand.js';
 import { validateFilter } from '../reads/listing/scanInstances.js';
 
-export const filterFields = ['machine', 'prefix', 'state', 'status', 'condition', 'context'];
+export const filterFields = [
+  'machine',
+  'prefix',
+  'state',
+  'status',
+  'condition',
+  'context',
+  'deadLetters',
+];
 export const pageFields = ['limit', 'cursor'];
 
 export function assertFields(request: unknown, fields: readonly string[]): void {
@@ -41,6 +49,14 @@ export class Catalog {
     return asRangeError(() => resolveAddress(Object(instance), this.#storedNames));
   }
 
+  /** Like `resolve`, but accepts any machine, because dead letters can outlive theirs. */
+  resolveReceiver(instance: InstanceName): InstanceName {
+    const { machine } = Object(instance) as InstanceName;
+    if (typeof machine !== 'string' || machine.includes('/') || this.#storedNames.has(machine))
+      return this.resolve(instance);
+    return asRangeError(() => resolveAddress(instance, new Map([[machine, machine]])));
+  }
+
   resolveFilter(filter: AdminFilter): AdminFilter {
     const { machine, prefix, state, condition } = filter;
     asRangeError(() => validateFilter(filter as never, this.#storedNames));
@@ -50,6 +66,8 @@ export class Catalog {
       throw new RangeError('context must not be empty');
     if (condition !== undefined && !instanceConditions.includes(condition))
       throw new RangeError(`condition: ${condition} is not ${instanceConditions.join(' or ')}`);
+    if (![undefined, true].includes(filter.deadLetters))
+      throw new RangeError('deadLetters must be true or absent');
     return { ...filter, machine: machine && this.#storedNames.get(machine) };
   }
 

@@ -37,6 +37,7 @@ interface Row {
 
 const allKeys = ['a1', 'a2', 'a3', 'b1', 'b2'];
 const phasesFor: Record<RepairOperation, readonly Row['phase'][]> = {
+  discard: [],
   send: ['normal'],
   pause: ['normal'],
   resume: ['paused'],

@@ -36,6 +36,7 @@ import {
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
 import { countStates, listInstances, withClearerMessage } from '../client/listInstances.js';
+import { repairDeadLetters } from '../client/repairDeadLetters.js';
 import { isUnsupported, sendRequest } from '../client/sendRequest.js';
 import type { InspectQuery, InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { copyJson, type Packed } from '../model/packing/pack.js';
@@ -46,6 +47,7 @@ import type { RepairCommand } from '../model/systemCommand.js';
 import {
   failedAgainReason,
   missingReason,
+  noDeadLettersReason,
   obstacleOf,
   type RepairReply,
 } from '../reads/listing/instanceSummary.js';
@@ -87,6 +89,7 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     list: (request = {}) => list(connection, copyValue(request)),
     describe: (instance) => describe(connection, copyValue(instance)),
     history: (instance) => history(connection, copyValue(instance)),
+    deadLetters: (instance) => deadLetters(connection, copyValue(instance)),
     dump: (request = {}) => dump(connection, copyValue(request)),
     deploy: () => readDeployProgress(connection),
     start: (request) => start(connection, copyValue(request)),
@@ -95,6 +98,7 @@ export function actorAdmin(connection: ActorConnection): ActorAdmin {
     pause: (request) => repair(connection, 'pause', copyValue(request)),
     resume: (request) => repair(connection, 'resume', copyValue(request)),
     forget: (request) => repair(connection, 'forget', copyValue(request)),
+    discard: (request) => repair(connection, 'discard', copyValue(request)),
     erase: (request) =>
       eraseInstances(connection, copyValue(request), () => readCatalog(connection)),
   };
@@ -202,8 +206,26 @@ async function scan(
   const query = { ...(filter as InstanceFilter), isSummary: true, limit, after };
   const { states, next } = await listInstances(connection, query);
   const summaries = states.map(({ summary }) => summary);
-  if (summaries.includes(undefined)) throw earlierReleaseError();
+  // An earlier release ignores the fields that it does not know.
+  if (summaries.some((it) => it === undefined || (filter.deadLetters && !it.deadLetters)))
+    throw earlierReleaseError();
   return { summaries: summaries as InstanceSummary[], next };
+}
+
+/** Like `scan`, but adds the receivers of dead letters that do not exist. */
+async function scanWithMissing(...[connection, filter, limit, after]: Parameters<typeof scan>) {
+  const receivers = await scan(connection, { ...filter, deadLetters: true }, limit, after);
+  if (filter.deadLetters) return receivers;
+  const existing = await scan(connection, filter, limit, after);
+  const missing = receivers.summaries.filter(({ isMissing }) => isMissing);
+  const byAddress = new Map(
+    [...missing, ...existing.summaries].map((it) => [addressOf(it.machine, it.key), it]),
+  );
+  const addresses = [...byAddress.keys()].sort();
+  const lastThatFits = addresses.length > limit ? addresses[limit - 1] : undefined;
+  const [next] = [existing.next, receivers.next, lastThatFits].flatMap((it) => it ?? []).sort();
+  const page = addresses.filter((address) => next === undefined || address <= next);
+  return { summaries: page.map((address) => byAddress.get(address)!), next };
 }
 
 /** Scans one condition after the other. The cursor is `<condition>:<address>`. */
@@ -258,6 +280,19 @@ async function history(connection: ActorConnection, instance: InstanceName) {
   return inspect(connection, { inspect: 'history', ...catalog.resolve(instance) });
 }
 
+async function deadLetters(connection: ActorConnection, instance: InstanceName) {
+  const catalog = await readCatalog(connection);
+  const query = { inspect: 'deadLetters', ...catalog.resolveReceiver(instance) } as const;
+  const { summary, messages = [] } = (await inspect(connection, query)) ?? {};
+  // This throws for a misspelt machine.
+  if (summary === undefined) catalog.resolve(instance);
+  const { toPublic } = catalog;
+  return {
+    count: summary?.deadLetters ?? 0,
+    messages: messages.map((it) => ({ ...it, from: toPublic(it.from), to: toPublic(it.to) })),
+  };
+}
+
 async function start(
   connection: ActorConnection,
   request: Parameters<ActorAdmin['start']>[0],
@@ -277,38 +312,60 @@ async function start(
   return { instances: [catalog.toPublic(outcome)] };
 }
 
+const ownFields: Partial<Record<RepairOperation, readonly string[]>> = {
+  send: ['event', 'id'],
+  retry: ['messages'],
+};
+
 async function repair(
   connection: ActorConnection,
   operation: RepairOperation,
-  request: RepairRequest & { readonly event?: unknown; readonly id?: string | undefined },
+  request: RepairRequest & {
+    readonly event?: unknown;
+    readonly id?: string | undefined;
+    readonly messages?: boolean | undefined;
+  },
 ): Promise<RepairResult> {
   const targetFields = 'where' in Object(request) ? ['where', ...pageFields] : ['machine', 'key'];
   const isSend = operation === 'send';
-  assertFields(request, [...targetFields, 'dryRun', ...(isSend ? ['event', 'id'] : [])]);
-  const { dryRun = false, event, id } = request;
+  assertFields(request, [...targetFields, 'dryRun', ...(ownFields[operation] ?? [])]);
+  const { dryRun = false, event, id, messages = false } = request;
+  if (typeof messages !== 'boolean') throw new RangeError('messages must be true or false');
   if (typeof dryRun !== 'boolean') throw new RangeError('dryRun must be true or false');
   if (isSend) assertEvent(request);
   const catalog = await readCatalog(connection);
   const { release, toPublic } = catalog;
   const fields = { kind: 'repair', operation, release, event: event as Packed, id } as const;
   const execute = ({ machine, key }: InstanceName, where?: AdminFilter) =>
-    executeRepair(connection, copyJson({ ...fields, machine, key, where }) as RepairCommand);
+    (messages ? retryWithMessages : executeRepair)(
+      connection,
+      copyJson({ ...fields, machine, key, where }) as RepairCommand,
+    );
   if (!('where' in request)) {
-    const name = catalog.resolve(request);
-    const outcome = await (dryRun ? plan(connection, operation, name) : execute(name));
+    const name =
+      operation === 'discard' ? catalog.resolveReceiver(request) : catalog.resolve(request);
+    const outcome = await (dryRun ? plan(connection, operation, name, messages) : execute(name));
     return { instances: [toPublic(outcome)] };
   }
   const { limit = Number.POSITIVE_INFINITY } = request;
   assertFields(request.where, filterFields);
-  const where = catalog.resolveFilter(request.where);
+  const filter = catalog.resolveFilter(request.where);
+  const where: AdminFilter = operation === 'discard' ? { ...filter, deadLetters: true } : filter;
   if (where.machine === undefined) throw new RangeError('where must name a machine');
   assertPage(request, Number.MAX_SAFE_INTEGER);
   const instances: RepairOutcome[] = [];
   let { cursor } = request;
   do {
     const count = Math.min(limit - instances.length, listLimitMax);
-    const { summaries, next } = await scan(connection, where, count, cursor);
-    const selected = summaries.filter((summary) => obstacleOf(operation, summary) === undefined);
+    const { summaries, next } = await (messages ? scanWithMissing : scan)(
+      connection,
+      where,
+      count,
+      cursor,
+    );
+    const selected = summaries.filter(
+      (it) => obstacleToRequest(operation, it, messages) === undefined,
+    );
     for (let first = 0; first < selected.length; first += repairsAtOnce) {
       const batch = selected.slice(first, first + repairsAtOnce);
       const outcomes = dryRun
@@ -323,6 +380,16 @@ async function repair(
   return cursor === undefined ? { instances } : { instances, cursor };
 }
 
+/** A `retry` with `messages` applies to an instance if either of its two parts does. */
+function obstacleToRequest(
+  operation: RepairOperation,
+  summary: InstanceSummary,
+  withMessages: boolean,
+): string | undefined {
+  const obstacle = obstacleOf(operation, summary);
+  return obstacle !== undefined && withMessages ? obstacleOf('redeliver', summary) : obstacle;
+}
+
 function plannedOutcome({ machine, key, value }: InstanceSummary): RepairOutcome {
   return { machine, key, outcome: 'planned', value };
 }
@@ -331,17 +398,40 @@ async function plan(
   connection: ActorConnection,
   operation: RepairOperation,
   { machine, key }: InstanceName,
+  withMessages: boolean,
 ): Promise<RepairOutcome> {
-  const instance = await inspect(connection, { inspect: 'describe', machine, key });
+  const receiver =
+    withMessages || operation === 'discard'
+      ? await inspect(connection, { inspect: 'deadLetters', machine, key })
+      : null;
+  const instance =
+    receiver?.summary ?? (await inspect(connection, { inspect: 'describe', machine, key }));
   if (instance === null) {
     const outcome = operation === 'send' ? 'planned' : 'skipped';
     return { machine, key, outcome, reason: missingReason };
   }
-  const reason = obstacleOf(operation, instance);
+  const reason = obstacleToRequest(operation, instance, withMessages);
   return {
     ...plannedOutcome(instance),
     ...(reason !== undefined && { outcome: 'skipped', reason }),
   };
+}
+
+async function retryWithMessages(
+  connection: ActorConnection,
+  command: RepairCommand,
+): Promise<RepairOutcome> {
+  const retried = await executeRepair(connection, command);
+  if (retried.outcome === 'skipped')
+    return executeRepair(connection, { ...command, operation: 'redeliver' });
+  if (retried.outcome !== 'done') return retried;
+  // The retry has changed what the filter has selected.
+  const { where: _, ...unconditional } = command;
+  const redelivered = await executeRepair(connection, { ...unconditional, operation: 'redeliver' });
+  if (redelivered.outcome !== 'skipped') return redelivered;
+  if ([noDeadLettersReason, missingReason].includes(redelivered.reason!)) return retried;
+  const reason = `it was resumed, but its dead letters remain: ${redelivered.reason}`;
+  return { ...redelivered, outcome: 'rejected', reason };
 }
 
 async function executeRepair(
@@ -352,6 +442,10 @@ async function executeRepair(
   const execute = (next: RepairCommand): Promise<RepairReply> =>
     sendRequest(connection, 'execute', toStored(next));
   try {
+    if (command.operation === 'redeliver' || command.operation === 'discard') {
+      const { outcome, reason, value } = await repairDeadLetters(command, execute);
+      return { machine, key, outcome, ...(reason && { reason }), ...(value && { value }) };
+    }
     let reply = await execute(command);
     // Below feature level 8, a long inbox takes several calls, and may change the filtered state.
     const { where: _, ...unconditional } = command;

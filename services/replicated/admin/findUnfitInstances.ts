@@ -157,7 +157,7 @@ async function* readBackup(
   const { createdMs } = decoder.finish();
   for (const restore of restores.values()) restore.finish();
   for (const store of stores) {
-    const receivers = store.outbox.parkedReceivers();
+    const receivers = store.outbox.inboxes.receivers();
     const parked = Object.fromEntries(receivers.map((it) => [it, parkedEventsOf(store, it)]));
     yield { ...store.counters, atMs: createdMs, parked, instances: store.table.instances() };
   }

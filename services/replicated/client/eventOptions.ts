@@ -1,9 +1,15 @@
 /** The options that `execute` has and `start` lacks, for native clients and the web client. */
+import type { StrictStart } from '../model/state/instanceCommand.js';
 
 /** The options of `execute` besides those that it shares with `start`. */
 export interface EventOptions<HasSnapshot extends boolean = boolean> {
   /** If false, a call to an instance that does not exist is rejected with the reason `missing`. */
   readonly create?: boolean | undefined;
+  /**
+   * If true, an event that no transition takes is rejected as `notDone`, with the reason
+   * `unhandled`. It has no effect, does not create the instance, and leaves its `id` usable.
+   */
+  readonly rejectUnhandled?: boolean | undefined;
   /** If false, the result has no `snapshot`, and the servers do not send the state. */
   readonly snapshot?: HasSnapshot | undefined;
 }
@@ -12,17 +18,23 @@ export interface EventOptions<HasSnapshot extends boolean = boolean> {
 export type NoSnapshot<HasSnapshot> = [HasSnapshot] extends [false] ? undefined : never;
 
 export interface EventFields {
-  readonly start?: false;
+  readonly start?: false | StrictStart;
   readonly omitsState?: true;
 }
 
 /** Validates the options. Returns their fields of a request, or undefined for the defaults. */
 export function eventFieldsOf(options: EventOptions | undefined): EventFields | undefined {
-  const { create = true, snapshot = true } = options ?? {};
+  const { create = true, snapshot = true, rejectUnhandled = false } = options ?? {};
   if (typeof create !== 'boolean') throw new TypeError('create must be true or false');
   if (typeof snapshot !== 'boolean') throw new TypeError('snapshot must be true or false');
-  if (create && snapshot) return undefined;
-  return { ...(!create && { start: false }), ...(!snapshot && { omitsState: true }) };
+  if (typeof rejectUnhandled !== 'boolean')
+    throw new TypeError('rejectUnhandled must be true or false');
+  if (create && snapshot && !rejectUnhandled) return undefined;
+  return {
+    ...(!create && { start: false }),
+    ...(rejectUnhandled && { start: create ? 'strict' : 'strictExisting' }),
+    ...(!snapshot && { omitsState: true }),
+  };
 }
 
 export function assertStartOptions(options: object): void {

@@ -60,6 +60,7 @@ import {
 import type { OperatorCommand } from '../model/systemCommand.js';
 import { activeTrace } from '../model/tracing.js';
 import type { InstanceUpdate, Unsubscribe } from '../reads/changes/watchable.js';
+import { missingReason, noDeadLettersReason } from '../reads/listing/instanceSummary.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { senderVersionOf } from '../step/adapting/payloadVersions.js';
 import { previewMigration } from '../step/adapting/previewMigration.js';
@@ -93,10 +94,11 @@ import {
   reportRejection,
   withoutError,
 } from './proxyLogic.js';
+import { repairDeadLetters } from './repairDeadLetters.js';
 import {
   endedError,
   isUnsupported,
-  level7ProblemOf,
+  levelProblemOf,
   rejectionTextOf,
   sendRequest,
 } from './sendRequest.js';
@@ -106,7 +108,8 @@ export interface ExecuteOptions extends CallOptions {
   /**
    * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
    * gets the outcome of the first call, unless that was `notDone`. Ids belong to one instance. They
-   * are kept for `idKeptMs`, which is a day by default, and for at least ten minutes.
+   * are kept for `idKeptMs`, which is a day by default, and for at least ten minutes. A `start` and
+   * an `execute` may have the same id.
    */
   readonly id?: string | undefined;
 }
@@ -161,8 +164,13 @@ export interface ReplicatedLogic<
    * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if that event throws again
    * or the instance had not failed. Otherwise it waits, within its timeout, until the instance has
    * handled its backlog, and resolves with the last snapshot that it has seen.
+   *
+   * With `messages`, it then delivers the dead letters again, also to an instance that has not
+   * failed. It rejects if any of them remain. Those that were applied stay applied.
    */
-  retry(options?: CallOptions): Promise<{ readonly index: number; readonly snapshot: S }>;
+  retry(
+    options?: CallOptions & { readonly messages?: boolean | undefined },
+  ): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**
    * Removes the instance in any state, with its timers and activities. The next event for its key
    * creates a new one.
@@ -260,25 +268,46 @@ class InstanceProxy {
       restoreSnapshot: (state: object) =>
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
-      retry: async (callOptions?: CallOptions) => {
-        checkCallOptions('retry', callOptions);
-        const deadline = new Deadline(this.#clock, callOptions);
-        const first = await this.#executeOperatorCommand('retry', callOptions);
-        const catchUp = async () => this.#executeOperatorCommand('catchUp', deadline.nextOptions());
-        const result = (await awaitCatchUp(first, catchUp)) ?? first;
-        return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
+      retry: async (options?: CallOptions & { readonly messages?: boolean }) => {
+        checkCallOptions('retry', options);
+        return options?.messages === true ? this.#retryWithMessages(options) : this.#retry(options);
       },
       forget: async (callOptions?: CallOptions) => {
         checkCallOptions('forget', callOptions);
         await this.#executeOperatorCommand('forget', callOptions);
       },
-      read: async (options?: ReadOptions) =>
-        (await this.#find(options)) ?? this.#snapshotBeforeStart(undefined),
+      read: (options?: ReadOptions) => this.#read(options),
       resolve: (state: PackedState, tag: ReleaseTag = {}) =>
         this.#resolveServerState(copyPacked(state), tag),
       find: (options?: ReadOptions) => this.#find(options),
       exists: async (options?: ReadOptions) => (await this.#query(options)) !== undefined,
     };
+  }
+
+  async #retry(options?: CallOptions) {
+    const deadline = new Deadline(this.#clock, options);
+    const first = await this.#executeOperatorCommand('retry', options);
+    const catchUp = async () => this.#executeOperatorCommand('catchUp', deadline.nextOptions());
+    const result = (await awaitCatchUp(first, catchUp)) ?? first;
+    return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
+  }
+
+  async #retryWithMessages(options: CallOptions) {
+    const deadline = new Deadline(this.#clock, options);
+    const hasFailed = (await this.#query(deadline.nextOptions()))?.snapshot.status === 'error';
+    const retried = hasFailed ? await this.#retry(deadline.nextOptions()) : undefined;
+    const command = { kind: 'repair', operation: 'redeliver', ...this.#instanceQuery() } as const;
+    const { outcome, reason, index } = await repairDeadLetters(command, (next) =>
+      this.#submit(toStored(next), deadline.nextOptions()),
+    );
+    if (outcome === 'done') return { index, snapshot: await this.#read(deadline.nextOptions()) };
+    if (retried && [noDeadLettersReason, missingReason].includes(reason!)) return retried;
+    const error = `${addressOf(command.machine, command.key)}: ${reason}`;
+    throw decodeRejection({ error, reason: outcome === 'rejected' ? 'threw' : 'invalid' });
+  }
+
+  async #read(options?: ReadOptions): Promise<AnyMachineSnapshot> {
+    return (await this.#find(options)) ?? this.#snapshotBeforeStart(undefined);
   }
 
   #query(options?: ReadOptions): Promise<InstanceView | undefined> {
@@ -315,7 +344,7 @@ class InstanceProxy {
       return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
     const result = await this.#executeSend({ events: [packed], ...fields }, options!);
-    // `outcomes` is empty if this idempotency key was first used for a `start` call.
+    // Below feature level 9, `outcomes` is empty if a `start` has used the same id.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw decodeRejection(outcome);
     const state = fields?.omitsState ? undefined : { snapshot: this.#snapshotAfter(result) };
@@ -433,7 +462,7 @@ class InstanceProxy {
       try {
         return this.#noteTime(await this.#send<R>(command, next));
       } catch (cause) {
-        const problem = level7ProblemOf(cause, command);
+        const problem = levelProblemOf(cause, command);
         if (problem === undefined && !isUnsupported(cause)) throw cause;
         endMs ??= this.#clock.monotonicMs() + featureLevelWaitMs;
         const remainingMs = Math.max(0, endMs - this.#clock.monotonicMs());

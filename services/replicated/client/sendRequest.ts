@@ -4,7 +4,12 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { decodeRejection, isRejected } from '../model/rejectionCodec.js';
 import { reasonOfText, rejectionTextOf } from '../model/rejectionTexts.js';
-import { instanceEndedMessage, level7MissingMessage } from '../model/state/instanceCommand.js';
+import {
+  instanceEndedMessage,
+  level7MissingMessage,
+  level9MissingMessage,
+  rejectsUnhandled,
+} from '../model/state/instanceCommand.js';
 import type { ActorConnection } from './followChanges.js';
 
 export { rejectionTextOf } from '../model/rejectionTexts.js';
@@ -50,12 +55,13 @@ export function isUnsupported(error: unknown): boolean {
   return reason === 'unsupported';
 }
 
-/** If a command has failed, without effect, for lack of feature level 7, returns why. */
-export function level7ProblemOf(error: unknown, command: object): string | undefined {
-  const forbidsCreation = 'start' in command && command.start === false;
-  return forbidsCreation && rejectionTextOf(error, 'noCreateOption') !== undefined
-    ? level7MissingMessage('create: false')
-    : rejectionTextOf(error, 'noLevel7');
+/** If a command has failed, without effect, for lack of feature level 7 or 9, returns why. */
+export function levelProblemOf(error: unknown, command: object): string | undefined {
+  if ('start' in command && rejectionTextOf(error, 'noCreateOption') !== undefined) {
+    if (command.start === false) return level7MissingMessage('create: false');
+    if (rejectsUnhandled(command.start)) return level9MissingMessage('rejectUnhandled');
+  }
+  return rejectionTextOf(error, 'noLevel7');
 }
 
 /** Returns the error for an event that is not sent, because its instance has ended. */

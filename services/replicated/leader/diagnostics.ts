@@ -3,7 +3,11 @@
  * outcomes of the attempts that it ran, and whether timers or messages fall behind.
  */
 
-import type { InstanceWarning } from '../../../actors/failedActors.js';
+import {
+  type DropReason,
+  dropReasons,
+  type InstanceWarning,
+} from '../../../actors/failedActors.js';
 import { instanceConditions } from '../../operations/admin/actorAdmin.js';
 import { Histogram } from '../../operations/monitoring/histogram.js';
 import type { InstanceStatistics } from '../../operations/monitoring/machineOverview.js';
@@ -59,6 +63,16 @@ export class Diagnostics {
       error: message,
       ...this.stackField(address, message),
     });
+  }
+
+  reportDeadLetter(address: string, event: Packed, error: string): void {
+    const eventType = clipEvent(event, 0).type;
+    this.onWarning({ type: 'deadLetterKept', ...parseAddress(address), eventType, error });
+  }
+
+  reportDropped(address: string, event: Packed, reason: DropReason, count: number): void {
+    const eventType = clipEvent(event, 0).type;
+    this.onWarning({ type: 'messagesDropped', ...parseAddress(address), eventType, reason, count });
   }
 
   reportAttempt({ address, activity, attempt, durationMs, failure }: EndedAttempt): void {
@@ -119,6 +133,11 @@ export class Diagnostics {
       timers: store.timerCount,
       timerLagMs: timerLagMs(store, nowMs),
       outbox: { count, length: store.outbox.length, ageMs: Math.max(0, nowMs - oldestMs) },
+      inboxMessages: store.outbox.inboxes.count,
+      deadLetters: store.outbox.deadLetters.count,
+      droppedMessages: Object.fromEntries(
+        dropReasons.map((reason) => [reason, store.droppedMessages?.[reason] ?? 0]),
+      ),
       historyLength: store.histories.length,
     };
   }

@@ -140,7 +140,7 @@ export class LeaderTasks {
     }
   }
 
-  reportDeadLetter(address: string, error: Error): void {
+  reportUndelivered(address: string, error: Error): void {
     this.leaderContext.clock.defer(() => this.#options.onActionError?.(error, address));
   }
 

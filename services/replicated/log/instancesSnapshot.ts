@@ -3,10 +3,10 @@
  * bytes, apart from the error messages of failed instances. A snapshot is written in chunks of
  * about 64 KiB, and consists of UTF-8 lines:
  *
- * - a header: `{"format":"raftchart instances","formatVersion":4,"version":…,"lastNumber":…,
- *   "release":…,"rules":…,"size":…,"charts":…}`. Feature levels 6, 7 and 8 have the formats 2, 3
- *   and 4. Format 1 lacks `charts`. Below format 4, `release` also encodes the rules
- *   (`semanticsVersions.ts`).
+ * - a header: `{"format":"raftchart instances","formatVersion":5,"version":…,"lastNumber":…,
+ *   "release":…,"rules":…,"size":…,"charts":…}`. Feature levels 6 to 9 have the formats 2 to 5.
+ *   Format 1 lacks `charts`. Below format 4, `release` also encodes the rules
+ *   (`semanticsVersions.ts`). Format 5 can have `droppedMessages`, and dead letters as messages.
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
  * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
  *   object with that one field
@@ -109,7 +109,7 @@ class ChunkBuilder {
 }
 
 function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance> {
-  const { table, version, lastNumber } = store;
+  const { table, version, lastNumber, droppedMessages } = store;
   const { size } = table;
   const { release, rules } = store;
   const formatVersion = formatVersionOf(rules);
@@ -117,7 +117,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
   const charts = store.charts?.packed;
   const header = { format, formatVersion, version, lastNumber, ...versions, size, charts };
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
-  yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
+  yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters), droppedMessages })}\n`;
   yield* table.instances();
   for (const line of store.receipts) yield `${line}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
@@ -128,6 +128,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
 
 /** Each version of the semantics has a format of its own, so that an earlier release refuses it. */
 function formatVersionOf(rules: number): number {
+  if (supports(rules, 'keptMessages')) return 5;
   if (supports(rules, 'inboxes')) return 4;
   if (supports(rules, 'rejectionReasons')) return 3;
   return supports(rules, 'loggedResults') ? 2 : 1;
@@ -253,12 +254,13 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #readHeader(line: string): void {
     const header = parseObject(line) as SnapshotHeader;
     if (header.format !== format) throw new UnreadableSnapshot('it is not a snapshot of instances');
-    if (![1, 2, 3, 4].includes(header.formatVersion as number)) {
-      const versions = `${String(header.formatVersion)}, and this release reads 1 to 4`;
+    if (![1, 2, 3, 4, 5].includes(header.formatVersion as number)) {
+      const versions = `${String(header.formatVersion)}, and this release reads 1 to 5`;
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
     const { version, lastNumber, size } = header;
-    const { release, rules } = header.formatVersion === 4 ? header : decodeRelease(header.release);
+    const { release, rules } =
+      (header.formatVersion as number) >= 4 ? header : decodeRelease(header.release);
     const optionalValues = optionalCounters.map((name) => header[name] ?? 0);
     if (![version, lastNumber, header.release, rules, size, ...optionalValues].every(isCount)) {
       throw new UnreadableSnapshot('its header has an invalid count');

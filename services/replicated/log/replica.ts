@@ -12,6 +12,7 @@ import type { DigestChecks } from './legacy/divergenceDetection.js';
 import { LegacyCode, Level7Code } from './legacy/legacyCode.js';
 import { LegacyEntries } from './legacy/legacyEntries.js';
 import { level7Semantics } from './legacy/level7Semantics.js';
+import { level8Semantics } from './legacy/level8Semantics.js';
 
 interface Implementation {
   readonly code: MachineCode;
@@ -21,6 +22,7 @@ interface Implementation {
 export class Replica {
   readonly context: EntryContext;
   readonly #current: Implementation;
+  readonly #level8: Implementation;
   readonly #level7: Implementation;
   readonly #legacy: Implementation;
 
@@ -28,6 +30,7 @@ export class Replica {
     const context = (this.context = new EntryContext(options));
     const code = new MachineCode(context);
     this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
+    this.#level8 = { code, entries: new Entries(createParts(level8Semantics, context)) };
     const level7Entries = new Entries(createParts(level7Semantics, context));
     this.#level7 = { code: new Level7Code(context), entries: level7Entries };
     this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
@@ -57,6 +60,7 @@ export class Replica {
 
   #implementationFor({ semanticsLevel }: InstanceStore): Implementation {
     if (semanticsLevel >= newestSemantics) return this.#current;
+    if (supports(semanticsLevel, 'inboxes')) return this.#level8;
     return supports(semanticsLevel, 'rejectionReasons') ? this.#level7 : this.#legacy;
   }
 }

@@ -23,6 +23,7 @@ const temporaryReasons: ReadonlySet<RejectionReason> = new Set([
   'paused',
   'needsInput',
   'missing',
+  'unhandled',
   'overloaded',
   'unfit',
   'moved',

@@ -34,12 +34,14 @@ export function reasonOfText(message: string): RejectionReason {
 const specialCases = {
   /** A case of `unsupported`: the cluster lacks the `send` command itself. */
   noSendCommand: new RegExp(`^send: .*${earlierReleaseReason}|^there is no such duty: `, 'su'),
-  /** The group is below feature level 7, and the call has `create: false`. */
+  /** The group's feature level is too low for `create: false` or `rejectUnhandled`. */
   noCreateOption: new RegExp(`^${invalidStartReason}$`, 'u'),
   /** The group is below feature level 7, and the step needs that. */
   noLevel7: level7MissingPattern,
   /** The server runs 0.5.0. */
   noErasure: /^invalid system command: \{"duty":"(?:erase|purge)"/u,
+  /** The group is below feature level 9, and so has no dead letters. */
+  noDeadLetters: /^invalid system command: .*"operation":"(?:redeliver|discard)"/su,
   /** 0.2.0 has mistaken a list query for the query of one instance. */
   noListQuery: /^(?:a key is a text|there is no machine undefined)/u,
   /** An upgrade has found instances that the new version cannot run. */

@@ -21,22 +21,25 @@
  * 8. Paused and failed instances have the same inbox. The output of a child that has missed its
  *    cancellation reaches the parent as `@undelivered`. An activity gets its idempotency key when
  *    it is invoked, and not with its first claim. A state records its finished work.
+ * 9. A receiver that has failed or throws keeps the messages that their senders do not take back.
+ *    A call's own messages are delivered before any others. An id can serve a `start` and an event.
  *
- * The command `upgrade` and snapshots below format 4 encode the rules in the version number of the
- * machines, above any valid version. A server of the first release therefore stops with
- * RAFT_VERSION and asks for newer code. That number is a safe integer only up to rules 9.
+ * Up to rules 8, the command `upgrade` encodes the rules in the version number of the machines,
+ * above any valid version, and so do snapshots below format 4. A server that does not know those
+ * rules therefore stops with RAFT_VERSION and asks for newer code. From rules 9 on, the command has
+ * the field `rules`, and its version number is a constant that stops those servers in the same way.
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
-import { capabilities } from '../../../actors/capabilities.js';
+import { capabilities, supports } from '../../../actors/capabilities.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import type { InstanceStore } from './state/instanceStore.js';
-import type { SystemCommand } from './systemCommand.js';
+import type { SystemCommand, UpgradeCommand } from './systemCommand.js';
 
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemSemantics: number = capabilities.actorSystems;
 
-export const newestSemantics: number = capabilities.inboxes;
+export const newestSemantics: number = capabilities.keptMessages;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
 const semanticsLevels = [
@@ -46,6 +49,7 @@ const semanticsLevels = [
   capabilities.boundedSteps,
   capabilities.loggedResults,
   capabilities.rejectionReasons,
+  capabilities.inboxes,
   newestSemantics,
 ];
 
@@ -70,6 +74,16 @@ export function decodeRelease(encoded: number): StoredVersions {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
+/** The `release` of an `upgrade` command that has the field `rules`. */
+const separateRulesMark = encodeRelease({ release: 0, rules: capabilities.separateRules });
+
+/** Returns the versions that an `upgrade` command names. */
+export function versionsOf({ release, rules }: UpgradeCommand): StoredVersions {
+  return release === separateRulesMark && Number.isSafeInteger(rules)
+    ? { release: 0, rules: rules! }
+    : decodeRelease(release);
+}
+
 /** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
 export function semanticsUpgradeCommand(
   { semanticsLevel }: InstanceStore,
@@ -77,7 +91,9 @@ export function semanticsUpgradeCommand(
 ): SystemCommand | undefined {
   const allowedLevel = semanticsLevels.findLast((version) => version <= featureLevel) ?? 1;
   if (semanticsLevel >= allowedLevel) return undefined;
-  return { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedLevel }) };
+  return supports(allowedLevel, 'separateRules')
+    ? { kind: 'upgrade', release: separateRulesMark, rules: allowedLevel }
+    : { kind: 'upgrade', release: encodeRelease({ release: 0, rules: allowedLevel }) };
 }
 
 /**

@@ -21,6 +21,8 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry'> {
   readonly from?: number | undefined;
   /** Set for a client's event, whose step may reply. A call `withId` stores that reply. */
   readonly call?: 'plain' | 'withId';
+  /** Set for a client's event that must have no effect unless a transition takes it. */
+  readonly rejectsUnhandled?: true;
 }
 
 /** Adds the version that has made a delivery's event, if that is known. */

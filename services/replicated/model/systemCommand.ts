@@ -18,6 +18,7 @@ import {
   type BatchCommand,
   commandLimits,
   invalidStartReason,
+  rejectsUnhandled,
   type SendCommand,
 } from './state/instanceCommand.js';
 import {
@@ -70,25 +71,28 @@ export type SystemCommand =
   | { readonly kind: 'flush' }
   /** Carries the leader's state digest as of `index`, which each follower compares with its own. */
   | { readonly kind: 'check'; readonly index: number; readonly digest: string }
-  /**
-   * Switches the log to a new version of the machines or of the step semantics. `release` encodes
-   * both (see `semanticsVersions.ts`).
-   */
-  | {
-      readonly kind: 'upgrade';
-      readonly release: number;
-      /** The store's change counter at the time of the compatibility check, if one was run. */
-      readonly since?: number;
-    }
+  | UpgradeCommand
   | ExpireIdsCommand
   /** Erases the data in the receipts of an instance that does not exist. It needs level 7. */
   | { readonly kind: 'erase'; readonly machine: string; readonly key: string }
   /** Calls `AppliedEntry.purge`, or does nothing without `resultsUntil`. It needs level 7. */
   | { readonly kind: 'purge'; readonly resultsUntil?: number }
   | CatchUpCommand
+  /** Has no effect. A move sends it first, because a group below feature level 9 rejects it. */
+  | { readonly kind: 'keepsMessages' }
   | Decision
   | RepairCommand
   | OperatorCommand;
+
+/** Switches the log to a new version of the machines or of the step semantics. */
+export interface UpgradeCommand {
+  readonly kind: 'upgrade';
+  /** `semanticsVersions.ts` describes how these two fields name either version. */
+  readonly release: number;
+  readonly rules?: number;
+  /** The store's change counter at the time of the compatibility check, if one was run. */
+  readonly since?: number;
+}
 
 /** Tells a leader that a full group awaits one of its instances (`speculation/linkWaits.ts`). */
 export interface LinkWait {
@@ -184,7 +188,10 @@ export interface CatchUpCommand {
  */
 export interface RepairCommand extends Pick<SendCommand, 'machine' | 'key' | 'id' | 'release'> {
   readonly kind: 'repair';
-  readonly operation: RepairOperation;
+  /** `redeliver` and `discard` act on dead letters, and need feature level 9. */
+  readonly operation: RepairOperation | 'redeliver';
+  /** Continues a `redeliver` with the dead letters that are numbered up to this value. */
+  readonly until?: number | undefined;
   /** If set, the repair is skipped unless the instance exists and matches. */
   readonly where?: AdminFilter;
   /** The event of a `send`. */
@@ -305,6 +312,7 @@ const parsers: {
       : undefined,
   flush: (command) => command,
   catchUp: (command) => command,
+  keepsMessages: (command) => command,
   erase: (command) =>
     typeof command.machine === 'string' && typeof command.key === 'string' ? command : undefined,
   purge: (command) =>
@@ -329,7 +337,7 @@ const parsers: {
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
   repair: (command) => {
     validateSend({ ...command, kind: 'send', events: [] });
-    return repairOperations.includes(command.operation) ? command : undefined;
+    return [...repairOperations, 'redeliver'].includes(command.operation) ? command : undefined;
   },
   // The commands `retry` and `forget` are validated later, when they are applied.
   retry: (command) => command,
@@ -347,6 +355,7 @@ function validateSend(command: SendCommand): SendCommand {
   }
   if (start === undefined || start === false || (typeof start === 'object' && start !== null))
     return command;
+  if (rejectsUnhandled(start) && events.length === 1) return command;
   throw new Rejection('invalid', invalidStartReason);
 }
 

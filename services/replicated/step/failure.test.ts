@@ -156,7 +156,7 @@ describe('an instance whose activity fails without onError', () => {
 describe('rules that a server does not support', () => {
   it('stop the server before it applies an entry under the wrong rules', () => {
     const { log } = createActivityLog(buggy);
-    const futureRules = { duty: 'upgrade', release: 8 * 10 ** 15 };
+    const futureRules = { duty: 'upgrade', release: 8 * 10 ** 15, rules: 11 };
     expect(() => log.apply(futureRules)).toThrow(CannotApply);
     expect(() => log.apply(futureRules)).toThrow('start it with a newer release of raftchart');
   });

@@ -51,6 +51,12 @@ export const upgradeEvent = { type: 'xstate.replicated.upgrade' };
 /** The event of the steps in which the leader decides whether an inbox takes a message. */
 export const inboxEvent = { type: 'xstate.replicated.inbox' };
 
+/** The events of the steps in which the leader decides whether a rejected message is kept. */
+export const keepEvents = {
+  failed: { type: 'xstate.replicated.keep' },
+  threw: { type: 'xstate.replicated.deadLetter' },
+} as const;
+
 /** Thrown for a step that cannot be stored until a temporary shortage ends. It has no effect. */
 export class Backpressure extends Rejection {
   constructor(message: string, reason: RejectionReason = 'overloaded') {

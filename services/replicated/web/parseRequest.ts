@@ -3,6 +3,7 @@ import type { EventObject } from 'xstate';
 import { defaultTimeoutMs } from '../../../actors/time/retry.js';
 import { limits } from '../model/limits.js';
 import { pack, unpack } from '../model/packing/pack.js';
+import { rejectsUnhandled } from '../model/state/instanceCommand.js';
 import { badRequest } from './clientError.js';
 import {
   type Address,
@@ -87,7 +88,8 @@ function parseSend(fields: Fields): SendRequest {
     ...(timeoutMs !== undefined && { timeoutMs: parseTimeout(timeoutMs) }),
   } as const;
   if (start === undefined) return request;
-  if (start === false) return { ...request, start };
+  if (start === false || (rejectsUnhandled(start) && events.length === 1))
+    return { ...request, start };
   const { input } = asFields(start, 'start');
   return { ...request, start: input === undefined ? {} : { input: input as never } };
 }

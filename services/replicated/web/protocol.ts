@@ -5,6 +5,7 @@
 import type { StateValue } from 'xstate';
 import { RaftError, type RaftErrorCode } from '../../../actors/raftError.js';
 import type { Packed } from '../model/packing/pack.js';
+import type { StrictStart } from '../model/state/instanceCommand.js';
 
 /** The header that carries the host name the client used, because proxies rewrite `Host`. */
 export const hostHeader = 'raftchart-host';
@@ -30,8 +31,8 @@ export interface ReadRequest extends Address {
 export interface SendRequest extends Address {
   readonly op: 'send';
   readonly id: string;
-  /** `false` forbids the events to create the instance. Earlier handlers reject that value. */
-  readonly start?: { readonly input?: Packed } | false;
+  /** As in a `SendCommand`. Earlier handlers reject the values that they do not know. */
+  readonly start?: { readonly input?: Packed } | false | StrictStart;
   readonly omitsState?: true;
   readonly events: readonly Packed[];
   /** The version of the machines that the page was written for. */

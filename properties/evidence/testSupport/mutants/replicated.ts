@@ -398,8 +398,8 @@ const clusterMutants: readonly Mutant[] = [
     ['Paused Instances Keep Their Messages'],
     [
       'log/applying/inbox.ts',
-      'of outbox.parkedOf(instance.address))',
-      'of outbox.parkedOf(instance.address).toReversed())',
+      'of outbox.inboxes.of(instance.address))',
+      'of outbox.inboxes.of(instance.address).toReversed())',
     ],
   ),
   mutant(

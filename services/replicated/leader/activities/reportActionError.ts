@@ -1,9 +1,16 @@
-/** Prints an error to the console when one of a machine's plain function actions throws. */
+/** The default of `onActionError`, which prints to the console. */
+import { cancellation } from '../../step/messages/links.js';
+import type { UndeliveredEvent } from '../../step/messages/sendToInstance.js';
 
 interface Platform {
-  readonly console: { error(label: string, error: unknown): void };
+  readonly console: { error(...values: unknown[]): void };
 }
 
+/** Prints the error of a plain function action with its stack, or a line about a message. */
 export function reportActionError(error: unknown, address: string): void {
-  (globalThis as unknown as Platform).console.error(`An action of ${address} threw:`, error);
+  const { console } = globalThis as unknown as Platform;
+  const { message, undelivered } = Object(error) as Error & { undelivered?: UndeliveredEvent };
+  if (undelivered?.type !== '@undelivered') console.error(`An action of ${address} threw:`, error);
+  // It is no error that a child has ended before its cancellation arrived.
+  else if (undelivered.event.type !== cancellation.type) console.error(message);
 }

@@ -25,7 +25,7 @@ it('a dump ends at 512 KiB with its parked events, and its last page has the fre
     512 * 1024 - dump().lines[0].length - JSON.stringify([parked]).length,
   );
   const message = { event: JSON.stringify(parked.event), release: 1 };
-  vi.spyOn(views.store.outbox, 'parkedOf').mockReturnValueOnce([message as never]);
+  vi.spyOn(views.store.outbox.inboxes, 'of').mockReturnValueOnce([message as never]);
   const first = dump();
   expect([first.lines.length, Object.values(first.parked), first.room]).toEqual([
     1,

@@ -4,11 +4,13 @@ import type {
   ActivityDescription,
   ActivityWait,
   ChildDescription,
+  DeadLetter,
   ErrorDescription,
   HistoryEntry,
   InstanceDescription,
   InstanceDump,
   InstanceName,
+  InstanceSummary,
   WaitingMessage,
 } from '../../../operations/admin/actorAdmin.js';
 import { describedMessagesMax } from '../../../operations/admin/actorAdmin.js';
@@ -26,7 +28,7 @@ import {
 import { type Message, waitsSinceMs } from '../../model/state/outbox.js';
 import type { InstanceViews } from '../../reads/instanceViews.js';
 import { outlineOf } from '../../reads/listing/describeMachines.js';
-import { clipEvent, summaryOf } from '../../reads/listing/instanceSummary.js';
+import { clipEvent, summaryAt } from '../../reads/listing/instanceSummary.js';
 import { parkedEventsOf } from '../../step/adapting/droppedConversions.js';
 import { publicNameOf } from '../../step/machineVersions.js';
 import type { WorkerReport } from '../activities/workerReport.js';
@@ -35,7 +37,7 @@ import type { Diagnostics } from '../diagnostics.js';
 export type InspectQuery =
   | { readonly inspect: 'charts' }
   | { readonly inspect: 'dump'; readonly page: number }
-  | ({ readonly inspect: 'describe' | 'history' } & InstanceName)
+  | ({ readonly inspect: 'describe' | 'history' | 'deadLetters' } & InstanceName)
   /** This query has no `key`, so that every group serves it. */
   | { readonly inspect: 'messages'; readonly address: string };
 
@@ -53,6 +55,11 @@ export interface InspectReplies {
   readonly describe: InstanceDescription | null;
   readonly history: { readonly entries: readonly HistoryEntry[] } | null;
   readonly messages: readonly WaitingMessage[];
+  /** An earlier release responds as it does to `history`. */
+  readonly deadLetters: {
+    readonly summary?: InstanceSummary | undefined;
+    readonly messages?: readonly DeadLetter[];
+  } | null;
 }
 
 /** A description omits a longer input, and the payload of a longer event. In characters of JSON. */
@@ -85,7 +92,18 @@ export function inspect(
       inspected: messages.map((message) => describeMessage(message, waitsSinceMs(message))),
     };
   }
-  const instance = store.get(addressOf(query.machine, query.key));
+  const address = addressOf(query.machine, query.key);
+  if (query.inspect === 'deadLetters') {
+    const messages = store.outbox.deadLetters
+      .of(address)
+      .slice(0, describedMessagesMax)
+      .map((letter) => ({
+        ...describeMessage(letter, waitsSinceMs(letter)),
+        error: letter.error!,
+      }));
+    return { inspected: { summary: summaryAt(store, address), messages } };
+  }
+  const instance = store.get(address);
   if (instance === undefined) return { inspected: null };
   if (query.inspect === 'describe')
     return { inspected: describe(source, diagnostics, instance, workers) };
@@ -147,7 +165,7 @@ function describe(
   const isSuspended = failure !== undefined || pause !== undefined;
   const error = reason ?? state.error;
   return {
-    ...summaryOf(instance, state),
+    ...summaryAt(source.store, address, state)!,
     machineVersion: source.catalog().version,
     context: state.context,
     ...(state.output !== undefined && { output: state.output }),

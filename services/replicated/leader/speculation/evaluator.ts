@@ -40,6 +40,7 @@ import {
   type BackgroundWork,
   Backpressure,
   inboxEvent,
+  keepEvents,
   type MachineStep,
   type Step,
   type StepRunner,
@@ -290,6 +291,10 @@ export class Evaluator implements StepRunner {
     const { address, event, base, lastNumber } = step;
     if (event === inboxEvent)
       this.#host.memoryGuard.assertInboxFits(address, this.#host.view.context.store);
+    if (event === keepEvents.failed || event === keepEvents.threw) {
+      const queues = event === keepEvents.failed ? 'inboxes' : 'deadLetters';
+      return this.#host.memoryGuard.mayKeepIn(queues, this.#host.view.context.store);
+    }
     if (base === undefined) return result;
     const [host, draft] = [this.#host, result as Draft];
     if (event === upgradeEvent) {

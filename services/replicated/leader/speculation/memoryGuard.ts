@@ -51,6 +51,9 @@ const messageBytes = 200;
 /** The share of the limit that is lent even if outcomes of activities have used up all room. */
 const lentFractionMin = 1 / 16;
 
+/** The shares of the limit up to which receivers keep the messages that they have rejected. */
+const keptFractions = { inboxes: 1 / 8, deadLetters: 1 / 16 } as const;
+
 interface StepSource {
   readonly store: InstanceStore;
   readonly isFromClient: boolean;
@@ -130,6 +133,14 @@ export class MemoryGuard {
     const condition = store.get(address)?.failure === undefined ? 'paused' : 'failed';
     this.#host.onWait(`a message for the ${condition} instance ${address}`);
     throw this.#refusal(`${address} cannot grow`);
+  }
+
+  /** Only an operator frees rejected messages, so they must leave most memory to other instances. */
+  mayKeepIn(queues: keyof typeof keptFractions, { outbox }: InstanceStore): boolean {
+    if (this.#host.getMemory() === undefined) return true;
+    return (
+      bytesPerCharacter * outbox[queues].length < keptFractions[queues] * this.#groupLimitBytes
+    );
   }
 
   /** A migration cannot wait, so clients must leave it the memory that its rest will need. */

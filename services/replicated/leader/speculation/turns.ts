@@ -10,7 +10,8 @@
  *
  * - Any entry can fire timers, so the entries that are in the log together share one turn.
  * - Each command has a turn for its own messages. `leader/outboxSender.ts` keeps few entries
- *   in flight for those that are left.
+ *   in flight for those that are left. The first 64 messages of a call count towards its turn, but
+ *   the turn does not end before them (`MessageDelivery.finishCall`).
  */
 import type { LogAhead, UpcomingEntry } from '../../../../actors/applying/logAhead.js';
 import { isClientCall, storedKindOf } from '../../model/state/commandCodec.js';

@@ -1,6 +1,7 @@
 /** Applies the events of clients, deduplicates them by their ids, and builds the replies. */
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
 import { copyPacked, unpack } from '../../model/packing/pack.js';
 import type { PackedState } from '../../model/packing/packedState.js';
@@ -10,16 +11,20 @@ import { handlersOf } from '../../model/state/codeIdentity.js';
 import { storedKindOf } from '../../model/state/commandCodec.js';
 import type { Receipt } from '../../model/state/ids/receiptRecord.js';
 import { truncateErrors } from '../../model/state/ids/receipts.js';
+import { combineReceipts, receiptFor } from '../../model/state/ids/sharedReceipts.js';
 import { addressOf } from '../../model/state/instance.js';
 import {
   type BatchCommand,
   type BatchResult,
   commandLimits,
   type EventOutcome,
+  forbidsCreation,
   type InstanceCommand,
   type InstanceResult,
   type InstanceView,
+  invalidStartReason,
   type Rejected,
+  rejectsUnhandled,
   resolveAddress,
   type SendCommand,
   type SenderVersion,
@@ -33,7 +38,14 @@ import { seedOf } from '../../sandbox/stepContext.js';
 import { versionOfSender } from '../../step/adapting/payloadVersions.js';
 import { Backpressure } from '../../step/stepRunner.js';
 import { BatchResultBuilder, changeResultOf } from './batchResult.js';
+import type { MessageDelivery } from './messageDelivery.js';
 import type { CoreParts } from './timers.js';
+
+/**
+ * The work of its calls' own messages after which a batch ends. It is high, because the later calls
+ * of a client without a router can overtake the rest of a batch.
+ */
+const messageWorkPerBatchMax = 8 * limits.workPerEntryMax;
 
 export class ClientEvents {
   protected readonly parts: CoreParts;
@@ -68,12 +80,18 @@ export class ClientEvents {
   }
 
   /** Applies events for several instances. Each is accepted or rejected on its own. */
-  sendBatch({ commands }: BatchCommand, index: number, logTimeMs: number): BatchResult {
+  sendBatch(
+    { commands }: BatchCommand,
+    index: number,
+    logTimeMs: number,
+    messages: Pick<MessageDelivery, 'finishCall'>,
+  ): BatchResult {
     const { store } = this.parts.context;
     const batch = this.needsReplies ? new BatchResultBuilder(index, logTimeMs) : undefined;
-    let length = 0;
+    let [length, messageWork] = [0, 0];
     for (const command of commands) {
       if (length >= commandLimits.batchResultLengthMax || store.isOverBudget) break;
+      if (messageWork >= messageWorkPerBatchMax) break;
       try {
         const send = this.batchedSendOf(command);
         if (send !== undefined) {
@@ -83,17 +101,19 @@ export class ClientEvents {
             : store.get(addressOf(send.machine, send.key))?.text;
           batch?.add(result, result.snapshot === undefined ? text : undefined);
           length += text?.length ?? 0;
-          continue;
+        } else {
+          const draft = this.send(command as InstanceCommand, index, logTimeMs);
+          if (draft.isChanged) batch?.addChange(draft, store);
+          else batch?.add(this.replyOf(draft, index));
+          length += draft.text.length;
         }
-        const draft = this.send(command as InstanceCommand, index, logTimeMs);
-        if (draft.isChanged) batch?.addChange(draft, store);
-        else batch?.add(this.replyOf(draft, index));
-        length += draft.text.length;
       } catch (thrown) {
         if (thrown instanceof CannotApply) throw thrown;
         batch?.add(this.rejectionOf(thrown));
       }
+      messageWork += messages.finishCall(command);
     }
+    store.work += messageWork;
     return batch?.finish() ?? { index, at: logTimeMs, results: [] };
   }
 
@@ -136,14 +156,14 @@ export class ClientEvents {
       if (position > 0 && command.isDivisible === true && store.isOverBudget) break;
       try {
         unpackEvent({ event });
-        if (start === false && store.get(address) === undefined)
+        if (forbidsCreation(start) && store.get(address) === undefined)
           throw new Rejection(
             'missing',
             `${address} does not exist, and the call has create: false`,
           );
         draft = steps.applyEvent(
           address,
-          { event, from, call },
+          { event, from, call, ...(rejectsUnhandled(start) && { rejectsUnhandled: true }) },
           seedOf(index, `${position} ${address}`),
         );
         const { handled, replyJson } = draft;
@@ -172,6 +192,16 @@ export class ClientEvents {
       return { index, outcomes, at: logTimeMs, version, ...created, ...context.tagOf(instance) };
     }
     return { index, outcomes, ...created, ...this.#currentView(command, address, draft) };
+  }
+
+  /** Throws what a server of an earlier release would, if the log does not allow a command yet. */
+  assertSupported({ start }: SendCommand): void {
+    if (rejectsUnhandled(start) && !this.#hasStrictCalls)
+      throw new Rejection('invalid', invalidStartReason);
+  }
+
+  get #hasStrictCalls(): boolean {
+    return supports(this.parts.context.store.semanticsLevel, 'strictCalls');
   }
 
   /** Tells the client that it may put such commands into a batch. */
@@ -221,7 +251,8 @@ export class ClientEvents {
   /** An event that an older chart did not know has not used up its id. */
   protected receiptOf(command: SendCommand, address: string): Receipt | undefined {
     if (command.id === undefined) return undefined;
-    const receipt = this.parts.context.store.receipts.get(address, command.id);
+    const stored = this.parts.context.store.receipts.get(address, command.id);
+    const receipt = stored && this.#hasStrictCalls ? receiptFor(command, stored) : stored;
     const type = receipt?.unknownType;
     return type !== undefined && this.#knows(command.machine, type) ? undefined : receipt;
   }
@@ -250,6 +281,7 @@ export class ClientEvents {
   protected batchedSendOf(command: BatchCommand['commands'][number]): SendCommand | undefined {
     if (storedKindOf(command) !== 'send') return undefined;
     const send = parseSystemCommand(command) as SendCommand;
+    this.assertSupported(send);
     if (send.events.length <= 1) return send;
     throw new Rejection('invalid', 'a batch takes one event for each command');
   }
@@ -284,13 +316,18 @@ export class ClientEvents {
    * overtaken is final, because events must keep their order.
    */
   #remember(receipt: Receipt, earlier: Receipt | undefined): void {
-    const { receipts } = this;
     const { outcomes } = receipt;
     const count = outcomes.findLastIndex((it) => !('error' in it) || this.isFinal(it)) + 1;
     const kept = { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) };
-    if (count === outcomes.length) receipts.add(kept);
+    if (count === outcomes.length) this.#store(kept);
     else if (count > (earlier?.outcomes.length ?? 0) || (receipt.created && !earlier))
-      receipts.add({ ...kept, isPartial: true });
+      this.#store({ ...kept, isPartial: true });
+  }
+
+  #store(receipt: Receipt): void {
+    const { receipts } = this.parts.context.store;
+    const stored = this.#hasStrictCalls ? receipts.get(receipt.address, receipt.id) : undefined;
+    this.receipts.add(stored === undefined ? receipt : combineReceipts(stored, receipt));
   }
 
   /** `draft` is that of a recent step. If it is still current, the state need not be parsed. */

@@ -643,7 +643,7 @@ describe('a message', () => {
   it.each([{ chainLengthMax: 1 }, { deliveredPerEntryMax: 1 }])(
     'beyond %j goes on in a later entry, after a pause',
     (overrides) => {
-      lower(overrides);
+      lower({ ...overrides, ownMessagesMax: 0 });
       const { send, apply, notes, replica, store } = setUp();
       send(tell('b', tell('c')));
       expect([notes('b'), notes('c'), replica.flushPauseMs]).toEqual(['', undefined, 10]);
@@ -711,7 +711,7 @@ describe('a message', () => {
     deliver([{}]);
     errors.set(inboxEvent.type, new Backpressure('full'));
     expect(deliver([{}, { from: 'm/b' }]).reason).toBe('overloaded');
-    expect(store.outbox.parkedOf('m/k')).toMatchObject([
+    expect(store.outbox.inboxes.of('m/k')).toMatchObject([
       { from: 'm/far', handlers: 'h' },
       { from: 'm/b' },
     ]);
@@ -969,7 +969,7 @@ it('a bounce whose step cannot be stored is published once', () => {
 });
 
 it('a held message counts among the deliveries of its entry', () => {
-  lower({ deliveredPerEntryMax: 1 });
+  lower({ ownMessagesMax: 0, deliveredPerEntryMax: 1 });
   const { send, sendAll, repair, notes } = setUp();
   send('other');
   repair('pause');
@@ -983,7 +983,7 @@ it('the watchers of a sender that has ended still hear of a rejection', () => {
   sendAll([tell('b'), 'end']);
   expect([
     changes.at(-1).rejected.error.reason,
-    observed('onDeadLetter').length,
+    observed('onUndelivered').length,
     observed('onRejection'),
   ]).toEqual(['missing', 1, []]);
 });
@@ -1060,7 +1060,7 @@ describe('the bookkeeping', () => {
   });
 
   it('does not delay the flush of messages that clients have caused', () => {
-    lower({ deliveredPerEntryMax: 1 });
+    lower({ ownMessagesMax: 0, deliveredPerEntryMax: 1 });
     const { sendAll, apply, replica } = setUp();
     for (let n = 0; n < 2; n++) {
       sendAll([tell('a'), tell('b')]);

@@ -8,16 +8,12 @@
  * subclasses in `../legacy` override them for the entries of earlier releases.
  */
 import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { supports } from '../../../../actors/capabilities.js';
+import { type Capability, supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
 import { withBareTags, withBuffers } from '../../model/packing/tagPaths.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
-import {
-  decodeRelease,
-  newestSemantics,
-  type StoredVersions,
-} from '../../model/semanticsVersions.js';
+import { newestSemantics, type StoredVersions, versionsOf } from '../../model/semanticsVersions.js';
 import { addressOf } from '../../model/state/instance.js';
 import type { InstanceCommand, RequestOptions } from '../../model/state/instanceCommand.js';
 import { watermarksOf } from '../../model/state/outbox.js';
@@ -45,7 +41,7 @@ export class Entries {
 
   /** Applies a command, and returns its result. */
   apply(stored: unknown, entry: AppliedEntry): object {
-    const { context, events } = this.parts;
+    const { context, events, messages } = this.parts;
     const { index, at } = entry;
     const request = this.decode(stored);
     this.begin();
@@ -54,7 +50,7 @@ export class Entries {
       if (command === undefined)
         return events.replyOf(events.send(request as InstanceCommand, index, at), index);
       if (command.kind === 'send') return events.withBatchHint(events.sendAll(command, index, at));
-      if (command.kind === 'batch') return events.sendBatch(command, index, at);
+      if (command.kind === 'batch') return events.sendBatch(command, index, at, messages);
       if (!isDecision(command)) return { index, ...this.#applySystemCommand(command, entry) };
       if (command.kind === 'results') context.observer?.onSeal();
       return { index };
@@ -62,6 +58,8 @@ export class Entries {
       if (thrown instanceof CannotApply || !this.returnsRejection(request)) throw thrown;
       return encodeRejection(thrown);
     } finally {
+      const ownWork = messages.finishCall(request);
+      context.store.work += ownWork;
       this.#finish();
       context.workSinceTick += context.store.work;
     }
@@ -84,11 +82,10 @@ export class Entries {
   /** Returns undefined for a single event. Throws for a command that is not valid. */
   protected parse(request: unknown): SystemCommand | undefined {
     const command = parseSystemCommand(request);
-    // Releases before 0.7.0 do not know this command, and must get the same result.
-    if (
-      command?.kind === 'catchUp' &&
-      !supports(this.parts.context.store.semanticsLevel, 'inboxes')
-    )
+    if (command === undefined) return undefined;
+    if (command.kind === 'send') this.parts.events.assertSupported(command);
+    // An earlier release does not know a later command, and all servers must get the same result.
+    if (!supports(this.parts.context.store.semanticsLevel, capabilityOf(command)))
       throw invalidCommandError(request);
     return command;
   }
@@ -172,6 +169,8 @@ export class Entries {
         return messages.confirm(command.watermarks);
       case 'catchUp':
         return command.key === undefined ? undefined : repairs.continueRepair(command);
+      case 'keepsMessages':
+        return undefined;
       case 'flush':
         return messages.flush();
       case 'expireIds':
@@ -179,6 +178,7 @@ export class Entries {
       case 'erase': {
         const address = addressOf(command.machine, command.key);
         if (store.get(address)) return { exists: true };
+        this.parts.deadLetters.drop(address, 'discarded');
         return store.receipts.erase(address) ? undefined : { isPartial: true };
       }
       case 'purge':
@@ -187,7 +187,7 @@ export class Entries {
       case 'check':
         return observer?.onDigest(command, entry);
       case 'upgrade':
-        return this.#upgrade(decodeRelease(command.release), command.since);
+        return this.#upgrade(versionsOf(command), command.since);
       case 'repair':
         return repairs.applyRepair(command, entry.index);
       default:
@@ -212,4 +212,11 @@ export class Entries {
     if (isNewer) context.watchers.recent.reset(store.version);
     upgrader.sweep();
   }
+}
+
+/** Returns what a command of feature level 8 or later needs. */
+function capabilityOf(command: SystemCommand): Capability {
+  const name = command.kind === 'repair' ? command.operation : command.kind;
+  if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
+  return name === 'catchUp' ? 'inboxes' : 'basics';
 }

@@ -1,6 +1,7 @@
 /** The state that the parts of the bookkeeping share while they apply a log entry. */
 
 import type { AppliedEntry } from '../../../../actors/applying/stateMachine.js';
+import type { DropReason } from '../../../../actors/failedActors.js';
 import type { Packed } from '../../model/packing/pack.js';
 import type { Instance, Message } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
@@ -22,7 +23,9 @@ export interface EntryObserver {
   /** Called after a step that triggered plain function actions or sent events to activities. */
   onSideEffects(draft: Draft): void;
   /** Called if a rejected message cannot return, because its sender has ended. */
-  onDeadLetter(address: string, error: Error): void;
+  onUndelivered(sender: string, error: Error): void;
+  onDeadLetter(receiver: string, event: Packed, error: string): void;
+  onDropped(receiver: string, event: Packed, reason: DropReason, count: number): void;
   onClaim(pending: PendingActivity): void;
   onOutcome(outcome: SettleCommand): void;
   onHeartbeat(heartbeat: Heartbeat): void;

@@ -39,11 +39,20 @@ export class Inbox {
   /** Appends a message that has just arrived. Returns false if the inbox is full. */
   add(message: Message): boolean {
     const { store, logTimeMs } = this.context;
-    const isFull = store.outbox.parkedLengthFor(message.to) >= messageLimits.inboxLengthMax;
+    const isFull = store.outbox.inboxes.lengthFor(message.to) >= messageLimits.inboxLengthMax;
     if (isFull && !isNotice(message)) return false;
     this.#parkStored(store.get(message.to)!);
     store.outbox.park({ ...message, atMs: logTimeMs }, logTimeMs);
     return true;
+  }
+
+  /** Whether a failed instance keeps no further message, other than a notice. */
+  isFullForFailed(address: string): boolean {
+    const { inboxes } = this.context.store.outbox;
+    return (
+      inboxes.lengthFor(address) >= messageLimits.failedInboxLengthMax ||
+      inboxes.length >= messageLimits.allInboxesLengthMax
+    );
   }
 
   /** Offers the messages to `handle`, oldest first, until it refuses one. Removes the others. */
@@ -51,11 +60,11 @@ export class Inbox {
     const { outbox } = this.context.store;
     this.#parkStored(instance);
     let count = 0;
-    for (const { isParked: _, ...message } of outbox.parkedOf(instance.address)) {
+    for (const { isParked: _, ...message } of outbox.inboxes.of(instance.address)) {
       if (!handle(message, waitsSinceMs(message))) break;
       count++;
     }
-    outbox.dropParked(instance.address, count);
+    outbox.inboxes.take(instance.address, count);
   }
 
   /** Pauses an instance that has messages, until a later `catchUp` has delivered them. */
@@ -63,7 +72,7 @@ export class Inbox {
     const { store, logTimeMs: atMs } = this.context;
     const instance = store.get(address)!;
     if (instance.pause ?? instance.failure) return;
-    if (store.outbox.parkedLengthFor(address) === 0) return;
+    if (store.outbox.inboxes.lengthFor(address) === 0) return;
     pauseInstance(store, instance, { atMs, inbox: [], isCatchingUp: true });
     if (!hasWakeUp)
       this.outgoing.push({ from: address, to: address, event: wakeUpEvent, isWakeUp: true });
@@ -73,7 +82,7 @@ export class Inbox {
   backlogOf(address: string): Backlog {
     const { store } = this.context;
     if (store.get(address)?.pause?.isCatchingUp !== true) return {};
-    return { backlog: store.outbox.parkedOf(address).length };
+    return { backlog: store.outbox.inboxes.of(address).length };
   }
 
   /** Returns the messages of an instance that has been removed to their senders. */
@@ -108,7 +117,7 @@ export class Inbox {
   /** Removes and returns all messages of an instance, oldest first. */
   #take({ address, pause }: Instance): readonly HeldMessage[] {
     const { store } = this.context;
-    const times = store.outbox.parkedOf(address).map(waitsSinceMs);
+    const times = store.outbox.inboxes.of(address).map(waitsSinceMs);
     const messages = store.outbox.unpark(address).map((it, n) => ({ ...it, atMs: times[n]! }));
     if (pause === undefined || pause.inbox.length === 0) return messages;
     const stored = store.get(address);

@@ -35,7 +35,7 @@ interface EventSource {
   /** The name of the activity whose progress the event is. */
   readonly sender?: string;
   /** Called before the result or the failure is stored, unless the leader lets the step wait. */
-  readonly onAdmitted?: (() => void) | undefined;
+  readonly onAdmitted?: ((draft?: Draft) => void) | undefined;
   /** Fails the instance instead of running the step. `retry` then delivers the event. */
   readonly error?: Error | undefined;
   /** Called with the reason if the step must wait. */
@@ -102,9 +102,14 @@ export class InstanceSteps {
         }
         if (initial !== undefined) draft = joinDrafts(initial, draft);
       }
+      if (delivery.rejectsUnhandled && !draft.handled) {
+        if (instance !== undefined) writer.record(address, cause, { event, isIgnored: true });
+        throw new Rejection('unhandled', `no transition of ${address} takes the event at present`);
+      }
       writer.store(draft);
     } catch (thrown) {
-      if (thrown instanceof Rejection && thrown.reason === 'missing') throw thrown;
+      if (thrown instanceof Rejection && ['missing', 'unhandled'].includes(thrown.reason))
+        throw thrown;
       if (instance === undefined || statusAndValueOf(instance).status === 'active')
         writer.recordRejection(address, cause, event, thrown);
       throw thrown;
@@ -129,7 +134,7 @@ export class InstanceSteps {
       if (source.error !== undefined) throw source.error;
       const step = this.#stepOf(instance, delivery, seedOf(-number, address));
       const draft = this.context.runner.runStep(step, this.context.code.compute) as Draft;
-      onAdmitted?.();
+      onAdmitted?.(draft);
       onAdmitted = undefined;
       if (!draft.isChanged) writer.update(instance);
       writer.store(draft);

@@ -13,6 +13,7 @@ import { deltaOf } from '../../reads/changes/stateDelta.js';
 import { type FailureCause, markFailed } from '../../step/failure.js';
 import { isMessageEvent } from '../../step/messages/encodeMessage.js';
 import { Backpressure } from '../../step/stepRunner.js';
+import type { DeadLetters } from './deadLetters.js';
 import type { EntryContext } from './entryContext.js';
 import type { RecordedStep } from './historyRecorder.js';
 import type { Inbox, InboxParts } from './inbox.js';
@@ -20,14 +21,17 @@ import type { OutgoingMessages } from './outgoingMessages.js';
 
 export interface WriterParts extends InboxParts {
   readonly inbox: Inbox;
+  readonly deadLetters: DeadLetters;
 }
 
 export class InstanceWriter {
   protected readonly context: EntryContext;
   readonly #outgoing: OutgoingMessages;
   readonly #inbox: Inbox;
+  readonly #deadLetters: DeadLetters;
 
-  constructor({ context, outgoing, inbox }: WriterParts) {
+  constructor({ context, outgoing, inbox, deadLetters }: WriterParts) {
+    this.#deadLetters = deadLetters;
     this.#inbox = inbox;
     this.context = context;
     this.#outgoing = outgoing;
@@ -58,7 +62,8 @@ export class InstanceWriter {
   forget(instance: Instance): void {
     const { store } = this.context;
     const { address } = instance;
-    if (!hasEnded(instance)) {
+    const isFinal = hasEnded(instance);
+    if (!isFinal) {
       this.#outgoing.cancelChildren(instance);
       this.#outgoing.reportFailure(instance, {
         code: 'INSTANCE_FORGOTTEN',
@@ -67,6 +72,7 @@ export class InstanceWriter {
     }
     store.remove(instance);
     this.#inbox.discard(instance);
+    this.#deadLetters.drop(address, isFinal ? 'expired' : 'discarded');
     this.notify({ address, version: store.version, text: undefined, emitted: [] });
   }
 

@@ -5,7 +5,7 @@ import { asError } from '../../../../actors/raftError.js';
 import { parseBuiltInEvent } from '../../../../machines/xstate/xstateInternals.js';
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
-import { describeEvent, parseState } from '../../model/packing/packedState.js';
+import { parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import { handlersOf } from '../../model/state/codeIdentity.js';
 import { addressOf, type Instance, parseAddress } from '../../model/state/instance.js';
@@ -22,14 +22,14 @@ import {
 } from '../../model/state/outbox.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
-import { type Delivery, type Draft, madeBy } from '../../model/stepResult.js';
+import type { Delivery, Draft } from '../../model/stepResult.js';
+import { shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { publicAddressOf } from '../../step/machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome } from '../../step/messages/links.js';
-import type { UndeliveredEvent } from '../../step/messages/sendToInstance.js';
 import { inboxEvent } from '../../step/stepRunner.js';
 import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
-import type { ReturnReason } from './outgoingMessages.js';
+import type { Refusal, RejectedMessages } from './rejectedMessages.js';
 import type { CoreParts } from './timers.js';
 
 /** The pause between two entries that continue a chain of messages, in ms. */
@@ -38,14 +38,6 @@ const chainPauseMs = 10;
 const backpressurePauseMs = 100;
 /** A `flush` takes no further shard once this many messages of links have run a step in vain. */
 const refusedPerFlushMax = 64;
-
-const rejectionReasons = {
-  final: 'ended',
-  failed: 'failed',
-  threw: 'threw',
-  unhandled: 'invalid',
-  missing: 'missing',
-} as const;
 
 /** The version and the id of the charts that the sending group runs. Empty for this group. */
 interface SendingGroup {
@@ -63,8 +55,13 @@ export class MessageDelivery {
   #deliveredCount = 0;
   #refusedCount = 0;
   #isFlush = false;
+  #isInCall = false;
+  readonly #rejected: RejectedMessages;
+  /** The messages that `finishCall` has left to `finishEntry`, and their pairs of instances. */
+  #deferred: { readonly messages: Message[]; readonly pairs: Set<string> } | undefined;
 
-  constructor(parts: CoreParts) {
+  constructor(parts: CoreParts, rejected: RejectedMessages) {
+    this.#rejected = rejected;
     this.parts = parts;
   }
 
@@ -72,7 +69,52 @@ export class MessageDelivery {
     this.parts.outgoing.beginEntry();
     this.parts.context.message = undefined;
     this.#deliveredCount = this.#refusedCount = 0;
-    this.#isFlush = false;
+    this.#isFlush = this.#isInCall = false;
+    this.#deferred = undefined;
+  }
+
+  /**
+   * Delivers a call's own messages within this group: those of the called instance, and those that
+   * they cause. They have a count and a budget of their own, so that neither the speed of the
+   * leader nor other work in the entry decides what the caller can read next. Returns their work,
+   * which the entry's budget does not include yet.
+   */
+  finishCall(call: unknown): number {
+    const { outgoing, context } = this.parts;
+    const { machine, key } = Object(call) as Record<string, unknown>;
+    if (typeof machine !== 'string' || typeof key !== 'string') return 0;
+    const collected = outgoing.take();
+    if (collected === undefined) return 0;
+    const [{ store }, called] = [context, addressOf(machine, key)];
+    const entryWork = store.work;
+    let count = 0;
+    [store.work, this.#isInCall] = [0, true];
+    for (let round: typeof collected | undefined = collected; round; round = outgoing.take()) {
+      for (const message of round) {
+        const isOwn = round !== collected || message.from === called;
+        const isTried = isOwn && count < messageLimits.ownMessagesMax && this.#canGoFirst(message);
+        if (isTried) count++;
+        if (!isTried || !this.deliver(message)) this.#defer(message);
+      }
+    }
+    const ownWork = store.work;
+    [store.work, this.#isInCall] = [entryWork, false];
+    return ownWork;
+  }
+
+  /** A message may pass all others, except those between the same two instances. */
+  #canGoFirst(message: Message): boolean {
+    const { store } = this.parts.context;
+    if (store.isOverBudget || !store.isServed(message.to)) return false;
+    // Such a receiver would first handle its whole inbox, which must take turns.
+    if (store.get(message.to)?.pause?.isCatchingUp) return false;
+    return !this.#deferred?.pairs.has(pairOf(message)) && !store.outbox.hasWaitingBetween(message);
+  }
+
+  #defer(message: Message): void {
+    this.#deferred ??= { messages: [], pairs: new Set() };
+    this.#deferred.messages.push(message);
+    this.#deferred.pairs.add(pairOf(message));
   }
 
   /**
@@ -83,7 +125,8 @@ export class MessageDelivery {
     const { store, logTimeMs } = this.parts.context;
     // A delivery may send more messages, which the next round of this loop handles.
     for (let chainLength = 1; ; chainLength++) {
-      const messages = this.parts.outgoing.take();
+      const messages = this.#deferred?.messages ?? this.parts.outgoing.take();
+      this.#deferred = undefined;
       if (messages === undefined) return;
       const isChainCut = chainLength > this.chainLengthMax;
       for (const message of messages) {
@@ -168,7 +211,8 @@ export class MessageDelivery {
     const { pause } = store.get(message.to) ?? {};
     if (message.isWakeUp) return pause?.isCatchingUp !== true;
     store.work += lengthOf(message);
-    if (pause !== undefined && message.link?.kind !== 'start') {
+    const isDeadLetter = this.arrivesAsDeadLetter(message);
+    if (pause !== undefined && message.link?.kind !== 'start' && !isDeadLetter) {
       const isHeld = this.hold(message, heldSinceMs);
       if (isHeld) this.#deliveredCount++;
       return isHeld;
@@ -181,13 +225,14 @@ export class MessageDelivery {
     );
     try {
       let isDelivered: boolean;
-      if (message.link?.kind === 'start') isDelivered = startChild(this.parts, message);
+      if (isDeadLetter) isDelivered = this.#rejected.keep(message);
+      else if (message.link?.kind === 'start') isDelivered = startChild(this.parts, message);
       else if (isNotice(message)) isDelivered = this.deliverNotice(message, heldSinceMs);
-      else isDelivered = this.#settle(message, this.receive(message, heldSinceMs));
+      else isDelivered = this.#deliverEvent(message, heldSinceMs);
       if (isDelivered) this.#deliveredCount++;
       else if (message.link !== undefined) this.#refusedCount++;
       // Only a delivery ends a turn, so messages that must wait cannot starve those behind them.
-      if (isDelivered && this.parts.context.runner.isTurnOver?.('messages'))
+      if (isDelivered && !this.#isInCall && this.parts.context.runner.isTurnOver?.('messages'))
         store.work += limits.workPerEntryMax;
       return isDelivered;
     } finally {
@@ -214,10 +259,28 @@ export class MessageDelivery {
       if (triedCount++ > 0 && store.isOverBudget) return false;
       return this.#fireUntil(address, atMs) && this.deliver(this.admit(message, undefined)!, atMs);
     });
-    if (store.outbox.parkedLengthFor(address) > 0)
+    if (store.outbox.inboxes.lengthFor(address) > 0)
       return inbox.catchUpLater(address, instance.pause?.isCatchingUp);
     // An activity must not start again in a state whose deadline has passed.
     this.#fireUntil(address, context.logTimeMs);
+  }
+
+  /**
+   * Delivers the dead letters that are numbered up to `until`, as far as the entry's budget allows.
+   * One that is rejected again gets a higher number. Returns how many it has not reached.
+   */
+  redeliver(address: string, until: number): number {
+    const { store } = this.parts.context;
+    const letters = store.outbox.deadLetters.of(address).filter(({ number }) => number <= until);
+    let count = 0;
+    for (const letter of letters) {
+      const instance = store.get(address);
+      if (instance !== undefined && statusAndValueOf(instance).status !== 'active') break;
+      if ((count > 0 && !this.#hasBudget) || !this.deliver(letter)) break;
+      count++;
+    }
+    store.outbox.deadLetters.take(address, count);
+    return letters.length - count;
   }
 
   /** Fires an instance's timers. Returns false if one must wait, or if the instance has failed. */
@@ -289,24 +352,28 @@ export class MessageDelivery {
     return messageLimits.chainLengthMax;
   }
 
-  /** Sends a rejected message back. Returns false if the message must wait. */
-  #settle(message: Message, result: Draft | ReturnReason | 'backpressure'): boolean {
-    const { outgoing } = this.parts;
+  /** Applies, returns or keeps a message that is not a notice. Returns false if it must wait. */
+  #deliverEvent(message: Message, heldSinceMs: number | undefined): boolean {
+    const result = this.receive(message, heldSinceMs);
     if (result === 'backpressure') return false;
-    if (typeof result === 'string') outgoing.returnToSender(message, result);
-    else if (!result.handled) this.returnIgnored(message, result);
-    return true;
+    const refusal = 'handled' in result ? this.refusalOf(message, result) : result;
+    if (refusal === undefined) return true;
+    const mayEnterInbox = refusal.reason === 'failed' && refusal.error === undefined;
+    return this.#rejected.settle(mayEnterInbox ? this.withIdentity(message) : message, refusal);
   }
 
   /**
    * Applies a message as if a client had sent its event. Returns the step, or why there is none.
    */
-  protected receive(message: Message, heldSinceMs?: number): Draft | ReturnReason | 'backpressure' {
+  protected receive(message: Message, heldSinceMs?: number): Draft | Refusal | 'backpressure' {
     const { context, timers, steps, writer } = this.parts;
     const [address, event] = [message.to, JSON.parse(message.event) as Packed];
     try {
       timers.fireBeforeEvent(address, heldSinceMs);
-      if (isMissing(context.store.get(address), message)) return 'missing';
+      if (isMissing(context.store.get(address), message)) return { reason: 'missing' };
+      // A message that is already in the inbox stays there.
+      if (this.awaitsRepair(address))
+        return heldSinceMs === undefined ? { reason: 'failed' } : 'backpressure';
       return steps.applyEvent(
         address,
         { event, from: message.release },
@@ -317,19 +384,31 @@ export class MessageDelivery {
       if (thrown instanceof CannotApply) throw thrown;
       if (steps.mustWait(thrown)) return 'backpressure';
       const instance = context.store.get(address);
-      if (thrown instanceof Rejection && thrown.reason === 'missing') return 'missing';
-      if (instance === undefined) return 'threw';
+      if (thrown instanceof Rejection && thrown.reason === 'missing') return { reason: 'missing' };
+      const error = errorTextOf(thrown);
+      if (instance === undefined) return { reason: 'threw', error };
       writer.reportRejection(address, event, asError(thrown));
-      if (instance.failure !== undefined) return 'failed';
-      return parseState(instance.text).status === 'active' ? 'threw' : 'final';
+      if (instance.failure !== undefined) return { reason: 'failed', error };
+      const isActive = parseState(instance.text).status === 'active';
+      return isActive ? { reason: 'threw', error } : { reason: 'final' };
     }
   }
 
-  protected returnIgnored(message: Message, { state }: Draft): void {
-    const { outgoing } = this.parts;
+  protected awaitsRepair(address: string): boolean {
+    return this.parts.context.store.get(address)?.failure !== undefined;
+  }
+
+  protected arrivesAsDeadLetter({ error, isDeadLetter }: Message): boolean {
+    return error !== undefined && isDeadLetter !== true;
+  }
+
+  /** Returns why a message counts as rejected although its step has succeeded, if it does. */
+  protected refusalOf(message: Message, { handled, state }: Draft): Refusal | undefined {
+    if (handled) return undefined;
     // An instance whose initial state is final has not seen the event.
-    if (state.status !== 'active') outgoing.returnToSender(message, 'final');
-    else if (message.returnUnhandled === true) outgoing.returnToSender(message, 'unhandled');
+    if (state.status !== 'active') return { reason: 'final' };
+    if (message.isDeadLetter) return { reason: 'unhandled', error: 'no transition takes it' };
+    return message.returnUnhandled === true ? { reason: 'unhandled' } : undefined;
   }
 
   /**
@@ -350,7 +429,7 @@ export class MessageDelivery {
     }
     const instance = store.get(address);
     if (instance?.failure !== undefined) return this.hold(message, heldSinceMs);
-    if (message.link === undefined) return this.#deliverBounce(message, instance);
+    if (message.link === undefined) return this.#rejected.deliverBounce(message, instance);
     const delivery = instance && deliveryOf(message, instance, store);
     if (delivery !== undefined && statusAndValueOf(instance!).status === 'active')
       return this.endLink(message, instance!, delivery);
@@ -383,41 +462,18 @@ export class MessageDelivery {
     }
     const child = publicAddressOf(context.catalog(), parseBuiltInEvent(type)!.about);
     const bounce = { type: '@undelivered', ...child, reason: 'final', event: cancellation, output };
-    return this.#deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
+    return this.#rejected.deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
   }
+}
 
-  #deliverBounce(message: Message, instance: Instance | undefined): boolean {
-    const { context, writer } = this.parts;
-    const { to: address, senders = [] } = message;
-    const bounce = JSON.parse(message.event) as Record<keyof UndeliveredEvent, string>;
-    const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
-    const rejection = new Rejection(rejectionReasons[bounce.reason as ReturnReason], problem);
-    const report = (): void => writer.reportRejection(address, bounce.event, rejection);
-    if (instance === undefined || parseState(instance.text).status !== 'active') {
-      if (instance !== undefined) {
-        report();
-        this.recordDeadLetter(address, bounce);
-      }
-      const error = new Error(`${problem}, and its sender ${address} has ended`);
-      const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
-      context.observer?.onDeadLetter(address, Object.assign(error, fields));
-      return true;
-    }
-    const [to, ...ancestors] = senders;
-    const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
-    return this.applyBounce(instance, madeBy(message.release, { event: bounce, ...route }), report);
-  }
+function pairOf({ from, to }: Message): string {
+  return `${from.length} ${from}${to}`;
+}
 
-  protected recordDeadLetter(address: string, event: Packed): void {
-    this.parts.writer.record(address, 'message', { event, isIgnored: true });
-  }
-
-  /** The step may wait for memory many times, but watchers must hear of the rejection only once. */
-  protected applyBounce(sender: Instance, delivery: Delivery, report?: () => void): boolean {
-    const { context, steps } = this.parts;
-    const source = { number: context.store.version, cause: 'message', onAdmitted: report } as const;
-    return steps.applyInternalEvent(sender, delivery, source);
-  }
+/** Returns a copy of the start of an error's message, since a slice would keep all of it alive. */
+function errorTextOf(thrown: unknown): string {
+  const message = typeof thrown === 'string' ? thrown : shortMessageOf(Object(thrown));
+  return JSON.parse(JSON.stringify(message.slice(0, messageLimits.errorLengthMax))) as string;
 }
 
 function isMissing(receiver: Instance | undefined, { link, create }: Message): boolean {

@@ -140,7 +140,7 @@ export class OutgoingMessages {
   }
 
   /** Returns a message. A bounce is not returned, but goes to its receiver once more. */
-  returnToSender(message: Message, reason: ReturnReason): void {
+  returnToSender(message: Message, reason: ReturnReason, original?: Message['original']): void {
     const { from, to, event, senders, isBounce } = message;
     if (isNotice(message) && !isBounce) return;
     const receiver = publicAddressOf(this.context.catalog(), to);
@@ -149,7 +149,7 @@ export class OutgoingMessages {
       ? { from: to, to, event }
       : createMessage(to, from, { ...fields, event: JSON.parse(event) as Packed });
     const returned = this.withRelease(this.withReturnFields(bounce, { senders }), message.release);
-    this.#messages.push({ ...returned, isBounce: true });
+    this.#messages.push({ ...returned, isBounce: true, ...(original && { original }) });
   }
 
   /** Adds a message as it is. */

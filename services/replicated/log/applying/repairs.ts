@@ -1,5 +1,6 @@
-/** Applies an operator's commands for one instance: retry, forget, pause, resume and send. */
+/** Applies an operator's commands for one instance, such as retry, forget, pause and send. */
 
+import type { InstanceSummary } from '../../../operations/admin/actorAdmin.js';
 import { Rejection } from '../../model/rejection.js';
 import { contextOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { addressOf, type Instance, type InstanceFailure } from '../../model/state/instance.js';
@@ -17,6 +18,7 @@ import {
   missingReason,
   obstacleOf,
   type RepairReply,
+  summaryAt,
   summaryOf,
 } from '../../reads/listing/instanceSummary.js';
 import { seedOf } from '../../sandbox/stepContext.js';
@@ -75,14 +77,16 @@ export class Repairs {
     const { context, upgrader, timers } = this.parts;
     const { store } = context;
     const { machines } = context.catalog(command.release ?? 1);
-    const { machine, key } = resolveAddress(command, machines);
-    const address = addressOf(machine.name, key);
+    const { operation, machine, key } = command;
+    // Dead letters can outlive the machine of a receiver that was never created.
+    resolveAddress<unknown>(command, operation === 'discard' ? new Map([[machine, {}]]) : machines);
+    const address = addressOf(machine, key);
     upgrader.adapt(address);
     // The filter must see the state that the event will find.
-    if (command.operation === 'send' && store.get(address)?.pause === undefined)
+    if (operation === 'send' && store.get(address)?.pause === undefined)
       timers.fireBeforeEvent(address);
     const instance = store.get(address);
-    const reason = skipReasonOf(command, instance);
+    const reason = skipReasonOf(command, instance, summaryAt(store, address));
     const reply: RepairReply =
       reason === undefined
         ? this.#repair(command, instance, index)
@@ -91,9 +95,14 @@ export class Repairs {
     return after === undefined ? reply : { ...reply, value: summaryOf(after).value };
   }
 
-  /** Only `send` may lack its instance. */
+  /** Only `send` and the operations on dead letters may lack their instance. */
   #repair(command: RepairCommand, instance: Instance | undefined, index: number): RepairReply {
     const { operation } = command;
+    if (operation === 'redeliver') return this.#redeliverDeadLetters(command);
+    if (operation === 'discard') {
+      this.parts.deadLetters.drop(addressOf(command.machine, command.key), 'discarded');
+      return { outcome: 'done' };
+    }
     if (operation === 'send' || instance === undefined) return this.#send(command, index);
     const { context, writer, messages, inbox } = this.parts;
     const [{ store, logTimeMs: atMs }, { address }] = [context, instance];
@@ -111,6 +120,18 @@ export class Repairs {
       ...(hasFailed && { reason: failedAgainReason }),
       ...inbox.backlogOf(address),
     };
+  }
+
+  #redeliverDeadLetters(command: RepairCommand): RepairReply {
+    const { outbox } = this.parts.context.store;
+    const { machine, key, until = outbox.lastNumber } = command;
+    const address = addressOf(machine, key);
+    const remaining = this.parts.messages.redeliver(address, until);
+    const letters = outbox.deadLetters.of(address);
+    if (letters.length === 0) return { outcome: 'done' };
+    const cause = letters.length > remaining ? `: ${letters.at(-1)!.error}` : '; try again';
+    const reason = `it still has ${letters.length} of its dead letters${cause}`;
+    return { outcome: 'rejected', reason, ...(remaining > 0 && { remaining, until }) };
   }
 
   #send(command: RepairCommand, index: number): RepairReply {
@@ -183,16 +204,16 @@ export class Repairs {
 function skipReasonOf(
   { operation, where }: RepairCommand,
   instance: Instance | undefined,
+  summary: InstanceSummary | undefined,
 ): string | undefined {
-  if (instance === undefined)
-    return operation === 'send' && where === undefined ? undefined : missingReason;
-  const summary = summaryOf(instance);
+  if (instance === undefined && operation === 'send' && where === undefined) return undefined;
+  if (summary === undefined) return missingReason;
   const isMatch =
     matchesFilter(summary, where ?? {}) &&
-    (!where?.context || matchesContext(contextOf(instance), where.context));
+    (!where?.context || (instance && matchesContext(contextOf(instance), where.context)));
   if (!isMatch) return 'it has stopped matching the filter';
   // That pause would end by itself.
-  if (operation === 'pause' && instance.pause?.isCatchingUp && summary.status === 'active')
+  if (operation === 'pause' && instance?.pause?.isCatchingUp && summary.status === 'active')
     return undefined;
   return obstacleOf(operation, summary);
 }

@@ -328,7 +328,7 @@ describe('in a table with one instance on each page', () => {
       work: 0,
       hasActorSystems: true,
       table: { pagesFrom, instances: () => all },
-      outbox: { parkedOf: () => [] },
+      outbox: { inboxes: { of: () => [] } },
       get: (address: string) => all[Number(address.slice(2))],
       isServed: () => true,
       ...fields,

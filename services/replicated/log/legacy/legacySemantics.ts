@@ -36,6 +36,7 @@ import type { MessageEvent } from '../../step/messages/sendToInstance.js';
 import { type PendingActivity, scheduleRetry, withClaim } from '../applying/activityClaims.js';
 import type { RecordedStep } from '../applying/historyRecorder.js';
 import { outboxFullReason, type ReturnFields } from '../applying/outgoingMessages.js';
+import type { Refusal } from '../applying/rejectedMessages.js';
 import type { Semantics } from '../applying/semantics.js';
 import { LegacyUpgrader } from './legacyUpgrader.js';
 import { level7Semantics } from './level7Semantics.js';
@@ -160,6 +161,18 @@ class LegacyEvents extends level7Semantics.ClientEvents {
   }
 }
 
+class LegacyRejectedMessages extends level7Semantics.RejectedMessages {
+  /** Each try reports the rejection, which takes a version. */
+  protected override applyBounce(
+    sender: Instance,
+    delivery: Delivery,
+    report: () => void,
+  ): boolean {
+    report();
+    return super.applyBounce(sender, delivery);
+  }
+}
+
 class LegacyDelivery extends level7Semantics.MessageDelivery {
   protected override get chainLengthMax(): number {
     return this.parts.context.store.isBounded ? super.chainLengthMax : Number.POSITIVE_INFINITY;
@@ -177,18 +190,8 @@ class LegacyDelivery extends level7Semantics.MessageDelivery {
     return message;
   }
 
-  protected override returnIgnored(message: Message, draft: Draft): void {
-    if (this.#isReliable) super.returnIgnored(message, draft);
-  }
-
-  /** Each try reports the rejection, which takes a version. */
-  protected override applyBounce(
-    sender: Instance,
-    delivery: Delivery,
-    report: () => void,
-  ): boolean {
-    report();
-    return super.applyBounce(sender, delivery);
+  protected override refusalOf(message: Message, draft: Draft): Refusal | undefined {
+    return this.#isReliable ? super.refusalOf(message, draft) : undefined;
   }
 
   /** Only an active root actor receives a bounce. */
@@ -269,6 +272,7 @@ class LegacyRepairs extends level7Semantics.Repairs {
 }
 
 export const legacySemantics: Semantics = {
+  ...level7Semantics,
   OutgoingMessages: LegacyOutgoingMessages,
   Inbox: LegacyInbox,
   InstanceWriter: LegacyWriter,
@@ -276,6 +280,7 @@ export const legacySemantics: Semantics = {
   Upgrader: LegacyUpgrader,
   Timers: LegacyTimers,
   ClientEvents: LegacyEvents,
+  RejectedMessages: LegacyRejectedMessages,
   MessageDelivery: LegacyDelivery,
   ActivityCommands: LegacyActivities,
   Repairs: LegacyRepairs,

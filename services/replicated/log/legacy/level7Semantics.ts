@@ -21,10 +21,9 @@ import type { Delivery } from '../../model/stepResult.js';
 import { ActivityCommands } from '../applying/activityCommands.js';
 import { Inbox, pauseInstance } from '../applying/inbox.js';
 import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
-import { MessageDelivery } from '../applying/messageDelivery.js';
 import { OutgoingMessages } from '../applying/outgoingMessages.js';
-import { Repairs } from '../applying/repairs.js';
-import { currentSemantics, type Semantics } from '../applying/semantics.js';
+import type { Semantics } from '../applying/semantics.js';
+import { level8Semantics } from './level8Semantics.js';
 
 /** The length of the messages at which a paused instance takes no further one. */
 const inboxLengthMax = 1024 * 1024;
@@ -73,7 +72,11 @@ class Level7Inbox extends Inbox {
   }
 }
 
-class Level7Delivery extends MessageDelivery {
+class Level7RejectedMessages extends level8Semantics.RejectedMessages {
+  protected override recordIgnored(): void {}
+}
+
+class Level7Delivery extends level8Semantics.MessageDelivery {
   override deliver(message: Message, heldSinceMs?: number): boolean {
     if (message.link?.kind !== 'start') return super.deliver(message, heldSinceMs);
     const { senders: _, ...start } = message;
@@ -116,8 +119,6 @@ class Level7Delivery extends MessageDelivery {
     return true;
   }
 
-  protected override recordDeadLetter(): void {}
-
   protected override rotationOfRefused(batch: readonly NumberedMessage[]): Watermark[] {
     return rotationOf(batch);
   }
@@ -127,7 +128,7 @@ class Level7Activities extends ActivityCommands {
   protected override fireOwnTimers(): void {}
 }
 
-class Level7Repairs extends Repairs {
+class Level7Repairs extends level8Semantics.Repairs {
   protected override afterRetry({ address }: Instance): undefined {
     const { context, outgoing } = this.parts;
     for (const message of context.store.outbox.unpark(address))
@@ -136,9 +137,10 @@ class Level7Repairs extends Repairs {
 }
 
 export const level7Semantics: Semantics = {
-  ...currentSemantics,
+  ...level8Semantics,
   OutgoingMessages: Level7OutgoingMessages,
   Inbox: Level7Inbox,
+  RejectedMessages: Level7RejectedMessages,
   MessageDelivery: Level7Delivery,
   ActivityCommands: Level7Activities,
   Repairs: Level7Repairs,

@@ -23,7 +23,7 @@ function stateHashOf(store: InstanceStore): StateDigest {
   return mixAll(hash, [
     chartsHash,
     receipts.checksum,
-    outbox.length,
+    outbox.length + outbox.deadLetters.length,
     outbox.lastNumber,
     outbox.hash,
   ]);

@@ -191,12 +191,15 @@ export function prerequisiteOf(
   const { first, last } = shards;
   const usesInbox = ({ isParked, atMs, isWakeUp }: Message) =>
     isWakeUp ?? (isParked && atMs !== undefined);
-  const hasInbox = store.outbox.messages((from) => first <= from && from <= last).some(usesInbox);
-  if (!hasInbox && !hasNewerData(store, shards)) return undefined;
-  const level = hasInbox ? capabilities.inboxes : capabilities.packedIds;
-  const command: SystemCommand = hasInbox
-    ? { kind: 'catchUp' }
-    : { kind: 'expireIds', keptMs: 0, count: 0 };
+  const messages = store.outbox.messages((from) => first <= from && from <= last);
+  if (messages.some((it) => it.isDeadLetter ?? it.isDeclined ?? it.original))
+    return prerequisite(capabilities.keptMessages, { kind: 'keepsMessages' });
+  if (messages.some(usesInbox)) return prerequisite(capabilities.inboxes, { kind: 'catchUp' });
+  if (!hasNewerData(store, shards)) return undefined;
+  return prerequisite(capabilities.packedIds, { kind: 'expireIds', keptMs: 0, count: 0 });
+}
+
+function prerequisite(level: number, command: SystemCommand): LevelPrerequisite {
   const texts = [`${command.kind}: ${earlierReleaseReason}`, `{"duty":"${command.kind}"`];
   const isUnmet = (error: unknown) => texts.some((text) => String(error).includes(text));
   return { level, command: toStored(command), isUnmet };

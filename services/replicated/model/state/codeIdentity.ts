@@ -135,3 +135,11 @@ export function handlersOf(chart: StoredChart | undefined, type: string): string
     .map((descriptor) => chart!.handlers?.[descriptor] ?? '')
     .join('');
 }
+
+/** Whether any actor of a machine could take an event, in any state. A reducer could take all. */
+export function mayHandle({ events, actors }: ChartSkeleton, type: string): boolean {
+  if (events?.some((descriptor) => matchesEvent(descriptor, type)) ?? true) return true;
+  return Object.values(actors).some((logic) =>
+    typeof logic === 'object' ? mayHandle(logic, type) : logic === 'reducer',
+  );
+}

@@ -154,6 +154,14 @@ export interface Message {
   readonly handlers?: string;
   /** The `traceparent` of the call that has caused the message. */
   readonly trace?: string;
+  /** Set on a bounce whose message goes back to its receiver unless the sender takes it. */
+  readonly original?: Pick<Message, 'to' | 'link' | 'create' | 'returnUnhandled' | 'error'>;
+  /** Set once the sender has had a bounce of this message, and has not taken it. */
+  readonly isDeclined?: true;
+  /** What the receiver threw at this message. It then arrives as a dead letter. */
+  readonly error?: string;
+  /** Set with `isParked` while the message is stored as a dead letter. */
+  readonly isDeadLetter?: true;
 }
 
 /** A message in an inbox. */

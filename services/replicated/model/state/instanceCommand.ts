@@ -41,9 +41,10 @@ export interface SendCommand extends SenderVersion {
   readonly events: readonly Packed[];
   /**
    * If set, first creates the instance with this input, unless it already exists. `false` forbids
-   * the events to create it. Earlier releases reject that value, but would ignore a new field.
+   * the events to create it. The options of `execute` are values of this field, because earlier
+   * releases reject a value that they do not know, but would ignore a new field.
    */
-  readonly start?: { readonly input?: Packed } | false;
+  readonly start?: { readonly input?: Packed } | false | StrictStart;
   /** Leaves the state out of the result. It is ignored below feature level 7. */
   readonly omitsState?: true;
   /** An idempotency key. A later command with the same id for this instance is not applied. */
@@ -54,6 +55,20 @@ export interface SendCommand extends SenderVersion {
    */
   readonly isDivisible?: true;
   readonly trace?: string;
+}
+
+/**
+ * The values of `start` with which a command's only event is rejected unless a transition takes it.
+ * `strictExisting` also forbids the event to create the instance. They need feature level 9.
+ */
+export type StrictStart = 'strict' | 'strictExisting';
+
+export function rejectsUnhandled(start: unknown): start is StrictStart {
+  return start === 'strict' || start === 'strictExisting';
+}
+
+export function forbidsCreation(start: SendCommand['start']): boolean {
+  return start === false || start === 'strictExisting';
 }
 
 /** Carries events for several instances. It needs feature level 4. */
@@ -141,6 +156,11 @@ export const level7MissingPattern = /^.{1,40} needs feature level 7 \(.*; try ag
 export function level7MissingMessage(feature: string): string {
   const remedy = 'start all servers with raftchart 0.6 or newer, and finalize a held upgrade';
   return `${feature} needs feature level 7 (${remedy}); try again later`;
+}
+
+export function level9MissingMessage(feature: string): string {
+  const remedy = 'start all servers with raftchart 0.8 or newer, and finalize a held upgrade';
+  return `${feature} needs feature level 9 (${remedy}); try again later`;
 }
 
 export function instanceEndedMessage(address: string): string {

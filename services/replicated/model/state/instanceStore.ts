@@ -6,6 +6,7 @@
 
 import { placeInHeap } from '../../../../actors/basics/binaryHeap.js';
 import { supports } from '../../../../actors/capabilities.js';
+import type { DropReason } from '../../../../actors/failedActors.js';
 import { pushAll } from '../../../../machines/basics/arrays.js';
 import { limits } from '../limits.js';
 import { FieldIndex, type IndexedFields } from './fieldIndex.js';
@@ -255,7 +256,10 @@ export interface StoreCounters {
   readonly tokenOffset?: number | undefined;
   /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
+  readonly droppedMessages?: DropCounts | undefined;
 }
+
+export type DropCounts = Readonly<Partial<Record<DropReason, number>>>;
 
 export interface FrozenInstanceStore extends StoreCounters {
   readonly table: FrozenTable;
@@ -323,6 +327,8 @@ export class InstanceStore {
   semanticsLevel: number;
   /** The structure of the charts. Undefined until the first step at feature level 6. */
   charts: StoredCharts | undefined;
+  /** How many messages this group has dropped. Undefined until it drops one at feature level 9. */
+  droppedMessages: DropCounts | undefined;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();
   /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
@@ -352,6 +358,7 @@ export class InstanceStore {
     this.machinesVersion = release;
     this.semanticsLevel = rules;
     this.charts = counters.charts;
+    this.droppedMessages = counters.droppedMessages;
   }
 
   /** It is created on demand, because each speculation creates a store that needs none. */
@@ -446,7 +453,7 @@ export class InstanceStore {
 
   /** The memory of the messages that wait in the outbox, or for paused or failed instances. */
   get backlogBytes(): number {
-    return bytesPerCharacter * (this.outbox.length + this.outbox.parkedLength) + this.inboxBytes;
+    return bytesPerCharacter * (this.outbox.length + this.outbox.inboxes.length) + this.inboxBytes;
   }
 
   get #objectBytes(): number {
@@ -576,6 +583,7 @@ export class InstanceStore {
       upgradedFrom: this.upgradedFrom,
       tokenOffset: this.tokenOffset,
       lastMessage: this.outbox.lastNumber,
+      droppedMessages: this.droppedMessages,
     };
   }
 

@@ -11,7 +11,7 @@
  * messages move with the sender's shard, and the remembered numbers with the receiver's.
  *
  * A message in the inbox of an instance (`applying/inbox.ts`) is parked: it waits outside the
- * channels, in that instance's shard.
+ * channels, in that instance's shard. So is a dead letter (`applying/deadLetters.ts`).
  *
  * Invariant: the receiver applies each channel's messages once and in order.
  *
@@ -23,6 +23,7 @@
 import { invariant } from '../../../../machines/basics/invariant.js';
 import type { Packed } from '../packing/pack.js';
 import { digestOf, type Message } from './instance.js';
+import { ParkedMessages } from './parkedMessages.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';
 
 export type { Message };
@@ -50,6 +51,16 @@ export const messageLimits = {
   reservedLengthPerShard: 256 * 1024,
   /** The length from which an inbox takes only notices. Other messages wait in their channels. */
   inboxLengthMax: 64 * 1024 * 1024,
+  /** The lengths from which a failed instance, and all inboxes together, keep no more messages. */
+  failedInboxLengthMax: 16 * 1024 * 1024,
+  allInboxesLengthMax: 128 * 1024 * 1024,
+  /** The lengths from which an instance, and a whole group, keep no more dead letters. */
+  deadLettersLengthMax: 4 * 1024 * 1024,
+  allDeadLettersLengthMax: 32 * 1024 * 1024,
+  /** Maximum length of the error that a dead letter records. */
+  errorLengthMax: 200,
+  /** The number of a call's own messages that are delivered however long they take. */
+  ownMessagesMax: 64,
   /** Maximum length of a chain of messages, each caused by the previous one, in one log entry. */
   chainLengthMax: 32,
   /** Maximum number of messages that one log entry delivers. */
@@ -61,6 +72,11 @@ export const messageLimits = {
 
 export function lengthOf({ from, to, event }: Message): number {
   return 100 + from.length + to.length + event.length;
+}
+
+/** The text of an error can vary by JS engine, so it counts with its maximum length. */
+function deadLetterLengthOf(message: Message): number {
+  return lengthOf(message) + messageLimits.errorLengthMax;
 }
 
 export function createMessage(from: string, to: string, event: Packed): Message {
@@ -91,17 +107,14 @@ export class Outbox {
   readonly #watermarks = new Map<number, number>();
   /** The length of the undelivered messages, by the receiver's shard. */
   readonly #lengths: Map<number, number>;
-  /** The parked messages by receiver. They do not count towards the length of the outbox. */
-  readonly #parked = new Map<string, NumberedMessage[]>();
-  /** Their length by receiver. A view has only the differences. */
-  readonly #parkedLengths = new Map<string, number>();
+  /** The parked messages. They do not count towards the length of the outbox. */
+  readonly inboxes: ParkedMessages;
+  readonly deadLetters: ParkedMessages;
   /** The length of the undelivered outcomes by their parent. A view has only the differences. */
   readonly #outcomeLengths = new Map<string, number>();
   readonly #base: Outbox | undefined;
   #length: number;
   #hash: number;
-  /** The total length of the parked messages. */
-  parkedLength: number;
   /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
@@ -111,13 +124,19 @@ export class Outbox {
     this.#channels = new Map(base && base.#channels);
     this.#lengths = new Map(base && base.#lengths);
     this.#length = base?.length ?? 0;
-    this.parkedLength = base?.parkedLength ?? 0;
+    this.inboxes = new ParkedMessages(lengthOf, base?.inboxes);
+    this.deadLetters = new ParkedMessages(deadLetterLengthOf, base?.deadLetters);
     this.#hash = base?.hash ?? 0;
   }
 
   /** The total length of the messages in the outbox, in characters. */
   get length(): number {
     return this.#length;
+  }
+
+  /** The total length of the parked messages. */
+  get parkedLength(): number {
+    return this.inboxes.length + this.deadLetters.length;
   }
 
   /** A hash of the receivers and the events of the messages in the outbox. */
@@ -158,6 +177,12 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
+  /** Whether a message from one instance to another waits in their channel. */
+  hasWaitingBetween({ from, to }: Pick<Message, 'from' | 'to'>): boolean {
+    const channel = this.#channels.get(shardOfAddress(to))?.get(shardOfAddress(from));
+    return channel?.some((it) => it.from === from && it.to === to) === true;
+  }
+
   channelCountFor(to: number): number {
     return this.#channels.get(to)?.size ?? 0;
   }
@@ -178,57 +203,20 @@ export class Outbox {
     this.restore({ ...message, number: this.lastNumber });
   }
 
-  /** Keeps a message until `unpark` is called for its receiver. */
+  /** Adds a message to the inbox of its receiver, or with `isDeadLetter` to its dead letters. */
   park(message: Message, logTimeMs: number): void {
     this.add({ ...message, isParked: true }, logTimeMs);
   }
 
-  /** Removes and returns the parked messages of an instance, oldest first. */
+  /** Removes and returns the messages in the inbox of an instance, oldest first. */
   unpark(address: string): readonly Message[] {
-    const messages = [...this.#parkedFor(address)];
-    this.dropParked(address, messages.length);
+    const messages = this.inboxes.take(address);
     return messages.map(({ isParked: _isParked, number: _number, ...message }) => message);
   }
 
-  /** Removes the oldest parked messages of an instance. */
-  dropParked(address: string, count: number): void {
-    const messages = this.#parkedFor(address);
-    for (const it of messages.splice(0, count)) this.#countParked(address, -lengthOf(it));
-    if (messages.length === 0 && this.#base === undefined) this.#parked.delete(address);
-    else this.#parked.set(address, messages);
-  }
-
-  /** Returns the parked messages of an instance, oldest first. */
-  parkedOf(address: string): readonly NumberedMessage[] {
-    return this.#parkedFor(address);
-  }
-
-  parkedReceivers(): string[] {
-    return [...this.#parked.keys()];
-  }
-
-  parkedLengthFor(address: string): number {
-    return (this.#parkedLengths.get(address) ?? 0) + (this.#base?.parkedLengthFor(address) ?? 0);
-  }
-
-  #countParked(address: string, length: number): void {
-    this.parkedLength += length;
-    addTo(this.#parkedLengths, address, length);
-  }
-
-  #parkedFor(address: string): NumberedMessage[] {
-    const inherited = this.#base && this.#base.#parked.get(address);
-    return this.#parked.get(address) ?? [...(inherited ?? [])];
-  }
-
   restore(message: NumberedMessage): void {
-    if (message.isParked === true) {
-      const messages = this.#parkedFor(message.to);
-      messages.push(message);
-      this.#countParked(message.to, lengthOf(message));
-      this.#parked.set(message.to, messages);
-      return;
-    }
+    if (message.isParked === true)
+      return (message.isDeadLetter ? this.deadLetters : this.inboxes).push(message);
     const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
     this.#unshare(from, to);
     const bySender = this.#channels.get(to) ?? new Map<number, NumberedMessage[]>();
@@ -291,14 +279,16 @@ export class Outbox {
     const waiting = [...this.#channels.values()].flatMap((bySender) =>
       [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),
     );
-    const parked = [...this.#parked].filter(([address]) => isIncluded(shardOfAddress(address)));
-    return waiting.concat(parked.flatMap(([, messages]) => messages));
+    const parked = [this.inboxes, this.deadLetters].flatMap((queues) =>
+      queues.receivers().flatMap((to) => (isIncluded(shardOfAddress(to)) ? queues.of(to) : [])),
+    );
+    return waiting.concat(parked);
   }
 
   /** Returns the oldest messages to and from an instance, from shards that `isServed` accepts. */
   messagesOf(address: string, isServed: (shard: number) => boolean, countMax: number) {
     const shard = shardOfAddress(address);
-    const found = isServed(shard) ? this.#parkedFor(address).slice(0, countMax) : [];
+    const found = isServed(shard) ? this.inboxes.of(address).slice(0, countMax) : [];
     for (const [to, bySender] of this.#channels) {
       for (const [from, channel] of bySender) {
         if ((to !== shard && from !== shard) || !isServed(from)) continue;
@@ -335,9 +325,8 @@ export class Outbox {
   }
 
   drop(isDropped: (shard: number) => boolean): void {
-    for (const address of this.#parked.keys()) {
-      if (isDropped(shardOfAddress(address))) this.unpark(address);
-    }
+    for (const queues of [this.inboxes, this.deadLetters])
+      for (const to of queues.receivers()) if (isDropped(shardOfAddress(to))) queues.take(to);
     for (const watermark of watermarksOf(this.messages(isDropped))) this.confirm(watermark);
     for (const [from, to] of this.watermarks(isDropped)) {
       this.#watermarks.delete(to * shardCount + from);

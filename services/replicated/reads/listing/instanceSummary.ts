@@ -10,6 +10,7 @@ import type { Packed } from '../../model/packing/pack.js';
 import { unpackError } from '../../model/packing/packedState.js';
 import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';
 import type { Backlog } from '../../model/state/instanceCommand.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
 
 /** Error messages in summaries, histories and activities are cut to this many characters. */
@@ -36,6 +37,26 @@ export function summaryOf(instance: Instance, state = statusAndValueOf(instance)
     ...(pause && { pausedAtMs: pause.atMs }),
   };
 }
+
+/** Summarizes an address with its dead letters. Returns undefined if it has nothing at all. */
+export function summaryAt(
+  store: InstanceStore,
+  address: string,
+  state?: Parameters<typeof summaryOf>[1],
+): InstanceSummary | undefined {
+  const instance = store.get(address);
+  const summary = instance && summaryOf(instance, state);
+  const deadLetters = store.outbox.deadLetters.of(address).length;
+  if (deadLetters === 0) return summary;
+  return { ...(summary ?? { ...parseAddress(address), ...missingInstance }), deadLetters };
+}
+
+const missingInstance = {
+  status: 'stopped',
+  value: {},
+  condition: 'normal',
+  isMissing: true,
+} as const;
 
 /** Returns the JSON of an event, unless the event is malformed or longer than `lengthMax`. */
 export function wholeEventJson(event: Packed, lengthMax: number): string | undefined {
@@ -67,6 +88,7 @@ export function clipEvent(event: Packed, lengthMax: number): AdminEvent {
 export function matchesFilter(summary: InstanceSummary, filter: AdminFilter): boolean {
   const { state, status = summary.status, condition = summary.condition } = filter;
   if (status !== summary.status || condition !== summary.condition) return false;
+  if (filter.deadLetters === true && summary.deadLetters === undefined) return false;
   return state === undefined || matchesState(state as StateValue, summary.value as StateValue);
 }
 
@@ -74,19 +96,27 @@ export interface RepairReply extends Backlog {
   readonly outcome: 'done' | 'skipped' | 'rejected';
   readonly reason?: string;
   readonly value?: InstanceSummary['value'];
-  /** Below feature level 8, the number of messages that a `resume` has left to the next one. */
+  /** How many messages a `redeliver`, or a `resume` below feature level 8, has left to the next. */
   readonly remaining?: number;
+  /** The value with which the next `redeliver` continues. */
+  readonly until?: number;
 }
 
 export const missingReason = 'it does not exist';
+export const noDeadLettersReason = 'it has no dead letters';
 export const failedAgainReason = 'it has failed afterwards, and needs a retry';
 
 /** Returns why a repair does not apply to an instance, or undefined if it does. */
 export function obstacleOf(
-  operation: RepairOperation,
-  { status, condition, pausedAtMs }: InstanceSummary,
+  operation: RepairOperation | 'redeliver',
+  { status, condition, pausedAtMs, deadLetters, isMissing }: InstanceSummary,
 ): string | undefined {
   const isPaused = pausedAtMs !== undefined;
+  if (operation === 'discard' || operation === 'redeliver') {
+    if (deadLetters === undefined) return noDeadLettersReason;
+    if (operation === 'discard' || isMissing) return undefined;
+  }
+  if (isMissing) return missingReason;
   if (operation === 'forget') return undefined;
   if (operation === 'resume') return isPaused ? undefined : 'it is not paused';
   if (isPaused) return 'it is paused';

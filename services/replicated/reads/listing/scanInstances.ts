@@ -4,6 +4,7 @@
  */
 import { matchesState, type StateValue } from 'xstate';
 import type {
+  AdminFilter,
   ContextFilter,
   InstanceCondition,
   InstanceSummary,
@@ -15,7 +16,7 @@ import { type ReleaseTag, resolveAddress } from '../../model/state/instanceComma
 import { labelOfInstance, type StateBucket } from '../../model/state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../../model/state/shardMapping.js';
 import type { InstanceViews } from '../instanceViews.js';
-import { summaryOf } from './instanceSummary.js';
+import { matchesFilter, summaryAt } from './instanceSummary.js';
 
 export interface InstanceFilter {
   /** Selects the instances of the machine with this name. Default: all machines. */
@@ -43,6 +44,8 @@ export interface ScanQuery extends InstanceFilter {
   readonly condition?: InstanceCondition | undefined;
   /** Lists summaries instead of states. Earlier releases ignore this field and `condition`. */
   readonly isSummary?: boolean;
+  /** With `isSummary`, lists only the receivers of dead letters, whether or not they exist. */
+  readonly deadLetters?: true | undefined;
   /** Lists states as they are stored. A client of an earlier release expects them migrated. */
   readonly isStored?: boolean;
 }
@@ -141,7 +144,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     ...(isMigrating && { isMigrating }),
     ...(context && { hasContextFilter: true as const }),
   };
-  if (shards.length === 0 || matchingBuckets.length === 0) return result;
+  if (shards.length === 0 || (matchingBuckets.length === 0 && !query.deadLetters)) return result;
   const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined && !context;
   if (isFromIndex && scan.subtractOtherShards()) {
     for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
@@ -229,7 +232,8 @@ class Scan {
 
   /** Returns the addresses from `first` on that may match, from the most selective index. */
   #candidates(first: string, buckets: readonly StateBucket[]): Iterable<string> {
-    const { index, fieldIndex } = this.#source.store;
+    const { index, fieldIndex, outbox } = this.#source.store;
+    if (this.#query.deadLetters) return outbox.deadLetters.receiversFrom(first);
     const { machine = '', condition = 'normal', context = {} } = this.#query;
     const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
     if (!paths?.length) return (index.byCondition[condition] ?? index.addresses).from(first);
@@ -267,7 +271,13 @@ class Scan {
       const slash = address.indexOf('/');
       if (!address.startsWith(prefix, slash + 1)) continue;
       if (!this.#shards.has(shardOfAddress(address))) continue;
-      const instance = source.store.get(address)!;
+      const instance = source.store.get(address);
+      if (instance === undefined) {
+        const summary = summaryAt(source.store, address)!;
+        if (context === undefined && matchesFilter(summary, this.#query as AdminFilter))
+          this.instances.push({ address, summary });
+        continue;
+      }
       const label = labelOfInstance(instance);
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
@@ -278,7 +288,10 @@ class Scan {
       }
       if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
       else if (this.#query.isSummary === true) {
-        this.instances.push({ address, summary: summaryOf(instance, match as PackedState) });
+        this.instances.push({
+          address,
+          summary: summaryAt(source.store, address, match as PackedState)!,
+        });
       } else {
         if (source.needsMigration(instance.release) && !isStored) {
           const snapshot = source.stateOf(instance, true);

@@ -422,9 +422,9 @@ describe('the conversions of several versions', () => {
 
   it('concern only the parked messages of earlier versions', () => {
     const parkedOf = () => [1, 2, undefined].map((release) => ({ event: '{"type":"a"}', release }));
-    expect(parkedEventsOf({ outbox: { parkedOf }, machinesVersion: 2 } as never, 'm/k')).toEqual([
-      { event: { type: 'a' }, from: 1 },
-    ]);
+    expect(
+      parkedEventsOf({ outbox: { inboxes: { of: parkedOf } }, machinesVersion: 2 } as never, 'm/k'),
+    ).toEqual([{ event: { type: 'a' }, from: 1 }]);
   });
 
   const failedBy = (event: unknown) => ({

@@ -110,7 +110,7 @@ export function parkedEventsOf(
   { outbox, machinesVersion: active }: InstanceStore,
   address: string,
 ): readonly ParkedEvent[] {
-  return outbox.parkedOf(address).flatMap(({ event: json, release: from = active, isBounce }) => {
+  return outbox.inboxes.of(address).flatMap(({ event: json, release: from = active, isBounce }) => {
     if (from >= active) return [];
     const { type, machine, event } = JSON.parse(json) as Record<
       'type' | 'machine' | 'event',

@@ -45,7 +45,7 @@ export function senderVersionOf(
   const [releaseMin] =
     payloadMigrationsOf(release, machine, 0).findLast(
       ([, changed]) =>
-        (changed.input !== undefined && start !== false && start?.input !== undefined) ||
+        (changed.input !== undefined && typeof start === 'object' && start.input !== undefined) ||
         events.some((event) => ownField(changed.events, typeOfPacked(event))),
     ) ?? [];
   return releaseMin === undefined ? { release: version } : { release: version, releaseMin };

@@ -8,7 +8,7 @@ import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import { isUnsupported, level7ProblemOf, sendRequest } from '../../client/sendRequest.js';
+import { isUnsupported, levelProblemOf, sendRequest } from '../../client/sendRequest.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { withBarePaths, withBufferPaths, withoutBuffers } from '../../model/packing/tagPaths.js';
@@ -117,7 +117,7 @@ export class ActorService {
     const { access } = instance;
     const start = await authorizeStart(access, request);
     const { events, refusals } = await authorizeEvents(access, request);
-    if (!start && events.length === 0) {
+    if (typeof start !== 'object' && events.length === 0) {
       return { created: false, outcomes: refusals as Outcome[] };
     }
     // The prefix keeps a client's ids from colliding with those of other users or of server code.
@@ -179,7 +179,7 @@ export class ActorService {
       const stored = withBufferPaths(withBarePaths(toStored(command)));
       return await sendRequest(this.connection, 'execute', stored, options);
     } catch (error) {
-      const problem = level7ProblemOf(error, command);
+      const problem = levelProblemOf(error, command);
       if (problem !== undefined) throw new RejectedRequest('RAFT_VERSION', problem);
       if (isUnsupported(error))
         throw new RejectedRequest(
@@ -222,7 +222,7 @@ async function authorizeStart(
   access: InstanceAccess,
   { start }: SendRequest,
 ): Promise<SendRequest['start']> {
-  if (!start) return start;
+  if (typeof start !== 'object') return start;
   const input = decodeValue(start.input, 'input');
   await access.assertAllowed({ action: 'start', input });
   return input === undefined ? {} : { input: pack(input, 'input') };

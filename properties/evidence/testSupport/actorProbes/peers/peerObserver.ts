@@ -141,7 +141,7 @@ export class PeerObserver {
       this.releases.set(group, machinesVersion);
       this.charts.set(group, charts);
       if (instance === undefined) return [];
-      const parked = inspect.store().outbox.parkedOf(instance.address);
+      const parked = inspect.store().outbox.inboxes.of(instance.address);
       const inbox = [...parked, ...(instance.pause?.inbox ?? [])];
       if (`${group} ${line}` === this.#lines.get(key)) {
         this.peers.set(key, { ...this.peers.get(key)!, inbox });

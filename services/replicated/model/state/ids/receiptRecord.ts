@@ -29,6 +29,8 @@ export interface Receipt {
   readonly isPartial?: true;
   /** The type of an event that the chart did not know. The receipt lapses once a chart knows it. */
   readonly unknownType?: string;
+  /** The outcome of a `start` that had the same id as the events; see `sharedReceipts.ts`. */
+  readonly start?: Pick<Receipt, 'index' | 'created'>;
 }
 
 /** The length of a record without details. */

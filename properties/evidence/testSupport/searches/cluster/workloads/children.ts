@@ -301,7 +301,7 @@ class LinkRun {
   #findTimelyJobs(): void {
     for (const parent of this.#instancesOf('parent')) {
       const inbox = this.#cluster.groups.flatMap((it) =>
-        this.#cluster.storeOf(it).outbox.parkedOf(parent.address),
+        this.#cluster.storeOf(it).outbox.inboxes.of(parent.address),
       );
       for (const { event, dueMs } of (parent.failure ?? parent).timers) {
         const id: string = Object(event).actorId;

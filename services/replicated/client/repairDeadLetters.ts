@@ -1,0 +1,29 @@
+/** Delivers or discards the dead letters of one instance; see `applying/deadLetters.ts`. */
+import type { RepairCommand } from '../model/systemCommand.js';
+import { noDeadLettersReason, type RepairReply } from '../reads/listing/instanceSummary.js';
+import { rejectionTextOf } from './sendRequest.js';
+
+type Reply = RepairReply & { readonly index?: number };
+
+/**
+ * Executes a `redeliver` or a `discard`. A `redeliver` is continued while it makes progress, since
+ * one log entry delivers a bounded number of messages. Resolves with the last reply.
+ */
+export async function repairDeadLetters(
+  command: RepairCommand,
+  execute: (command: RepairCommand) => Promise<Reply>,
+): Promise<Reply> {
+  // The first messages may change the state that the filter has selected.
+  const { where: _, ...unconditional } = command;
+  let reply = await execute(command).catch((error: unknown): Reply => {
+    if (rejectionTextOf(error, 'noDeadLetters') === undefined) throw error;
+    return { outcome: 'skipped', reason: noDeadLettersReason };
+  });
+  for (let before = Number.POSITIVE_INFINITY; (reply.remaining ?? before) < before; ) {
+    before = reply.remaining!;
+    reply = await execute({ ...unconditional, until: reply.until });
+    if (reply.outcome === 'skipped' && reply.reason !== noDeadLettersReason)
+      return { ...reply, outcome: 'rejected', reason: `dead letters remain: ${reply.reason}` };
+  }
+  return reply;
+}

@@ -1,0 +1,47 @@
+/**
+ * Dead letters: the messages on which a receiver threw, and which their senders did not take back.
+ *
+ * They belong to an address, because a receiver that throws at its first message is never created.
+ * They stay until an operator delivers or discards them, or until their instance is removed. This
+ * part also counts every message that is dropped.
+ */
+import type { DropReason } from '../../../../actors/failedActors.js';
+import type { Packed } from '../../model/packing/pack.js';
+import { type Message, messageLimits } from '../../model/state/outbox.js';
+import type { EntryContext } from './entryContext.js';
+
+export class DeadLetters {
+  readonly #context: EntryContext;
+
+  constructor(context: EntryContext) {
+    this.#context = context;
+  }
+
+  isFullFor(address: string): boolean {
+    const { deadLetters } = this.#context.store.outbox;
+    return (
+      deadLetters.lengthFor(address) >= messageLimits.deadLettersLengthMax ||
+      deadLetters.length >= messageLimits.allDeadLettersLengthMax
+    );
+  }
+
+  /** Appends a dead letter. One that was delivered again in vain keeps the time of its arrival. */
+  add(message: Message, error: string): void {
+    const { store, logTimeMs, observer } = this.#context;
+    store.outbox.park({ atMs: logTimeMs, ...message, error, isDeadLetter: true }, logTimeMs);
+    observer?.onDeadLetter(message.to, JSON.parse(message.event) as Packed, error);
+  }
+
+  drop(address: string, reason: 'expired' | 'discarded'): void {
+    const letters = this.#context.store.outbox.deadLetters.take(address);
+    if (letters.length > 0)
+      this.countDropped(address, JSON.parse(letters[0]!.event) as Packed, reason, letters.length);
+  }
+
+  countDropped(receiver: string, event: Packed, reason: DropReason, count = 1): void {
+    const { store, observer } = this.#context;
+    const before = store.droppedMessages;
+    store.droppedMessages = { ...before, [reason]: (before?.[reason] ?? 0) + count };
+    observer?.onDropped(receiver, event, reason, count);
+  }
+}

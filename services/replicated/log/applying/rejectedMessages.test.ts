@@ -1,0 +1,236 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assign, createMachine, enqueueActions } from 'xstate';
+import { createTestCluster } from '../../../../testing/createTestCluster.js';
+import { actorAdmin } from '../../admin/createActorAdmin.js';
+import { messageLimits } from '../../model/state/outbox.js';
+import { replicate } from '../../replicate.js';
+import { instance } from '../../step/messages/instanceLogic.js';
+import { sendToInstance } from '../../step/messages/sendToInstance.js';
+
+const ann = { machine: 'seller', key: 'ann' };
+const range = (length: number) => Array.from({ length }, (_, n) => n);
+
+function setUp() {
+  const bugs = { report: true, credit: (_n: number) => false };
+  const book: any = assign(({ context, event }: any) => {
+    if (bugs.credit(event.n)) throw new Error('no fee');
+    return { credits: [...context.credits, event.n] };
+  });
+  const report: any = assign(() => {
+    if (bugs.report) throw new Error('no report');
+    return {};
+  });
+  const seller = createMachine({
+    context: { credits: [] },
+    initial: 'open',
+    states: {
+      open: { on: { credit: { actions: book }, report: 'reporting', rest: 'away', end: 'ended' } },
+      reporting: { after: { 1: { target: 'open', actions: report } } },
+      away: {},
+      ended: { type: 'final' },
+    },
+  });
+  const actions: any = enqueueActions(({ enqueue, event }: any) => {
+    for (const n of event.credits)
+      enqueue(sendToInstance('seller', event.to, { type: 'credit', n }));
+  });
+  const takeBack: any = assign(({ context, event }: any) => ({
+    returned: [...context.returned, event.event.n],
+  }));
+  const dealWith = (on: object) =>
+    createMachine({
+      context: { returned: [] },
+      initial: 'open',
+      states: {
+        open: { on: { pay: { actions }, close: { target: 'ended', actions }, ...on } },
+        ended: { type: 'final' },
+      },
+    });
+  const picky = dealWith({
+    '@undelivered': { guard: ({ event }: any) => event.event.n % 2 === 1, actions: takeBack },
+  });
+  const reports: any[] = [];
+  const machines = replicate(
+    { seller, plain: dealWith({}), picky },
+    { onActionError: (error) => reports.push(error) },
+  );
+  const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const drops: Record<string, number> = {};
+  cluster.events$.subscribe((event) => {
+    if (event.type === 'messagesDropped')
+      drops[event.reason] = (drops[event.reason] ?? 0) + event.count;
+  });
+  const logic = (name: string, key = 'ann'): any => machines.actor(cluster, name as never, key);
+  const send = async (name: string, type: string, credits: number[] = [], to = 'ann') => {
+    await cluster.settled(logic(name).execute({ type, credits, to }));
+    await cluster.advance(1_000);
+  };
+  const admin = (method: string, request: object = ann): Promise<any> =>
+    cluster.settled((actorAdmin(cluster) as any)[method](request));
+  const contextOf = async (name: string) =>
+    (await cluster.settled<any>(logic(name).read())).context;
+  return { bugs, cluster, reports, drops, logic, send, admin, contextOf };
+}
+
+function setLimit(name: keyof typeof messageLimits, value: number) {
+  const before = { ...messageLimits };
+  Object.assign(messageLimits, { [name]: value });
+  onTestFinished(() => void Object.assign(messageLimits, before));
+}
+
+const senders: [string, string, number[], number[]][] = [
+  ['plain', 'pay', [0, 1, 2, 3], []],
+  ['plain', 'close', [0, 1, 2, 3], []],
+  ['picky', 'pay', [0, 2], [1, 3]],
+  ['picky', 'close', [0, 1, 2, 3], []],
+];
+
+describe('a failed receiver', () => {
+  it.each(senders)('keeps what %s does not take back after %s', async (name, type, kept, back) => {
+    const { bugs, send, admin, contextOf, reports, drops } = setUp();
+    await send('seller', 'report');
+    await send(name, type, range(4));
+    expect((await admin('describe')).messages).toHaveLength(kept.length);
+    bugs.report = false;
+    await admin('retry');
+    expect((await contextOf('seller')).credits).toEqual(kept);
+    expect([(await contextOf(name)).returned, reports, drops]).toEqual([back, [], {}]);
+  });
+
+  it.each(['failedInboxLengthMax', 'allInboxesLengthMax'] as const)(
+    'drops and counts the messages beyond %s',
+    async (limit) => {
+      const { bugs, send, admin, contextOf, drops } = setUp();
+      setLimit(limit, 200);
+      await send('seller', 'report');
+      await send('plain', 'pay', range(5));
+      bugs.report = false;
+      await admin('retry');
+      expect([(await contextOf('seller')).credits, drops]).toEqual([[0, 1], { failed: 3 }]);
+    },
+  );
+
+  it('gets its inbox and then its dead letters from one retry', async () => {
+    const { bugs, send, logic, cluster } = setUp();
+    bugs.credit = () => true;
+    await send('plain', 'pay', [0]);
+    await send('seller', 'report');
+    await send('plain', 'pay', [1]);
+    Object.assign(bugs, { report: false, credit: () => false });
+    const { snapshot } = await cluster.settled<any>(logic('seller').retry({ messages: true }));
+    expect(snapshot.context.credits).toEqual([1, 0]);
+  });
+});
+
+describe('a receiver that throws', () => {
+  async function withDeadLetters(count: number, sender = 'plain', type = 'pay') {
+    const world = setUp();
+    world.bugs.credit = () => true;
+    await world.send('seller', 'hello');
+    await world.send(sender, type, range(count));
+    world.bugs.credit = () => false;
+    return world;
+  }
+
+  it.each(senders)('keeps what %s does not take back after %s', async (name, type, kept, back) => {
+    const { admin, contextOf, drops } = await withDeadLetters(4, name, type);
+    expect(await admin('deadLetters')).toMatchObject({
+      count: kept.length,
+      messages: kept.map((n) => ({ from: { machine: name }, event: { n }, error: 'no fee' })),
+    });
+    expect((await admin('retry')).instances).toMatchObject([{ outcome: 'skipped' }]);
+    for (const outcome of ['done', 'skipped'])
+      expect((await admin('retry', { ...ann, messages: true })).instances[0].outcome).toBe(outcome);
+    expect((await contextOf('seller')).credits).toEqual(kept);
+    expect([(await contextOf(name)).returned, drops]).toEqual([back, {}]);
+  });
+
+  it('tries each dead letter once in a retry that takes several entries', async () => {
+    const { bugs, admin, contextOf } = await withDeadLetters(9);
+    setLimit('deliveredPerEntryMax', 2);
+    bugs.credit = (n) => n % 3 === 0;
+    expect((await admin('retry', { ...ann, messages: true })).instances).toMatchObject([
+      { outcome: 'rejected', reason: 'it still has 3 of its dead letters: no fee' },
+    ]);
+    expect((await contextOf('seller')).credits).toEqual([1, 2, 4, 5, 7, 8]);
+    expect((await admin('deadLetters')).messages.map((it: any) => it.event.n)).toEqual([0, 3, 6]);
+  });
+
+  it('keeps a dead letter that its present state ignores', async () => {
+    const { admin, send } = await withDeadLetters(1);
+    await send('seller', 'rest');
+    await admin('retry', { ...ann, messages: true });
+    expect((await admin('deadLetters')).messages).toMatchObject([
+      { error: 'no transition takes it' },
+    ]);
+  });
+
+  it('is listed and repaired in pages, even if it was never created', async () => {
+    const { bugs, admin, send, drops } = await withDeadLetters(1);
+    bugs.credit = () => true;
+    for (const key of ['abe', 'bob', 'cy']) await send('plain', 'pay', [7], key);
+    bugs.credit = () => false;
+    await send('plain', 'pay', [7], 'bea');
+    const { instances } = await admin('list', { deadLetters: true });
+    expect(instances.map((it: any) => [it.key, it.deadLetters, it.isMissing])).toEqual([
+      ['abe', 1, true],
+      ['ann', 1, undefined],
+      ['bob', 1, true],
+      ['cy', 1, true],
+    ]);
+    await admin('discard', { ...ann, key: 'cy' });
+    const request = { where: { machine: 'seller' }, messages: true, limit: 2 };
+    const first = await admin('retry', request);
+    const rest = await admin('retry', { ...request, cursor: first.cursor });
+    expect([...first.instances, ...rest.instances]).toMatchObject(
+      ['abe', 'ann', 'bob'].map((key) => ({ key, outcome: 'done', value: 'open' })),
+    );
+    expect([await admin('list', { deadLetters: true }), drops]).toEqual([
+      { instances: [] },
+      { discarded: 1 },
+    ]);
+  });
+
+  it.each(['deadLettersLengthMax', 'allDeadLettersLengthMax'] as const)(
+    'drops and counts the messages beyond %s',
+    async (limit) => {
+      setLimit(limit, 500);
+      const { admin, drops } = await withDeadLetters(5);
+      expect([(await admin('deadLetters')).count, drops]).toEqual([2, { threw: 3 }]);
+    },
+  );
+
+  it.each(['discard', 'forget'])('loses its dead letters by %s', async (method) => {
+    const { admin, drops } = await withDeadLetters(2);
+    await admin(method);
+    expect([(await admin('deadLetters')).count, drops]).toEqual([0, { discarded: 2 }]);
+  });
+
+  it('leaves no dead letters to the next instance with its key', async () => {
+    const { admin, drops, send, cluster } = await withDeadLetters(2);
+    await send('seller', 'end');
+    await send('picky', 'pay', range(3));
+    await cluster.advance(3_700_000);
+    expect([(await admin('deadLetters')).count, drops]).toEqual([0, { expired: 2, final: 2 }]);
+  });
+});
+
+it("prints nothing for a cancellation that crosses its child's end", async () => {
+  const print = vi.spyOn(console, 'error').mockImplementation(() => {});
+  onTestFinished(() => print.mockRestore());
+  const entry = sendToInstance('parent', 'p', { type: 'leave' });
+  const child = createMachine({ initial: 'end', states: { end: { type: 'final', entry } } });
+  const waiting = { invoke: { src: instance('child') }, on: { leave: 'end' } };
+  const parent = createMachine({ initial: 'waiting', states: { waiting, end: { type: 'final' } } });
+  const machines = replicate({ parent, child });
+  const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const reasons: string[] = [];
+  cluster.events$.subscribe(
+    (event) => event.type === 'messagesDropped' && reasons.push(event.reason),
+  );
+  await cluster.settled(machines.actor(cluster, 'parent', 'p').start());
+  await cluster.advance(1_000);
+  expect([reasons, print.mock.calls]).toEqual([['lateOutput'], []]);
+});
