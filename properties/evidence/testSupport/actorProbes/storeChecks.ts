@@ -193,7 +193,7 @@ export function beginSnapshotCheck(
   };
 }
 
-/** A shard must refuse a group of a lower feature level exactly if it has data of level 7 or 8. */
+/** A shard must refuse a group of a lower feature level exactly if it has data of level 7 to 9. */
 export function checkPrerequisites(store: InstanceStore): string | undefined {
   // With links in the charts, every shard counts as having a parent.
   if (store.charts?.hasLinks === true) return undefined;
@@ -208,12 +208,14 @@ export function checkPrerequisites(store: InstanceStore): string | undefined {
     ...holders.map(({ address }) => shardOfAddress(address)),
     ...store.outbox.messages().flatMap((it) => {
       if (it.isParked) return isNewer(it) || it.atMs !== undefined ? shardOfAddress(it.to) : [];
-      return isNewer(it) || it.isWakeUp ? shardOfAddress(it.from) : [];
+      return isNewer(it) || it.isWakeUp || it.isDeclined || it.original
+        ? shardOfAddress(it.from)
+        : [];
     }),
   ]);
   const shards = Array.from({ length: shardCount }, (_, shard) => shard);
   return differenceOf(
-    'the shards that need feature level 7 or 8',
+    'the shards that need feature level 7 to 9',
     shards.filter((it) => prerequisiteOf(store, { first: it, last: it })),
     shards.filter((it) => newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0),
   );

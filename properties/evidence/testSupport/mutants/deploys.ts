@@ -143,7 +143,7 @@ export const deployMutants: readonly Mutant[] = [
     'event-not-converted',
     "An older client's event is not converted.",
     [version],
-    ['log/applying/clientEvents.ts', '{ event, from, call }', '{ event, call }'],
+    ['log/applying/clientEvents.ts', '{ event, from, call,', '{ event, call,'],
   ),
   mutant(
     'start-input-not-converted',

@@ -202,7 +202,7 @@ const clusterMutants: readonly Mutant[] = [
     'call-ignores-create',
     'A call with `create: false` creates its instance.',
     ['Only Allowed Calls Create Instances'],
-    ['log/applying/clientEvents.ts', 'start === false &&', 'false &&'],
+    ['log/applying/clientEvents.ts', 'forbidsCreation(start) &&', 'false &&'],
   ),
   mutant(
     'machine-ignores-create',
