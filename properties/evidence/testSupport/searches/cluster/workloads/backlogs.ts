@@ -4,6 +4,7 @@
  */
 
 import { assign, createMachine, enqueueActions } from 'xstate';
+import { messageLimits } from '../../../../../../services/replicated/model/state/outbox.js';
 import { type Replicated, replicate } from '../../../../../../services/replicated/replicate.js';
 import { instance } from '../../../../../../services/replicated/step/messages/instanceLogic.js';
 import { sendToInstance } from '../../../../../../services/replicated/step/messages/sendToInstance.js';
@@ -82,19 +83,21 @@ async function takeTurns(
   { cluster, connection, dice, faults, healed, sleep }: World,
   machines: Replicated<any>,
   keys: readonly string[],
-  { work, isBusy, forwards }: TurnOptions,
+  { work, stepMs, isBusy, forwards }: TurnOptions,
 ): Promise<void> {
   const { clock } = cluster;
   // With two groups, nothing would slow the callers whose messages leave their group.
   const type = forwards && cluster.groups.length === 1 ? 'forward' : 'add';
-  const timed = async (name: string, call: Promise<unknown>): Promise<void> => {
+  const timed = async (name: string, call: Promise<unknown>, ownMs = 0): Promise<void> => {
     const sinceMs = clock.monotonicMs();
     await call;
     const ms = clock.monotonicMs() - sinceMs;
-    if (!isBusy && ms > callMsMax && !faults.explain(sinceMs))
+    if (!isBusy && ms > callMsMax + ownMs && !faults.explain(sinceMs))
       throw new Error(`${name} took ${ms} ms beside ${work}`);
   };
-  await timed('a start', machines.actor(connection, 'batch', 'june').start());
+  // A call returns only after the first of its own messages.
+  const ownMs = work === 'timers' ? 0 : messageLimits.ownMessagesMax * stepMs;
+  await timed('a start', machines.actor(connection, 'batch', 'june').start(), ownMs);
   if (work === 'timers') {
     const countJobs = async () =>
       (await machines.count(connection, { machine: 'job', ...patient })).total;
