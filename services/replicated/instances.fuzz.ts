@@ -20,7 +20,8 @@ import { Instances } from './instances.js';
 import { shardOf } from './log/sharding/shardsOfRequest.js';
 import { parseState } from './model/packing/packedState.js';
 import { reasonOfText } from './model/rejectionTexts.js';
-import { encodeRelease } from './model/semanticsVersions.js';
+import { semanticsUpgradeCommand } from './model/semanticsVersions.js';
+import { toStored } from './model/state/commandCodec.js';
 import { firesAtMs, type Instance } from './model/state/instance.js';
 import { type InstanceUpdate } from './reads/changes/watchable.js';
 import { interrupterOption, replicate } from './replicate.js';
@@ -43,12 +44,15 @@ const themes = [
   ['hire hire later tell fail', 'single single retry repair flush delivered'],
   ['note pretend ask burn tell unknown *', 'send send send batch retry repair delivered'],
   ['tell insist visit fail end unknown', 'single single relay deliver flush repair retry forget'],
+  ['fail fail fail later burn', 'parting parting single repair repair repair retry flush'],
   ['tell tell burn note', 'single deliver deliver flush repair repair retry delivered'],
   ['later later cancel tell note fail', 'single single send tick repair retry delivered check'],
   ['note tell fail burn work', 'attempt attempt attempt attempt retry repair'],
 ];
 const keys = ['a', 'b'];
 const semanticsLevels = [1, 2, 4, 5, 6, 7];
+/** A log has these levels only if it begins with one; see `clerkInboxes.fixture.ts`. */
+const inboxLevels = [8, 9];
 
 /** Returns a function that draws commands, most of which fit the present state. */
 function commandSource(
@@ -70,8 +74,14 @@ function commandSource(
       type
     ];
     const isNesting = ['later', 'tell', 'insist', 'visit'].includes(type);
+    // The model has no turns, which a slow timer or message would end.
+    const endsTurn =
+      type === 'burn' && depth > 0 && log.hasSeals && server.store.semanticsLevel >= 8;
     const isExcluded =
-      (type === 'hire' && !hasLinks) || (type === '*' && depth > 0) || (isNesting && depth > 2);
+      endsTurn ||
+      (type === 'hire' && !hasLinks) ||
+      (type === '*' && depth > 0) ||
+      (isNesting && depth > 2);
     if (server.store.semanticsLevel < (rulesMin ?? 1) || isExcluded) return order(depth);
     const ms =
       { burn: dice.pick([25, log.hasSeals ? 160 : 501, 501]), later: dice.pick([0, 1, 2, 4, 9]) }[
@@ -91,9 +101,19 @@ function commandSource(
     event: order(),
     ...rarely({ releaseMin: dice.between(1, 2) }, 9),
   });
-  const sent: object[] = [];
+  const isNewest = (): boolean => server.store.semanticsLevel >= 9;
+  const sent: any[] = [];
+  /** Returns a call with the same id, which has events only if the given one has none. */
+  const counterpartOf = (call: any): object => ({
+    ...call,
+    start: {},
+    events: call.events.length > 0 ? [] : [order()],
+  });
   const send = (): object => {
-    if (sent.length > 0 && dice.oneIn(2)) return dice.pick(sent.slice(-4));
+    if (sent.length > 0 && dice.oneIn(2)) {
+      const call = dice.pick(sent.slice(-4));
+      return isNewest() && dice.oneIn(3) ? counterpartOf(call) : call;
+    }
     const options = dice.subset(0, 2, [
       { start: {} },
       { start: false },
@@ -108,6 +128,9 @@ function commandSource(
       events,
       ...options[0],
       ...options[1],
+      ...(isNewest() &&
+        events.length === 1 &&
+        rarely({ start: dice.pick(['strict', 'strictExisting']) })),
       ...(!dice.oneIn(4) && { id: `i${++count}` }),
     });
     return sent.at(-1)!;
@@ -149,7 +172,9 @@ function commandSource(
     const where = { state: dice.pick(['idle', 'working']), ...rarely({ context: { other: 1 } }) };
     const [key, operation] = [
       dice.pick(keys),
-      dice.pick(['pause', 'pause', 'resume', 'resume', 'retry', 'send', 'forget']),
+      isNewest() && dice.oneIn(server.store.outbox.deadLetters.count > 0 ? 1 : 8)
+        ? dice.pick(['redeliver', 'redeliver', 'pause', 'resume', 'redeliver', 'discard'])
+        : dice.pick(['pause', 'pause', 'resume', 'resume', 'retry', 'send', 'forget']),
     ];
     return {
       duty: 'repair',
@@ -160,6 +185,12 @@ function commandSource(
       ...rarely({ where }),
       ...rarely({ id: key }, 2),
     };
+  };
+  /** The sender has ended by the time that its messages bounce, so it takes none back. */
+  const parting = (): object => {
+    if (server.store.semanticsLevel < 4) return single();
+    const tells = dice.list(1, 3, () => ({ type: 'tell', to: 'b', inner: order(1) }));
+    return { duty: 'send', ...target(), key: 'a', events: [...tells, { type: 'end' }] };
   };
   const inbound: object[] = [];
   const deliver = (): object => {
@@ -179,6 +210,7 @@ function commandSource(
     attempt,
     repair,
     deliver,
+    parting,
     tick: () => undefined,
     batch: () => ({
       duty: 'batch',
@@ -312,8 +344,12 @@ function followWithModel(server: LogReader): LogReader['onEntry'] {
         merged(takeHistory(server, key)),
         merged(model.recorded.filter((it) => it.startsWith(key))),
       );
-    const letters = [...model.outbox, ...model.parked].map(({ from, to }) => `m/${from} m/${to}`);
+    const letters = [...model.outbox, ...model.parked, ...model.deadLetters].map(
+      ({ from, to }) => `m/${from} m/${to}`,
+    );
     checkEqual('the waiting messages', channels().sort(), letters.sort());
+    checkEqual('the dead letters', server.store.outbox.deadLetters.count, model.deadLetters.length);
+    checkEqual('the dropped messages', server.store.droppedMessages ?? {}, model.dropped);
     return result;
   };
 }
@@ -372,10 +408,10 @@ function timeOut(ms: number): void {
 function playLog(dice: Dice, hasSeals: boolean): void {
   const [log, firstRules] = [
     new SharedLog(),
-    dice.pick([...semanticsLevels, ...(hasSeals ? [5, 5] : [7, 7, 7, 7])]),
+    dice.pick([...semanticsLevels, ...inboxLevels, ...(hasSeals ? [5, 5] : [7, 7, 8, 9, 9, 9])]),
   ];
   log.hasSeals = hasSeals;
-  const hasLinks = firstRules === 7;
+  const hasLinks = firstRules >= 7;
   const options = {
     history: { m: { entries: 1_000 } },
     finalKeptMs: clerkKeptMs,
@@ -406,7 +442,11 @@ function playLog(dice: Dice, hasSeals: boolean): void {
     };
   }
   const adopt = (rules: number): void =>
-    log.append({ duty: 'upgrade', release: encodeRelease({ release: 0, rules }) || 1 });
+    log.append(
+      toStored(
+        semanticsUpgradeCommand({ semanticsLevel: 1 }, rules) ?? { kind: 'upgrade', release: 1 },
+      ),
+    );
   adopt(firstRules);
   log.settle(dice, servers, false);
   const nextCommand = commandSource(dice, log, servers[0], hasLinks);
@@ -414,7 +454,8 @@ function playLog(dice: Dice, hasSeals: boolean): void {
     log.nowMs += dice.oneIn(60) ? 61_000 : dice.between(0, 2);
     const command = nextCommand();
     log.append(command, command && dice.oneIn(15) ? 'dropped' : 'command');
-    if (dice.oneIn(hasSeals ? 20 : 60)) adopt(dice.pick(semanticsLevels));
+    if (dice.oneIn(hasSeals ? 20 : 60))
+      adopt(dice.pick(firstRules < 8 ? semanticsLevels : inboxLevels));
     if (dice.oneIn(hasSeals ? 2 : 5)) continue;
     log.settle(dice, servers, true);
     if (dice.oneIn(25)) servers[1]?.instances.restore(servers[0].instances.snapshot());
@@ -430,6 +471,7 @@ export function playEntries(dice: Dice, hasSeals = false): void {
     firedPerCommandMax: dice.pick([0, 0, 1, 4]),
     firedPerTickMax: dice.pick([1, 9]),
     chainLengthMax: dice.pick([0, 1, 2, 32, 32, 32]),
+    ownMessagesMax: dice.pick([1, 2, 64]),
     entriesPerScanMax: dice.pick([2, 4_096, 4_096]),
     timerHoldMs: 4,
     timerHoldMsMax: 4,

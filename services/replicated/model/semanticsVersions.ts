@@ -86,7 +86,7 @@ export function versionsOf({ release, rules }: UpgradeCommand): StoredVersions {
 
 /** Returns the command that adopts the newest semantics that the level allows, if one is needed. */
 export function semanticsUpgradeCommand(
-  { semanticsLevel }: InstanceStore,
+  { semanticsLevel }: Pick<InstanceStore, 'semanticsLevel'>,
   featureLevel: number,
 ): SystemCommand | undefined {
   const allowedLevel = semanticsLevels.findLast((version) => version <= featureLevel) ?? 1;

@@ -2,10 +2,10 @@
 
 import { limits } from '../model/limits.js';
 import { messageLimits } from '../model/state/outbox.js';
+import { ClerkInboxes } from './clerkInboxes.fixture.js';
 import {
   badKey,
   type Clerk,
-  ClerkModel,
   Delay,
   Denial,
   isLive,
@@ -37,6 +37,7 @@ const temporaryReasons: readonly Outcome[] = [
   'failed',
   'paused',
   'missing',
+  'unhandled',
   'needsInput',
   'overloaded',
 ];
@@ -46,7 +47,7 @@ function orReason<T>(run: () => T): T | string {
   return result instanceof Denial ? result.message : result;
 }
 
-export class ClerkCommands extends ClerkModel {
+export class ClerkCommands extends ClerkInboxes {
   /** The number of the latest message that was taken from the other group, by its receiver. */
   readonly #received = new Map<string, number>();
   readonly #receipts = new Map<string, Sent>();
@@ -58,6 +59,7 @@ export class ClerkCommands extends ClerkModel {
       channels.indexOf(`m/${from} m/${to}`);
     this.outbox.sort((a, b) => rankOf(a) - rankOf(b));
     const result = orReason(() => this.#dispatch(entry));
+    if (this.finishCall(entry.command?.key)) this.isSpent = true;
     this.finishEntry();
     return result;
   }
@@ -69,19 +71,31 @@ export class ClerkCommands extends ClerkModel {
     if (this.rules < (rulesByKind[command.duty] ?? 1)) return 'unsupported';
     if (command.duty === undefined) return this.#sendOne(command, false);
     if (command.duty === 'send') return this.#send(command, true);
-    if (command.duty === 'batch')
-      return command.commands.flatMap((it: any) =>
-        this.isSpent ? [] : orReason(() => this.#sendOne(it, 'workMsMax' in command)),
-      );
+    if (command.duty === 'batch') return this.#sendBatch(command);
     this.fireDue(limits.firedPerCommandMax);
     this.isSpent = false;
     return this.#applySystemCommand(entry);
   }
 
+  #sendBatch(batch: any): unknown[] {
+    const results: unknown[] = [];
+    let isSpentByMessages = false;
+    for (const command of batch.commands) {
+      if (this.isSpent) break;
+      results.push(orReason(() => this.#sendOne(command, 'workMsMax' in batch)));
+      if (this.finishCall(command.key)) isSpentByMessages = true;
+    }
+    this.isSpent ||= isSpentByMessages;
+    return results;
+  }
+
   #applySystemCommand({ command, term, index }: SharedEntry): unknown {
     switch (command.duty) {
       case 'upgrade':
-        return void (this.rules = Math.max(this.rules, Math.floor(command.release / 1e15) + 1));
+        return void (this.rules = Math.max(
+          this.rules,
+          command.rules ?? Math.floor(command.release / 1e15) + 1,
+        ));
       case 'retry':
       case 'forget':
         return this.rules < 2 ? 'unsupported' : this[command.duty as 'retry'](command.key);
@@ -93,7 +107,8 @@ export class ClerkCommands extends ClerkModel {
         return void Object.assign(this.#ownerOf(command)?.task ?? {}, { interruptions: 0 });
       case 'settle':
       case 'settleAll':
-        for (const outcome of command.outcomes ?? [command]) this.#settle(outcome);
+        for (const outcome of command.outcomes ?? [command])
+          if (!this.isSpent) this.#settle(outcome);
         return undefined;
       case 'report':
         return this.#report(command);
@@ -141,14 +156,14 @@ export class ClerkCommands extends ClerkModel {
   #send(command: any, endsWhenSlow: boolean): Sent {
     const { key, id, events, start, isDivisible } = command;
     this.fireDue(limits.firedPerCommandMax);
-    const [known, obstacle] = [this.#receipts.get(id), orDenial(() => this.#prepare(command))];
+    const [known, obstacle] = [this.#receiptOf(command), orDenial(() => this.#prepare(command))];
     if (known?.duplicate) return known;
     if (obstacle && known) {
       const outcomes = events.map((_: Order, n: number) => known.outcomes[n] ?? obstacle.message);
       return { outcomes, created: false, duplicate: false };
     }
     if (obstacle && !(events.length === 0 && this.clerks.get(key)?.inbox)) throw obstacle;
-    const created = known?.created ?? (Boolean(start) && !this.clerks.has(key));
+    const created = known?.created ?? (typeof start === 'object' && !this.clerks.has(key));
     if (created && !known) {
       if (key === badKey) throw new Denial('needsInput');
       this.clerks.set(key, newClerk());
@@ -157,10 +172,9 @@ export class ClerkCommands extends ClerkModel {
     const outcomes = [...(known?.outcomes ?? [])];
     for (const order of events.slice(outcomes.length)) {
       if (isDivisible && this.isSpent && outcomes.length > 0) break;
-      const isMissing = start === false && !this.clerks.has(key) && order.type !== '*';
-      const result = isMissing
-        ? 'missing'
-        : orDenial(() => this.#call(key, order, endsWhenSlow, events.length === 1));
+      const result =
+        this.#refusalOf(command, order) ??
+        orDenial(() => this.#call(key, order, endsWhenSlow, events.length === 1));
       if (result instanceof Delay && events.length === 1) throw result;
       outcomes.push(result instanceof Denial ? result.message : result);
     }
@@ -168,8 +182,31 @@ export class ClerkCommands extends ClerkModel {
     while (this.rules >= 5 && temporaryReasons.includes(kept.at(-1)!)) kept.pop();
     const duplicate = kept.length === outcomes.length;
     if (id && (duplicate || created || kept.length > 0))
-      this.#receipts.set(id, { outcomes: kept, created, duplicate });
+      this.#receipts.set(events.length > 0 ? id : `start ${id}`, {
+        outcomes: kept,
+        created,
+        duplicate,
+      });
     return { outcomes, created, duplicate: false };
+  }
+
+  /** A call without events repeats one with events only if that one has created the instance. */
+  #receiptOf({ id, events }: any): Sent | undefined {
+    const ofEvents = this.#receipts.get(id);
+    if (events.length > 0) return ofEvents;
+    const creation = { outcomes: [], created: true, duplicate: true };
+    return this.#receipts.get(`start ${id}`) ?? (ofEvents?.created ? creation : undefined);
+  }
+
+  /** Returns the reason for which the options of a call reject its event, if they do. */
+  #refusalOf({ key, start }: any, { type }: Order): string | undefined {
+    const mustExist = start === false || start === 'strictExisting';
+    if (mustExist && !this.clerks.has(key) && type !== '*') return 'missing';
+    const { status, failure } = this.clerks.get(key) ?? newClerk();
+    const takesStep = status === 'active' && !failure && key !== badKey;
+    if (typeof start !== 'string' || type !== 'unknown' || !takesStep) return undefined;
+    this.record(key, 'event');
+    return 'unhandled';
   }
 
   #repair({ key, operation, where, event, id }: any): string {
@@ -177,14 +214,22 @@ export class ClerkCommands extends ClerkModel {
     const clerk = this.clerks.get(key);
     const isMatch = !where || (where.state === clerk?.value && !(where.context && this.rules >= 6));
     const isRunning = clerk?.status === 'active' && isLive(clerk);
+    const hasDeadLetters = this.deadLettersOf(key).length > 0;
     const applies = {
+      discard: hasDeadLetters,
+      redeliver: hasDeadLetters && (isRunning || !clerk),
       forget: clerk,
       resume: clerk?.inbox,
       retry: !clerk?.inbox && (clerk?.failure ?? clerk?.task?.failures),
-      pause: isRunning,
+      pause: isRunning || (clerk?.isCatchingUp && clerk.status === 'active'),
       send: isRunning || !clerk,
     }[operation as string];
     if (!isMatch || !applies) return 'skipped';
+    if (operation === 'redeliver') return this.redeliver(key);
+    if (operation === 'discard') {
+      this.dropDeadLetters(key, 'discarded');
+      return 'done';
+    }
     if (operation === 'send') {
       const { outcomes, duplicate } = this.#send({ key, id, events: [event] }, false);
       if (duplicate) return 'skipped';
@@ -192,22 +237,18 @@ export class ClerkCommands extends ClerkModel {
     }
     if (operation !== 'retry' || !clerk!.failure) this.record(key, operation);
     if (operation === 'forget') this.forget(key);
-    else if (operation === 'pause') this.#pause(key, []);
+    else if (operation === 'pause') this.pause(key, []);
+    else if (operation === 'resume' && this.rules >= 8) this.catchUp(key);
     else if (operation === 'resume') return this.#resume(key, clerk!);
     else if (clerk!.failure) this.retry(key);
     else clerk!.task!.number = undefined;
     return 'done';
   }
 
-  #pause(key: string, inbox: Clerk['inbox']): void {
-    const clerk = Object.assign(this.clerks.get(key)!, { inbox });
-    if (clerk.task && !clerk.failure) clerk.task.claim = undefined;
-  }
-
   #resume(key: string, { inbox = [], ...clerk }: Clerk): string {
     this.clerks.set(key, clerk);
     while (inbox.length > 0 && !this.isSpent && this.deliver(inbox[0]!)) inbox.shift();
-    if (inbox.length > 0) this.#pause(key, inbox);
+    if (inbox.length > 0) this.pause(key, inbox);
     return `done${inbox.length || ''}`;
   }
 
@@ -225,7 +266,14 @@ export class ClerkCommands extends ClerkModel {
     task.claim = { term, token, reports: 0 };
   }
 
+  /** From feature level 8 on, the event of an activity or an action follows the due timers. */
+  #fireFirst(key: string | undefined): void {
+    if (this.rules >= 8 && key && this.alarms.some((it) => it.firesMs <= this.nowMs))
+      orDenial(() => this.fireOwn(key));
+  }
+
   #settle(outcome: any): void {
+    this.#fireFirst(this.#ownerOf({ number: outcome.number })?.key);
     const owner = this.#ownerOf(outcome);
     if (owner === undefined) return;
     const { key, clerk, task } = owner;
@@ -243,6 +291,7 @@ export class ClerkCommands extends ClerkModel {
 
   #report(command: any): number | undefined {
     let reports: number = command.after;
+    this.#fireFirst(this.#ownerOf({ number: command.number })?.key);
     for (const { value, event = value ?? noOrder, checkpoint } of command.reports) {
       const { key, clerk, task } = this.#ownerOf(command) ?? {};
       if (task?.claim?.reports !== reports || this.isSpent) break;
@@ -259,6 +308,7 @@ export class ClerkCommands extends ClerkModel {
   }
 
   #relay(key: string, order: Order): void {
+    this.#fireFirst(key);
     const clerk = this.clerks.get(key);
     if (clerk?.status !== 'active' || clerk.failure) return;
     this.outboxMax = messageLimits.outboxLengthForRepliesMax;

@@ -103,11 +103,19 @@ export interface Task {
 export interface Letter {
   readonly from: string;
   readonly to: string;
-  readonly kind: 'tell' | 'insist' | 'visit' | 'bounce' | 'start' | 'cancel' | 'outcome';
+  readonly kind: 'tell' | 'insist' | 'visit' | 'bounce' | 'start' | 'cancel' | 'outcome' | 'wakeUp';
   readonly order: Order;
   readonly link?: number;
   readonly heldMs?: number;
   readonly isRetried?: boolean;
+  /** Set on the output of a child that has not been cancelled. */
+  readonly isAwaited?: boolean;
+  /** For a bounce: its reason, and what goes back to the receiver if the sender has ended. */
+  readonly reason?: string;
+  readonly original?: Letter | undefined;
+  readonly isDeclined?: boolean;
+  readonly hasThrown?: boolean;
+  readonly isDead?: boolean;
 }
 
 export interface Clerk {
@@ -118,9 +126,10 @@ export interface Clerk {
   task?: Task | undefined;
   /** What `retry` delivers. */
   failure?: Order | undefined;
-  /** Set while the instance is paused. */
+  /** Set while the instance is paused. From feature level 8 on, it stays empty. */
   inbox?: Letter[] | undefined;
-  parent?: { readonly to: string; readonly link: number };
+  isCatchingUp?: boolean;
+  parent?: { readonly to: string; readonly link: number; readonly isCancelled?: true };
   child?: Clerk['parent'] | undefined;
 }
 
@@ -132,6 +141,9 @@ export class Delay extends Denial {}
 export const noOrder: Order = { type: 'unknown', tag: '' };
 export const newClerk = (): Clerk => ({ status: 'active', value: 'idle', notes: [], alarms: [] });
 export const isLive = ({ inbox, failure }: Clerk): boolean => !inbox && !failure;
+export const isNotice = ({ kind }: Letter): boolean =>
+  ['bounce', 'cancel', 'outcome'].includes(kind);
+export const isSamePair = (a: Letter, b: Letter): boolean => a.from === b.from && a.to === b.to;
 const byDeadline = (a: Alarm, b: Alarm): number => a.dueMs - b.dueMs || a.serial - b.serial;
 
 export function orDenial<T>(run: () => T): T | Denial {
@@ -161,7 +173,7 @@ export class ClerkModel {
   outboxMax: number = messageLimits.outboxLengthMax;
   /** The causes that the current entry adds to histories, each after its key. */
   recorded: string[] = [];
-  #sent: Letter[] = [];
+  protected sent: Letter[] = [];
   #serial = 0;
 
   /** Returns whether the order was handled. Has no effect if it throws. */
@@ -193,7 +205,7 @@ export class ClerkModel {
     const isFull =
       this.outbox.length >= (this.rules < 5 ? messageLimits.outboxLengthMax : this.outboxMax);
     if (letters.length > 0 && isFull) throw this.#shortage();
-    for (const letter of letters) this.#sent.push({ ...letter, from: key });
+    for (const letter of letters) this.sent.push({ ...letter, from: key });
     if (type === 'end') this.#tellParent(key, clerk.parent, 'done');
     this.clerks.set(key, clerk);
     return type !== 'unknown';
@@ -242,17 +254,17 @@ export class ClerkModel {
     );
     if (!(result instanceof Delay)) this.record(key, 'retry');
     if (result instanceof Denial) throw result;
-    this.#unpark(key, true);
+    this.unpark(key, true);
   }
 
   forget(key: string): void {
     const clerk = this.clerks.get(key) ?? newClerk();
-    if (clerk.child) this.#sent.push({ ...cancellationOf(clerk), from: key });
+    if (clerk.child) this.sent.push({ ...cancellationOf(clerk), from: key });
     if (clerk.status !== 'done') this.#tellParent(key, clerk.parent, 'INSTANCE_FORGOTTEN');
     this.clerks.delete(key);
     this.recorded = this.recorded.filter((it) => !it.startsWith(key));
-    for (const letter of clerk.inbox ?? []) this.#bounce(letter, 'final');
-    this.#unpark(key);
+    for (const letter of clerk.inbox ?? []) this.bounce(letter, 'final');
+    this.unpark(key);
   }
 
   alarm(ms: number): Alarm {
@@ -297,13 +309,12 @@ export class ClerkModel {
       return clerk.inbox.push({ ...letter, heldMs: this.nowMs }) > 0;
     if (kind === 'bounce' && this.rules >= 5 && this.outbox.length >= outboxLengthForRepliesMax)
       return false;
-    const isNotice = ['bounce', 'cancel', 'outcome'].includes(kind);
-    this.outboxMax = isNotice ? Infinity : outboxLengthForRepliesMax;
+    this.outboxMax = isNotice(letter) ? Infinity : outboxLengthForRepliesMax;
     const result = orDenial(() => {
       if (!clerk?.inbox) this.fireOwn(to, letter.heldMs);
       if (kind === 'bounce' && this.rules < 5) return clerk && this.receive(to, order);
-      return isNotice || kind === 'start'
-        ? this.#deliverNotice(letter)
+      return isNotice(letter) || kind === 'start'
+        ? this.deliverNotice(letter)
         : this.#deliverEvent(letter);
     });
     this.outboxMax = outboxLengthMax;
@@ -311,12 +322,10 @@ export class ClerkModel {
   }
 
   finishEntry(): void {
-    for (let depth = 1; this.#sent.length > 0; depth++) {
+    for (let depth = 1; this.sent.length > 0; depth++) {
       const isCut = this.rules >= 5 && depth > messageLimits.chainLengthMax;
-      for (const { heldMs: _, ...letter } of this.#sent.splice(0)) {
-        const isBehind = this.outbox.some(
-          ({ from, to }) => from === letter.from && to === letter.to,
-        );
+      for (const { heldMs: _, ...letter } of this.sent.splice(0)) {
+        const isBehind = this.outbox.some((it) => isSamePair(it, letter));
         if (isCut || isBehind || this.isSpent || letter.to === remoteKey || !this.deliver(letter))
           this.outbox.push(letter);
       }
@@ -358,16 +367,24 @@ export class ClerkModel {
 
   #deliverEvent(letter: Letter): void {
     const { to, kind, order } = letter;
-    if (kind === 'visit' && !this.clerks.has(to)) return this.#bounce(letter, 'missing');
+    if (kind === 'visit' && !this.clerks.has(to)) return this.reject(letter, 'missing');
     const result = orDenial(() => this.receive(to, order));
-    if (result === false && kind === 'insist') this.#bounce(letter, 'unhandled');
+    if (result === false && (kind === 'insist' || letter.isDead)) this.reject(letter, 'unhandled');
     if (result instanceof Delay) throw result;
     if (typeof result === 'boolean') return;
     const reason = result.message === 'ended' ? 'final' : 'threw';
-    this.#bounce(letter, this.clerks.get(to)?.failure ? 'failed' : reason);
+    this.reject(
+      letter,
+      this.clerks.get(to)?.failure ? 'failed' : reason,
+      result.message !== 'failed',
+    );
   }
 
-  #deliverNotice(letter: Letter): void {
+  protected reject(letter: Letter, reason: string, _hasThrown?: boolean): void {
+    this.bounce(letter, reason);
+  }
+
+  protected deliverNotice(letter: Letter): void {
     const { from, to, kind, link, order } = letter;
     const [clerk, parent] = [this.clerks.get(to), { to: from, link: link! }];
     if (kind === 'start') {
@@ -387,29 +404,30 @@ export class ClerkModel {
   /** A retried parent that still does not handle an error awaits its child, or starts it again. */
   #awaitsChild({ onRetry }: Order): boolean {
     if (!onRetry || handlesErrorsAt(this.nowMs)) return false;
-    for (const letter of onRetry) this.#sent.push(letter);
+    for (const letter of onRetry) this.sent.push(letter);
     return true;
   }
 
-  #bounce(letter: Letter, reason: string): void {
+  protected bounce(letter: Letter, reason: string, original?: Letter): void {
     const order = { type: 'note', tag: `${reason} ${letter.order.tag}` };
-    if (letter.kind === 'bounce') this.#sent.push({ ...letter, from: letter.to });
+    if (letter.kind === 'bounce') this.sent.push({ ...letter, from: letter.to });
     else if (!letter.link)
-      this.#sent.push({ from: letter.to, to: letter.from, kind: 'bounce', order });
+      this.sent.push({ from: letter.to, to: letter.from, kind: 'bounce', order, reason, original });
   }
 
   #tellParent(from: string, parent: Clerk['parent'], tag: string, onRetry?: Letter[]): void {
     if (parent)
-      this.#sent.push({
+      this.sent.push({
         ...parent,
         from,
         kind: 'outcome',
+        isAwaited: tag === 'done' && !parent.isCancelled,
         order: { type: 'finish', tag, onRetry },
       });
   }
 
-  #unpark(key: string, isRetried = false): void {
-    this.#sent = this.#sent.concat(
+  protected unpark(key: string, isRetried = false): void {
+    this.sent = this.sent.concat(
       this.parked.filter(({ to }) => to === key).map((it) => ({ ...it, isRetried })),
     );
     this.parked = this.parked.filter(({ to }) => to !== key);
