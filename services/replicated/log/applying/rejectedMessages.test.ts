@@ -1,16 +1,32 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, enqueueActions } from 'xstate';
+import {
+  burn,
+  SimulatedInterrupter,
+} from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
 import { createTestCluster } from '../../../../testing/createTestCluster.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
+import type { Instances } from '../../instances.js';
+import { attachSearch } from '../../leader/searchHooks.js';
+import { bytesPerCharacter } from '../../model/state/instanceBytes.js';
 import { messageLimits } from '../../model/state/outbox.js';
-import { replicate } from '../../replicate.js';
+import { interrupterOption, replicate } from '../../replicate.js';
 import { instance } from '../../step/messages/instanceLogic.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
+import { atLevel } from '../../testSupport/atLevel.fixture.js';
+import { emptyStore } from '../../testSupport/stores.fixture.js';
+import {
+  dropShards,
+  exportShards,
+  importShards,
+  prerequisiteOf,
+} from '../sharding/shardTransfer.js';
 
 const ann = { machine: 'seller', key: 'ann' };
+const shards = { first: 0, last: 255 };
 const range = (length: number) => Array.from({ length }, (_, n) => n);
 
-function setUp() {
+function setUp(level?: number) {
   const bugs = { report: true, credit: (_n: number) => false };
   const book: any = assign(({ context, event }: any) => {
     if (bugs.credit(event.n)) throw new Error('no fee');
@@ -50,11 +66,16 @@ function setUp() {
     '@undelivered': { guard: ({ event }: any) => event.event.n % 2 === 1, actions: takeBack },
   });
   const reports: any[] = [];
+  const interruption: object = { [interrupterOption]: () => new SimulatedInterrupter() };
   const machines = replicate(
     { seller, plain: dealWith({}), picky },
-    { onActionError: (error) => reports.push(error) },
+    { onActionError: (error) => reports.push(error), ...interruption },
   );
-  const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+  let instances!: Instances;
+  const stateMachine = new Proxy(level ? atLevel(level, machines) : machines, {
+    apply: (target, _, args) => (instances = Reflect.apply(target, undefined, args)),
+  });
+  const cluster = createTestCluster({ servers: 1, stateMachine });
   onTestFinished(() => cluster.stop());
   const drops: Record<string, number> = {};
   cluster.events$.subscribe((event) => {
@@ -70,7 +91,8 @@ function setUp() {
     cluster.settled((actorAdmin(cluster) as any)[method](request));
   const contextOf = async (name: string) =>
     (await cluster.settled<any>(logic(name).read())).context;
-  return { bugs, cluster, reports, drops, logic, send, admin, contextOf };
+  const [server, store] = [() => instances, () => instances[attachSearch]().store];
+  return { bugs, cluster, reports, drops, logic, send, admin, contextOf, machines, server, store };
 }
 
 function setLimit(name: keyof typeof messageLimits, value: number) {
@@ -207,6 +229,61 @@ describe('a receiver that throws', () => {
     expect([(await admin('deadLetters')).count, drops]).toEqual([0, { discarded: 2 }]);
   });
 
+  it('has its dead letters after a snapshot, which also has the counts of drops', async () => {
+    setLimit('deadLettersLengthMax', 500);
+    const { machines, server, store } = await withDeadLetters(5);
+    const twin = machines('s2') as unknown as Instances;
+    twin.restore(server().snapshot());
+    const { outbox, droppedMessages } = twin[attachSearch]().store;
+    expect([outbox.deadLetters.count, droppedMessages]).toEqual([2, { threw: 3 }]);
+    expect(outbox.messages()).toEqual(store().outbox.messages());
+  });
+
+  it('takes its dead letters along in a move, and leaves the counts of drops', async () => {
+    setLimit('deadLettersLengthMax', 500);
+    const [source, target] = [(await withDeadLetters(5)).store(), emptyStore()];
+    const letters = source.outbox.messages();
+    const { piece } = exportShards(source, 0, { shards, from: undefined, bytesMax: 1e9 });
+    importShards(target, piece, 0);
+    dropShards(source, shards);
+    expect(target.outbox.deadLetters.of('seller/ann')).toEqual(letters);
+    expect([source, target].map((it) => [it.outbox.deadLetters.count, it.droppedMessages])).toEqual(
+      [
+        [0, { threw: 3 }],
+        [2, undefined],
+      ],
+    );
+  });
+
+  it.each([
+    [8, true],
+    [9, false],
+  ])('asks a group of level %i before a move (refused: %s)', async (level, isRefused) => {
+    const prerequisite = prerequisiteOf((await withDeadLetters(1)).store(), shards)!;
+    const { cluster, send } = setUp(level);
+    await send('seller', 'hello');
+    const result = cluster.settled(cluster.execute(prerequisite.command as never));
+    expect(
+      await result.then(
+        () => false,
+        (error) => prerequisite.isUnmet(error),
+      ),
+    ).toBe(isRefused);
+  });
+
+  it('loses its dead letters by an erasure only if it does not exist', async () => {
+    const { bugs, send, cluster, store, drops } = await withDeadLetters(1);
+    bugs.credit = () => true;
+    await send('plain', 'pay', [1, 2], 'bob');
+    for (const key of ['ann', 'bob'])
+      await cluster.settled(cluster.execute({ duty: 'erase', machine: 'seller', key } as never));
+    await cluster.advance(1_000);
+    expect([store().outbox.deadLetters.receivers(), drops]).toEqual([
+      ['seller/ann'],
+      { discarded: 2 },
+    ]);
+  });
+
   it('leaves no dead letters to the next instance with its key', async () => {
     const { admin, drops, send, cluster } = await withDeadLetters(2);
     await send('seller', 'end');
@@ -215,6 +292,57 @@ describe('a receiver that throws', () => {
     expect([(await admin('deadLetters')).count, drops]).toEqual([0, { expired: 2, final: 2 }]);
   });
 });
+
+it('keeps a message whose step times out as a dead letter, and the next in the inbox', async () => {
+  const { bugs, send, admin, contextOf } = setUp();
+  bugs.credit = (n) => {
+    burn(n === 1 ? 1e12 : 0);
+    return false;
+  };
+  await send('plain', 'pay', range(3));
+  expect(await admin('describe')).toMatchObject({ condition: 'failed', deadLetters: 1 });
+  await admin('retry');
+  expect((await contextOf('seller')).credits).toEqual([0, 2]);
+  bugs.credit = () => false;
+  await admin('retry', { ...ann, messages: true });
+  expect((await contextOf('seller')).credits).toEqual([0, 2, 1]);
+});
+
+it.each([
+  ['inboxes', 8, 'report', 'failed'],
+  ['deadLetters', 16, 'hello', 'threw'],
+] as const)('stops adding to %s at 1/%i of the memory', async (queues, divisor, type, reason) => {
+  const { bugs, send, server, store, drops } = setUp();
+  bugs.credit = () => true;
+  await send('seller', type);
+  await send('plain', 'pay', range(10));
+  const keptBytes = bytesPerCharacter * store().outbox[queues].length;
+  const memory = { usedBytes: 0, leastFreeBytes: divisor * (keptBytes + 1), groupCountMax: 1 };
+  Object.assign(server(), { memory });
+  await send('plain', 'pay', range(3));
+  expect([store().outbox[queues].count, drops]).toEqual([11, { [reason]: 2 }]);
+});
+
+it.each([{ isDeclined: true }, { original: { to: 'm/a' } }] as const)(
+  'moves a message with %j only to a group of feature level 9',
+  (fields) => {
+    const store = emptyStore();
+    store.outbox.add({ from: 'm/a', to: 'm/b', event: '{}', ...fields }, 0);
+    expect(prerequisiteOf(store, shards)?.level).toBe(9);
+  },
+);
+
+it.each(['report', 'hello'])(
+  'keeps and counts nothing at feature level 8, after %s',
+  async (type) => {
+    const { bugs, send, store, contextOf } = setUp(8);
+    bugs.credit = () => true;
+    await send('seller', type);
+    await send('picky', 'pay', range(4));
+    expect((await contextOf('picky')).returned).toEqual([1, 3]);
+    expect([store().outbox.messages(), store().droppedMessages]).toEqual([[], undefined]);
+  },
+);
 
 it("prints nothing for a cancellation that crosses its child's end", async () => {
   const print = vi.spyOn(console, 'error').mockImplementation(() => {});
