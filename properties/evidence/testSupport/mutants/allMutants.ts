@@ -25,6 +25,7 @@ import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
 import type { Mutant } from './mutant.js';
 import { readMutants } from './reads.js';
+import { rejectionMutants } from './rejectedMessages.js';
 import { replicatedMutants } from './replicated.js';
 import { replicationMutants } from './replication.js';
 import { shardMutants } from './shards.js';
@@ -50,6 +51,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Collections, scripts and blocking pops': dataTypeMutants,
   'Replicated actors': replicatedMutants,
   'Deploys and work in flight': deployMutants,
+  'Rejected messages and events': rejectionMutants,
   'Needless disruptions': causeMutants,
   MapReduce: jobMutants,
   Backups: backupMutants,

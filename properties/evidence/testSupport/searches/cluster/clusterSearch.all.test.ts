@@ -9,6 +9,7 @@ import { minimizeAsync } from '../minimizeAsync.js';
 import type { ClusterSchedule } from './clusterRun.js';
 import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
+import { creditSituations } from './workloads/credits.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs } from './world.js';
 
@@ -42,6 +43,8 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['peers', ofPeers],
     ['children', outcomes.map((it) => `a child: ${it}`)],
+    ['children', creditSituations],
+    ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],
     ['calls', [...Object.keys(hostedFaults), 'a call was unknown', 'calls after idle hours']],
     [
       'recipeEvents',

@@ -1,6 +1,6 @@
 /**
  * Parents spawn and stop child instances. Meanwhile both sides fail, pause and are forgotten. A
- * deploy changes the unit of their payloads.
+ * deploy changes the unit of their payloads. Most runs also have the program of `credits.ts`.
  */
 
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
@@ -14,6 +14,7 @@ import type { Dice } from '../../../runs/dice.js';
 import { Violated } from '../../../runs/programChecks.js';
 import type { HostCluster } from '../hostCluster.js';
 import type { Workload, World } from '../world.js';
+import { CreditRun, creditLaw, creditMachines, drawKeepLimits } from './credits.js';
 
 export const linkLaws = {
   /** A parent gets one outcome for each child that it has not stopped, and it is that child's. */
@@ -60,7 +61,7 @@ const codes: Partial<Record<Job['kind'], string>> = {
 };
 
 /** Each payload names the version that it is meant for. */
-function linkMachines(version: number, isBroken: () => boolean): Replicated<any> {
+function linkMachines(version: number, isBroken: () => boolean, others: object): Replicated<any> {
   const crash: any = assign(() => {
     if (isBroken()) throw new Error('broken');
     return {};
@@ -164,14 +165,24 @@ function linkMachines(version: number, isBroken: () => boolean): Replicated<any>
     child: { input: convert },
     parent: { actors: { computed: { output: convert }, generated: { output: convert } } },
   };
-  return replicate({ parent, child }, version > 1 ? { version, migratePayloads } : {});
+  return replicate({ parent, child, ...others }, version > 1 ? { version, migratePayloads } : {});
 }
 
-export function childWorkload(): Workload {
+export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Workload {
+  const { hasCredits } = { hasCredits: !dice.oneIn(3), ...given };
+  const hasLowLimits = isAlone && dice.oneIn(2);
+  const credits = new CreditRun(hasLowLimits);
+  const others = hasCredits ? creditMachines(() => credits.isBroken) : {};
   let run: LinkRun | undefined;
-  const code = (edition: number) => linkMachines(edition + 1, () => run?.isBroken ?? true);
+  const code = (edition: number) => linkMachines(edition + 1, () => run?.isBroken ?? true, others);
   const play = (world: World) => (run = new LinkRun(world, code(0))).play();
-  return { code, programs: { [linkLaws.outcomes]: play } };
+  if (!hasCredits) return { code, programs: { [linkLaws.outcomes]: play } };
+  return {
+    code,
+    limits: hasLowLimits ? drawKeepLimits(dice) : {},
+    onStart: (process) => credits.observe(process),
+    programs: { [linkLaws.outcomes]: play, [creditLaw]: (world) => credits.play(world, code(0)) },
+  };
 }
 
 class LinkRun {

@@ -29,6 +29,7 @@ const kiosk = createMachine({
     peek: { actions: reply(({ context }) => context.count) },
     ask: { actions: forwardTo('clerk') },
     nod: {},
+    shrug: { guard: () => false },
     echo: {
       actions: [
         assign({ count: ({ context }) => context.count + 1 }),
@@ -40,11 +41,14 @@ const kiosk = createMachine({
 
 type Kiosks = Replicated<{ kiosk: typeof kiosk }>;
 
+const callTypes = ['take', 'peek', 'ask', 'nod', 'shrug', 'start', 'forget'] as const;
+
 interface Call {
-  readonly type: 'take' | 'peek' | 'ask' | 'nod' | 'start' | 'forget';
+  readonly type: (typeof callTypes)[number];
   readonly id: string | undefined;
   readonly create: boolean;
   readonly snapshot: boolean;
+  readonly rejectUnhandled: boolean;
 }
 
 interface ReplyPlan {
@@ -57,10 +61,11 @@ export function drawReplyPlan(dice: Dice): ReplyPlan {
   return {
     creates: dice.oneIn(2),
     calls: dice.list(30, 30, () => ({
-      type: dice.pick(['take', 'take', 'take', 'peek', 'ask', 'nod', 'start', 'forget'] as const),
+      type: dice.pick(['take', 'take', 'start', ...callTypes] as const),
       id: dice.oneIn(2) ? undefined : `${dice.between(0, 5)}`,
       create: !dice.oneIn(3),
       snapshot: !dice.oneIn(3),
+      rejectUnhandled: dice.oneIn(3),
     })),
   };
 }
@@ -88,29 +93,55 @@ async function callKiosks(world: World, machines: Kiosks, plan: ReplyPlan): Prom
   );
 }
 
-function createCaller({ connection }: World, machines: Kiosks, key: string, plan: ReplyPlan) {
+function createCaller(
+  { connection, reach }: World,
+  machines: Kiosks,
+  key: string,
+  plan: ReplyPlan,
+) {
   const logic = machines.actor(connection, 'kiosk', key);
   const repliesById = new Map<string | undefined, unknown>();
+  /** Whether the first `start` with each id has created the instance. */
+  const creationsById = new Map<string | undefined, boolean>();
   /** Undefined while the instance does not exist. */
   let count: number | undefined;
-  return async ({ type, ...options }: Call, token: string): Promise<void> => {
-    if (type === 'start' || type === 'forget') {
-      count = type === 'start' ? (count ?? 0) : undefined;
-      return void (await logic[type]());
+  const start = async (id: string | undefined): Promise<void> => {
+    if (id === undefined || !creationsById.has(id)) {
+      creationsById.set(id, count === undefined);
+      count ??= 0;
     }
-    const { id, create, snapshot } = options;
+    const { created } = await logic.start({ id });
+    checkEqual('whether a start creates', created, creationsById.get(id), creationLaw);
+  };
+  return async ({ type, ...options }: Call, token: string): Promise<void> => {
+    if (type === 'start') return start(options.id);
+    if (type === 'forget') {
+      count = undefined;
+      return void (await logic.forget());
+    }
+    const { id, create, snapshot, rejectUnhandled } = options;
     const isRepeat = id !== undefined && repliesById.has(id);
     const result = await logic.execute({ type, token }, options).catch((error: RaftError) => {
-      if (error.reason !== 'missing') throw error;
+      if (error.reason !== 'missing' && error.reason !== 'unhandled') throw error;
+      return error.reason;
     });
     const isMissing = !isRepeat && count === undefined && !(create && plan.creates);
-    checkEqual('whether the instance is missing', result === undefined, isMissing, creationLaw);
-    if (result === undefined)
-      return checkEqual('whether it exists', await logic.exists(), false, creationLaw);
+    checkEqual('whether the instance is missing', result === 'missing', isMissing, creationLaw);
+    const isRejected = rejectUnhandled && type === 'shrug' && !isRepeat && !isMissing;
+    checkEqual('whether the event is rejected', result === 'unhandled', isRejected);
+    if (isRejected) reach('an unhandled event was rejected');
+    if (typeof result === 'string')
+      return checkEqual(
+        'whether it exists',
+        await logic.exists(),
+        count !== undefined,
+        creationLaw,
+      );
+    if (id !== undefined && creationsById.has(id)) reach('an id served a start and an event');
     if (!isRepeat) {
       count = (count ?? 0) + Number(type === 'take');
-      const replies = { take: new Map([[token, count]]), peek: count, ask: token, nod: undefined };
-      repliesById.set(id, replies[type]);
+      const replies = { take: new Map([[token, count]]), peek: count, ask: token };
+      repliesById.set(id, Reflect.get(replies, type));
     }
     checkEqual(`the reply to ${type}`, result.reply, repliesById.get(id));
     checkEqual('the count', result.snapshot?.context.count, snapshot ? (count ?? 0) : undefined);

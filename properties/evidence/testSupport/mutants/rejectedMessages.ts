@@ -1,0 +1,67 @@
+/** Mutants of rejections: messages that are lost or repeated, and ids that are used up. */
+
+import { creditLaw } from '../searches/cluster/workloads/credits.js';
+import type { Mutant } from './mutant.js';
+import { mutant } from './replicated.js';
+
+const callLaws = ['Replies Reach Their Callers', 'Only Allowed Calls Create Instances'];
+
+const messageMutants: readonly Mutant[] = [
+  mutant(
+    'declined-bounce-vanishes',
+    'A bounce counts as taken back although no transition takes it.',
+    [creditLaw],
+    ['log/applying/rejectedMessages.ts', 'draft?.handled !== false', 'true'],
+  ),
+  mutant(
+    'returned-message-also-kept',
+    'A receiver also keeps a message that its sender has taken back.',
+    [creditLaw],
+    ['log/applying/rejectedMessages.ts', 'if (!isTaken) this.#decline', 'this.#decline'],
+  ),
+  mutant(
+    'overflow-not-counted',
+    'A message beyond the limit of its receiver vanishes uncounted.',
+    [creditLaw],
+    [
+      'log/applying/rejectedMessages.ts',
+      'if (!fits) outgoing.returnToSender(message, reason);',
+      'if (!fits) return true;',
+    ],
+  ),
+  mutant(
+    'dead-letter-delivered-twice',
+    'A dead letter stays after its delivery.',
+    [creditLaw],
+    [
+      'log/applying/messageDelivery.ts',
+      'deadLetters.take(address, count)',
+      'deadLetters.take(address, count - 1)',
+    ],
+  ),
+  mutant(
+    'discard-counts-one',
+    'Several discarded dead letters count as one.',
+    [creditLaw],
+    ['log/applying/deadLetters.ts', 'reason, letters.length)', 'reason)'],
+  ),
+];
+
+const callMutants: readonly Mutant[] = [
+  mutant(
+    'start-uses-up-id',
+    'An event is taken for a duplicate of the `start` that had its id.',
+    callLaws,
+    ['model/state/ids/sharedReceipts.ts', 'isOfStart(stored) ? undefined : ofEvents', 'ofEvents'],
+  ),
+  mutant(
+    'unhandled-event-uses-up-id',
+    'An id remembers that `rejectUnhandled` has rejected its event.',
+    callLaws,
+    ['model/rejection.ts', "'unhandled',", ''],
+  ),
+];
+
+export const rejectionMutants: readonly Mutant[] = [...messageMutants, ...callMutants].map(
+  (it) => ({ ...it, searchSpace: 'cluster' }),
+);
