@@ -11,7 +11,7 @@ const optionsByMethod = {
   start: { input: true, id: true, ...call },
   execute: { id: true, create: true, snapshot: true, rejectUnhandled: true, ...call },
   read,
-  retry: call,
+  retry: { messages: true, ...call },
   forget: call,
   upgrade: call,
   list,
