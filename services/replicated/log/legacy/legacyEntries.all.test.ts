@@ -18,6 +18,11 @@ it.each([
   [5, 5, 'be4011682ec7'],
   [5, 6, 'e6edc015a475'],
   [6, 6, 'cb12e7689f3f'],
+  // Release 0.7.0 has given these.
+  [6, 7, '760cc80dca99'],
+  [7, 7, '851385c487d6'],
+  [7, 8, '5460463ebf5c'],
+  [8, 8, 'df4a682c7584'],
 ])('logs under rules %i and then %i keep their results and snapshots', (rules, later, expected) => {
   const hash = createHash('sha1');
   for (const seed of [1, 2, 3, 4])
