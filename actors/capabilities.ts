@@ -100,7 +100,7 @@ export const capabilities = {
   /** A stored chart describes its `always`, `after`, `onDone` and `onError` transitions. */
   reactions: 8,
 
-  /** Replicated actors: a receiver that has failed or throws keeps what its sender does not take. */
+  /** Replicated actors: a broken receiver keeps the messages that no sender takes back. */
   keptMessages: 9,
   /** A call can reject an event that no transition takes, and can share its id with a `start`. */
   strictCalls: 9,

@@ -320,9 +320,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#leaderTasks && traceStep(step, this.#leaderTasks.leaderContext.clock),
       onSideEffects: (draft) => this.#leaderTasks?.runSideEffects(draft),
       onUndelivered: (sender, error) => this.#leaderTasks?.reportUndelivered(sender, error),
-      onDeadLetter: (...letter) =>
-        this.#leaderTasks && this.#diagnostics.reportDeadLetter(...letter),
-      onDropped: (...drop) => this.#leaderTasks && this.#diagnostics.reportDropped(...drop),
+      onDeadLetter: (receiver, event, error) =>
+        this.#leaderTasks && this.#diagnostics.reportDeadLetter(receiver, event, error),
+      onDropped: (receiver, event, reason, count) =>
+        this.#leaderTasks && this.#diagnostics.reportDropped(receiver, event, reason, count),
       onClaim: (pending) => this.#leaderTasks?.runner.start(pending),
       onOutcome: (outcome) => this.#leaderTasks?.runner.onOutcome(outcome),
       onHeartbeat: (heartbeat) => {

@@ -213,7 +213,12 @@ async function scan(
 }
 
 /** Like `scan`, but adds the receivers of dead letters that do not exist. */
-async function scanWithMissing(...[connection, filter, limit, after]: Parameters<typeof scan>) {
+async function scanWithMissing(
+  connection: ActorConnection,
+  filter: AdminFilter,
+  limit: number,
+  after: string | undefined,
+): ReturnType<typeof scan> {
   const receivers = await scan(connection, { ...filter, deadLetters: true }, limit, after);
   if (filter.deadLetters) return receivers;
   const existing = await scan(connection, filter, limit, after);

@@ -135,7 +135,7 @@ export class MemoryGuard {
     throw this.#refusal(`${address} cannot grow`);
   }
 
-  /** Only an operator frees rejected messages, so they must leave most memory to other instances. */
+  /** Only an operator frees rejected messages, so they must leave most of the memory free. */
   mayKeepIn(queues: keyof typeof keptFractions, { outbox }: InstanceStore): boolean {
     if (this.#host.getMemory() === undefined) return true;
     return (

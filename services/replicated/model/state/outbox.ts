@@ -108,8 +108,8 @@ export class Outbox {
   /** The length of the undelivered messages, by the receiver's shard. */
   readonly #lengths: Map<number, number>;
   /** The parked messages. They do not count towards the length of the outbox. */
-  readonly inboxes: ParkedMessages;
-  readonly deadLetters: ParkedMessages;
+  readonly inboxes: ParkedMessages<NumberedMessage>;
+  readonly deadLetters: ParkedMessages<NumberedMessage>;
   /** The length of the undelivered outcomes by their parent. A view has only the differences. */
   readonly #outcomeLengths = new Map<string, number>();
   readonly #base: Outbox | undefined;

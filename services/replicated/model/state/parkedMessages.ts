@@ -1,17 +1,17 @@
 /** Queues of messages that wait outside the channels of the outbox, one for each receiver. */
+import type { Message } from './instance.js';
 import { SortedAddresses } from './instanceIndex.js';
-import type { NumberedMessage } from './outbox.js';
 
-interface Queue {
-  readonly messages: NumberedMessage[];
+interface Queue<M> {
+  readonly messages: M[];
   length: number;
 }
 
-export class ParkedMessages {
+export class ParkedMessages<M extends Message> {
   /** A view has only the queues that it has changed, including those that it has emptied. */
-  readonly #queues = new Map<string, Queue>();
-  readonly #base: ParkedMessages | undefined;
-  readonly #lengthOf: (message: NumberedMessage) => number;
+  readonly #queues = new Map<string, Queue<M>>();
+  readonly #base: ParkedMessages<M> | undefined;
+  readonly #lengthOf: (message: M) => number;
   /** A view has no index. */
   readonly #receivers: SortedAddresses | undefined;
   /** The number and the total length of all messages. */
@@ -19,7 +19,7 @@ export class ParkedMessages {
   length: number;
 
   /** With `base`, creates a copy-on-write view. `base` never changes. */
-  constructor(lengthOf: (message: NumberedMessage) => number, base?: ParkedMessages) {
+  constructor(lengthOf: (message: M) => number, base?: ParkedMessages<M>) {
     this.#lengthOf = lengthOf;
     this.#base = base;
     this.#receivers = base === undefined ? new SortedAddresses() : undefined;
@@ -28,7 +28,7 @@ export class ParkedMessages {
   }
 
   /** Returns the messages for an instance, oldest first. A later change may alter the list. */
-  of(address: string): readonly NumberedMessage[] {
+  of(address: string): readonly M[] {
     return this.#queueOf(address)?.messages ?? [];
   }
 
@@ -36,7 +36,7 @@ export class ParkedMessages {
     return this.#queueOf(address)?.length ?? 0;
   }
 
-  /** Iterates over the receivers from `first` on, in order. The queues must not change meanwhile. */
+  /** Iterates over the receivers from `first` on, in order. No queue may change meanwhile. */
   receiversFrom(first: string): Iterable<string> {
     return this.#receivers?.from(first) ?? [];
   }
@@ -46,14 +46,14 @@ export class ParkedMessages {
     return [...this.#queues.keys()];
   }
 
-  push(message: NumberedMessage): void {
+  push(message: M): void {
     const queue = this.#writableQueueOf(message.to);
     queue.messages.push(message);
     this.#account(queue, message, 1);
   }
 
   /** Removes and returns the oldest messages for an instance. */
-  take(address: string, count = Number.POSITIVE_INFINITY): NumberedMessage[] {
+  take(address: string, count = Number.POSITIVE_INFINITY): M[] {
     if (this.#queueOf(address) === undefined) return [];
     const queue = this.#writableQueueOf(address);
     const taken = queue.messages.splice(0, count);
@@ -65,18 +65,18 @@ export class ParkedMessages {
     return taken;
   }
 
-  #account(queue: Queue, message: NumberedMessage, sign: 1 | -1): void {
+  #account(queue: Queue<M>, message: M, sign: 1 | -1): void {
     const length = sign * this.#lengthOf(message);
     queue.length += length;
     this.length += length;
     this.count += sign;
   }
 
-  #queueOf(address: string): Queue | undefined {
+  #queueOf(address: string): Queue<M> | undefined {
     return this.#queues.get(address) ?? (this.#base && this.#base.#queues.get(address));
   }
 
-  #writableQueueOf(address: string): Queue {
+  #writableQueueOf(address: string): Queue<M> {
     let queue = this.#queues.get(address);
     if (queue !== undefined) return queue;
     queue = { messages: [...this.of(address)], length: this.lengthFor(address) };
