@@ -292,7 +292,7 @@ class InstanceProxy {
     return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
   }
 
-  async #retryWithMessages(options: CallOptions) {
+  async #retryWithMessages({ messages: _, ...options }: CallOptions & { messages?: boolean }) {
     const deadline = new Deadline(this.#clock, options);
     const hasFailed = (await this.#query(deadline.nextOptions()))?.snapshot.status === 'error';
     const retried = hasFailed ? await this.#retry(deadline.nextOptions()) : undefined;
