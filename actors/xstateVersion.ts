@@ -16,7 +16,7 @@ interface NodeProcess {
 }
 
 /** XState does not export its version, and a browser or a bundle has no package.json to read. */
-function installedVersion(): string {
+export function installedVersion(): string {
   try {
     const { url } = import.meta as { readonly url: string };
     const modules = (Reflect.get(globalThis, 'process') as NodeProcess).getBuiltinModule('module');

@@ -81,8 +81,8 @@ it.each(['_nodes', '_processingStatus', '_transitions', 'xstate.after.'])(
   },
 );
 
-it('the entry points name both versions beside another major version', () => {
-  fs.writeFileSync(at('node_modules/xstate/package.json'), '{ "version": "4.38.3" }');
+it.each(['4.38.3', '6.0.0'])('the entry points name both versions beside XState %s', (version) => {
+  fs.writeFileSync(at('node_modules/xstate/package.json'), JSON.stringify({ version }));
   fs.writeFileSync(at('node_modules/xstate/index.js'), 'exports.createMachine = () => {};');
   const entries = Object.keys(manifest.exports).filter((name) => !name.endsWith('.json'));
   const program = `for (const name of ${JSON.stringify(entries)})
@@ -93,5 +93,6 @@ it('the entry points name both versions beside another major version', () => {
       .trim()
       .split('\n')
       .map((line) => line.split(';')[0]),
-  ).toEqual(entries.map(() => `found XState 4.38.3, and raftchart needs ${supportedXstate}`));
+  ).toEqual(entries.map(() => `found XState ${version}, and raftchart needs ${supportedXstate}`));
+  expect(stdout.includes('charts of XState 4')).toBe(version === '4.38.3');
 });

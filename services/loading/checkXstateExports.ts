@@ -4,12 +4,13 @@
  * `tools/bundling/packageModules.ts`.
  */
 import * as xstate from 'xstate';
-import { UnsupportedXstate } from '../../actors/xstateVersion.js';
+import { installedVersion, UnsupportedXstate } from '../../actors/xstateVersion.js';
 
 const needed: readonly unknown[] = [xstate.assign, xstate.fromPromise, xstate.transition];
 
 if (needed.includes(undefined)) {
   const command = 'npx -p PATH_TO_RAFTCHART.tgz -p xstate@5 -p elkjs raftchart';
   const remedy = `to draw or lint charts of XState 4, uninstall raftchart and run \`${command}\``;
-  throw new UnsupportedXstate(`; install xstate@5, or, ${remedy}`);
+  const alternative = installedVersion().startsWith('4.') ? `, or, ${remedy}` : '';
+  throw new UnsupportedXstate(`; install xstate@5${alternative}`);
 }
