@@ -2,6 +2,7 @@
 
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventObject, InputFrom, SnapshotFrom } from 'xstate';
+import type { ArbitraryLike } from '../properties/search/arbitraryLike.js';
 import { namesText, type OptionNames, Warnings } from '../properties/search/warnings.js';
 import { adaptSystem, type System } from './adaptSystem.js';
 import { type Coverage, CoverageCounter } from './coverage.js';
@@ -21,7 +22,7 @@ export interface PropertyTestOptions<M extends AnyStateMachine>
     ChildrenOptions,
     RunOptions {
   /** Generates an event, regardless of the current state. */
-  readonly event: fc.Arbitrary<TestEvent<M>>;
+  readonly event: ArbitraryLike<TestEvent<M>>;
   /** Creates a fresh system under test. */
   sut(): System<M> | Promise<System<M>>;
   /** Number of event sequences to try (default 100). */

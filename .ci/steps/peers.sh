@@ -35,6 +35,22 @@ cp "$scratch/user/lowest.mjs" gate.mjs
 timeout 120 node gate.mjs || fail 'it does not work with the newest XState'
 npx --no-install raftchart diagram gate.mjs --out gate.png
 
+step 'applications with their own fast-check and RxJS, the lowest and the newest, on Node 24'
+rxjs=$(node -p "require('$checkout/package.json').dependencies.rxjs")
+for libraries in "fast-check@4.0.0 rxjs@${rxjs#^}" 'fast-check@latest rxjs@7'; do
+  (
+    cd "$(mktemp -d -p "$scratch")"
+    PATH=$scratch/node24/node_modules/node/bin:$PATH
+    npm init --yes >/dev/null
+    # shellcheck disable=SC2086
+    npm install --no-audit --no-fund --save-exact $libraries "xstate@$xstate" @types/node@24
+    npm install --no-audit --no-fund "$tarball"
+    cp "$programs/ownLibraries.mts" .
+    "$checkout/node_modules/.bin/tsc" --strict --skipLibCheck --types node --ignoreConfig --module nodenext ownLibraries.mts
+    timeout 300 node ownLibraries.mjs || fail "it does not work with $libraries"
+  )
+done
+
 step 'an application with XState 4 draws and lints without installing the package'
 mkdir "$scratch/old"
 cd "$scratch/old"

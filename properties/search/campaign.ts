@@ -10,13 +10,14 @@ import type { FaultCount, Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { missedSituations } from '../laws/requiredSituations.js';
 import { mergeCoverage, type Transitions } from '../laws/transitionCounter.js';
+import type { ArbitraryLike } from './arbitraryLike.js';
 import { minimize } from './minimize.js';
 
 export type { Case } from '../../sim/format/scheduleFormat.js';
 
 export interface CampaignOptions<C> {
   /** The fast-check generator from which each run's schedule is drawn. */
-  readonly schedules: fc.Arbitrary<Schedule<C>>;
+  readonly schedules: ArbitraryLike<Schedule<C>>;
   readonly play: (testCase: Case<C>) => Run;
   /** Total number of runs (default 300). */
   readonly runs?: number;
@@ -136,7 +137,7 @@ export function clearest<C>({ failures }: Campaign<C>): Failure<C> | undefined {
 
 /** Generates the schedule and the seed of run `runNumber`. */
 export function drawn<C>(
-  schedules: fc.Arbitrary<Schedule<C>>,
+  schedules: ArbitraryLike<Schedule<C>>,
   seed: number,
   runNumber: number,
 ): Case<C> {

@@ -11,6 +11,7 @@ import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 import { permanentFaultMs, quietPeriodMs } from '../laws/quietPeriod.js';
+import type { ArbitraryLike } from './arbitraryLike.js';
 import { withCriticalMoments } from './criticalMoments.js';
 import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
@@ -42,9 +43,9 @@ export interface ScheduleOptions<C = number> {
   /** Maximum number of requests (default 60). */
   readonly loadMax?: number;
   /** Generates the clients' commands (default: numbers to add). */
-  readonly command?: fc.Arbitrary<C>;
+  readonly command?: ArbitraryLike<C>;
   /** Generates the clients' queries (default: undefined, which reads the whole state). */
-  readonly query?: fc.Arbitrary<unknown>;
+  readonly query?: ArbitraryLike<unknown>;
 }
 
 /** A generator of schedules for a campaign. */

@@ -21,10 +21,11 @@ import {
 import type { ActivityFault } from '../../../sim/groups/groupsSchedule.js';
 import { draw, purposes, textHash } from '../../../sim/random.js';
 import type { Timeline } from '../../../sim/timeline.js';
+import type { ArbitraryLike } from '../../search/arbitraryLike.js';
 import { activityNameOf } from '../../search/asyncActivities.js';
 
 /** A generator, or a function that chooses one for each call. */
-type Generated<T> = fc.Arbitrary<T> | ((call: ProgressCall<any>) => fc.Arbitrary<T>);
+type Generated<T> = ArbitraryLike<T> | ((call: ProgressCall<any>) => ArbitraryLike<T>);
 
 /** Describes how an activity can end. */
 export interface ActivityModel {

@@ -41,6 +41,7 @@ import {
 import type { Run } from '../../../sim/run.js';
 import { moveLaws, statusView } from '../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import type { ArbitraryLike } from '../../search/arbitraryLike.js';
 import {
   brokenLaw,
   commonOptionNames,
@@ -106,7 +107,7 @@ export interface ActorSearch<Ms extends MachinesByName, OtherCommand = never>
    * `start: { input }` the client starts it first, and the event is optional. With
    * `create: false` it creates none.
    */
-  readonly command: fc.Arbitrary<(ActorCommand<Ms> & CallFields) | OtherCommand>;
+  readonly command: ArbitraryLike<(ActorCommand<Ms> & CallFields) | OtherCommand>;
   /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
   readonly groups?: number;
   /** The size of each group, or the sizes to choose from. Default: mostly 3. */

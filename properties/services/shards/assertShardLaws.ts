@@ -20,6 +20,7 @@ import {
 import type { Model } from '../../../sim/linearizability/model.js';
 import { moveLaws, statusView } from '../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../laws/shards/perGroupLaws.js';
+import type { ArbitraryLike } from '../../search/arbitraryLike.js';
 import {
   brokenLaw,
   commonOptionNames,
@@ -47,9 +48,9 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
    */
   readonly stateMachine: (server?: GroupServer) => Shardable<C, R, Q, A>;
   /** Generates the clients' commands. A command that accesses `'all'` shards is never sent. */
-  readonly command: fc.Arbitrary<C>;
+  readonly command: ArbitraryLike<C>;
   /** Generates the clients' queries. Default: none. */
-  readonly query?: fc.Arbitrary<Q>;
+  readonly query?: ArbitraryLike<Q>;
   /**
    * The sequential specification of commands and queries, or false to leave results unchecked.
    * Default: one instance of the state machine that holds all shards. The default is wrong for a
