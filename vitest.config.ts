@@ -130,6 +130,7 @@ export default defineConfig(({ mode }) => ({
     // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
     sequence: { sequencer: LongestFirstSequencer },
+    globalSetup: ['all', 'release'].includes(mode) ? ['tools/libraries/install.js'] : [],
     teardownTimeout: timeoutMsOf('compiled'),
     projects: projectsOf(mode),
   },

@@ -86,6 +86,7 @@ install_package() {
   cd "$scratch/user"
   export HOME=$scratch/home
   npm init --yes >/dev/null
-  npm install --no-audit --no-fund "$tarball" "xstate@$xstate"
+  npm install --no-audit --no-fund "$tarball" "xstate@$xstate" 2>&1 | tee "$scratch/installed"
+  ! grep -q 'npm warn' "$scratch/installed" || fail 'installing the package prints a warning'
   cp "$programs"/{import,lowest}.mjs .
 }

@@ -34,5 +34,7 @@ search() {
 
 step 'npm ci, which also builds'
 timed install npm ci
+# Steps that run side by side must not each start to install these.
+timed libraries npm run libraries
 ! has_failed_step || exit 1
 if [ $# -gt 0 ]; then run_steps "$@"; else all_steps; fi

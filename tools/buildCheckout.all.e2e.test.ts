@@ -25,6 +25,7 @@ const compilerOptions = {
   ...libraryOptions,
   rootDir: '.',
   outDir: '.build',
+  noCheck: true,
   incremental: true,
   tsBuildInfoFile: '.build/.tsbuildinfo',
 };
@@ -60,11 +61,9 @@ beforeEach(() => {
       include: ['sim'],
     }),
   );
-  // Skip type checking, because loading Node's types would dominate the test's time.
   writeFileSync(
     pathOf('tools/writeBundles.ts'),
     [
-      '// @ts-nocheck',
       "import { cpSync } from 'node:fs';",
       "cpSync('sim/page.css', 'dist/page.css');",
       "cpSync('.build/cli', 'dist/cli', { recursive: true });",
@@ -108,12 +107,12 @@ describe('the command in a checkout', () => {
 
   it('runs nothing while the sources do not compile, on every attempt', async () => {
     await run();
-    writeWord('2');
+    writeWord('(');
     for (let i = 0; i < 2; i++) {
       const { exitCode, stdout, stderr } = await run();
       expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: '' });
       expect(stderr).toContain('cli/word.ts');
-      expect(stderr).toContain('TS2322');
+      expect(stderr).toContain('TS1109');
       expect(stderr).toMatch(/\nraftchart: the sources do not compile: nothing was built\n$/u);
     }
     writeWord("'three'");
@@ -154,7 +153,7 @@ describe('the command in a checkout', () => {
   it('notices a source that was removed', async () => {
     await run();
     rmSync(pathOf('cli/word.ts'));
-    expect((await run()).stderr).toContain("Cannot find module './word.js'");
+    expect((await run()).stderr).toMatch(/Cannot find module .*word\.js/u);
   });
 
   it('keeps only the current module of a source that is renamed, and renamed back', async () => {
@@ -213,9 +212,9 @@ describe('the command in a checkout', () => {
   });
 });
 
-describe('the prepare script in a checkout', () => {
+describe('the script that follows an install in a checkout', () => {
   const { scripts } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
-  const [, script, ...args] = (scripts.prepare as string).split(' ');
+  const [, script, ...args] = (scripts.postprepare as string).split(' ');
   const prepare = () => workplace.runScript(pathOf(script!), ...args).ended;
 
   it('builds, so that the first command does not have to', async () => {
@@ -224,7 +223,7 @@ describe('the prepare script in a checkout', () => {
   });
 
   it('fails if the sources do not compile, rather than pack an empty package', async () => {
-    writeWord('2');
+    writeWord('(');
     expect(await prepare()).toBe(1);
   });
 

@@ -4,6 +4,7 @@
  *
  * Nothing happens if no source has changed, and the compiler works incrementally if one has. If an
  * output was modified, everything is rebuilt, because the compiler would not notice that.
+ * The build does not check types, which would take most of its time: `npm run check` does that.
  *
  * It is plain JavaScript because it runs before anything is built. It is not part of the package.
  */
@@ -23,9 +24,16 @@ const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const silentWaitMs = 5_000;
 /** The folders that hold no source of the build. Nor does any hidden folder or `node_modules`. */
 const ignoredFolders = new Set(
-  ['dist', 'data', 'docs', 'examples', 'fixtures', 'properties/evidence/spec', 'tools/site'].map(
-    (name) => path.join(root, name),
-  ),
+  [
+    'dist',
+    'data',
+    'docs',
+    'examples',
+    'fixtures',
+    'properties/evidence/spec',
+    'tools/libraries',
+    'tools/site',
+  ].map((name) => path.join(root, name)),
 );
 
 /**
@@ -200,6 +208,8 @@ function reportFailure(message) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  // npm runs this as `postprepare`, in a checkout and for an install from Git. With a script named
+  // `prepare`, it would warn everybody who installs the packed package.
   // An install without development dependencies has no compiler. Skip the build instead of failing.
   const shouldSkip = process.argv.includes('--after-install') && !hasCompiler();
   process.exitCode = shouldSkip || buildCheckout() ? 0 : 1;

@@ -43,6 +43,7 @@ const files = filesBelow(root).map((path): File => {
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));
+const sourcesByPath = new Map(sources.map((file) => [file.path, file]));
 const shipped = sources.filter(({ isTest }) => !isTest);
 
 function folderOf(path: string): string {
@@ -278,10 +279,9 @@ describe('imports', () => {
 
   /** Returns the files and packages that Node loads before the program at `path` starts. */
   function eagerImports(path: string, found = new Set<string>()): Set<string> {
-    const file = sources.find((item) => item.path === path);
-    const statements = file?.text.matchAll(
-      /^(?:import|export) (?!type\b)(?:[^;'"]*? from )?'([^']+)'/gmu,
-    );
+    const statements = sourcesByPath
+      .get(path)
+      ?.text.matchAll(/^(?:import|export) (?!type\b)(?:[^;'"]*? from )?'([^']+)'/gmu);
     for (const [, name = ''] of statements ?? []) {
       const next = name.startsWith('.') ? join(path, '..', name).replace(/\.js$/u, '.ts') : name;
       if (found.has(next)) continue;
@@ -290,6 +290,17 @@ describe('imports', () => {
     }
     return found;
   }
+
+  it('of quick tests and examples need no library that `npm ci` leaves out', () => {
+    const { text } = files.find(({ path }) => path === 'tools/libraries/package.json')!;
+    const libraries = Object.keys(JSON.parse(text).devDependencies);
+    const found = new Set<string>();
+    for (const { path } of sources)
+      if (/^examples\/|^(?!.*\.all\.).*\.test\./u.test(path)) eagerImports(path, found);
+    const isImported = (library: string) =>
+      [...found].some((name) => `${name}/`.startsWith(`${library}/`));
+    expect([...libraries, 'ioredis'].filter(isImported)).toEqual(['ioredis']);
+  });
 
   it('are few in programs that must start quickly', () => {
     // Every CLI command loads the first, and every MapReduce task waits for the second.

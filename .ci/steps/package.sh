@@ -2,7 +2,7 @@
 install_package
 
 step 'what is installed'
-(cd "$checkout" && npx --no-install publint "$tarball" && npx --no-install attw "$tarball" --profile esm-only)
+(cd "$checkout/tools/libraries" && npx --no-install publint "$tarball" && npx --no-install attw "$tarball" --profile esm-only)
 native=$(find node_modules -name '*.node' -o -name binding.gyp)
 [ -z "$native" ] || fail "native code: $native"
 node "$programs/noInstallScripts.cjs"

@@ -125,7 +125,7 @@ export class ShellPage {
       cpSync(path.join(root, name), this.#pathOf(name), {
         recursive: true,
         preserveTimestamps: true,
-        filter: (source) => !/\/tools\/site\/(?:node_modules|\.build)$/u.test(source),
+        filter: (source) => !/\/tools\/\w+\/(?:node_modules|\.build)$/u.test(source),
       });
     }
     // Mark the build as current, although the copied folders have new timestamps.

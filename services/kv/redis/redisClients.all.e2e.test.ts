@@ -5,7 +5,6 @@ import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../../properties/evidence/testSupport/eventually.js';
 import { needs } from '../../../properties/evidence/testSupport/programs.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import type { CommandPort } from '../../host/redis/commandPort.js';
 import type { RedisServer, RedisServerOptions } from '../../host/redis/redisServer.js';
 import { type LocalPort, localPort } from '../testSupport/commandPort.contract.js';
@@ -107,7 +106,7 @@ async function checkClient(client: AnyClient, port: LocalPort): Promise<void> {
 }
 
 describe('ioredis', () => {
-  it.each([2, 3] as const)('works with RESP%d', slow, async (protocol) => {
+  it.each([2, 3] as const)('works with RESP%d', async (protocol) => {
     const { port, tcpPort } = await start();
     const redis = new Redis({ port: tcpPort, host: '127.0.0.1', protocol });
     cleanups.push(() => redis.disconnect());
@@ -195,7 +194,7 @@ describe('ioredis', () => {
 });
 
 describe('node-redis', () => {
-  it.each([2, 3] as const)('works with RESP%d', slow, async (RESP) => {
+  it.each([2, 3] as const)('works with RESP%d', async (RESP) => {
     const { port, tcpPort } = await start();
     const redis = createClient({ socket: nodeRedisSocket(tcpPort), RESP });
     redis.on('error', () => {});
@@ -240,7 +239,7 @@ describe('redis-cli and redis-benchmark', needs('redis-cli', 'redis-benchmark'),
     expect(error?.message).toContain('Invalid cluster: 1 node');
   });
 
-  it('redis-benchmark runs without errors', slow, async () => {
+  it('redis-benchmark runs without errors', async () => {
     const { tcpPort, port } = await start();
     const args = ['-p', String(tcpPort), '-n', '5000', '-c', '20', '-P', '16', '-q', '-r', '100'];
     const { stdout, error } = await runTool('redis-benchmark', [
@@ -297,7 +296,7 @@ describe('a socket', () => {
     expect(client.received()).toBe('+OK\r\n'.repeat(5000));
   });
 
-  it('that reads no replies does not make the server buffer them all', slow, async () => {
+  it('that reads no replies does not make the server buffer them all', async () => {
     const { tcpPort, port } = await start({ limits: { unsentBytesMax: 1_000_000 } });
     const client = await rawSocket(tcpPort);
     client.send(encodeWords(['SET', 'a', 'x'.repeat(500_000)]));
@@ -320,7 +319,7 @@ describe('a socket', () => {
       .toBe(5 + 1000 * (500_000 + '$500000\r\n\r\n'.length));
   });
 
-  it('is served alongside 999 others', slow, async () => {
+  it('is served alongside 999 others', async () => {
     const { tcpPort } = await start();
     const clients = await Promise.all(Array.from({ length: 1000 }, () => rawSocket(tcpPort)));
     for (const client of clients) client.send('PING\r\n');
