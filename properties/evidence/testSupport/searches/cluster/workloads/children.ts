@@ -169,8 +169,8 @@ function linkMachines(version: number, isBroken: () => boolean, others: object):
 }
 
 export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Workload {
-  const { hasCredits } = { hasCredits: !dice.oneIn(3), ...given };
-  const hasLowLimits = isAlone && dice.oneIn(2);
+  const { hasCredits } = { hasCredits: isAlone || !dice.oneIn(3), ...given };
+  const hasLowLimits = isAlone && !dice.oneIn(4);
   const credits = new CreditRun(hasLowLimits);
   const others = hasCredits ? creditMachines(() => credits.isBroken) : {};
   let run: LinkRun | undefined;

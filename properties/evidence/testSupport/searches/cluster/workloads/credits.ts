@@ -201,7 +201,8 @@ export class CreditRun {
       return admin.discard(parseAddress(payee));
     };
     const forget = (): unknown => {
-      this.#excuses.add(`${hopeless} discarded`).add(`${hopeless} final`);
+      for (const reason of ['discarded', 'expired', 'final'])
+        this.#excuses.add(`${hopeless} ${reason}`);
       return admin.forget(parseAddress(hopeless));
     };
     const end = (): unknown => {
