@@ -292,7 +292,8 @@ class InstanceProxy {
     return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
   }
 
-  async #retryWithMessages({ messages: _, ...options }: CallOptions & { messages?: boolean }) {
+  async #retryWithMessages(given: CallOptions & { readonly messages?: boolean }) {
+    const { messages: _, ...options } = given;
     const deadline = new Deadline(this.#clock, options);
     const hasFailed = (await this.#query(deadline.nextOptions()))?.snapshot.status === 'error';
     const retried = hasFailed ? await this.#retry(deadline.nextOptions()) : undefined;

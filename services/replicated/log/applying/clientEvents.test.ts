@@ -113,7 +113,7 @@ describe("a call's own messages, on a leader whose turns end at once,", () => {
 
   it('are applied for each call of a batch, even behind a fan-out', () => {
     const { log, notesOf, call } = slowLeader();
-    const keys = [...'bcdefghijk'];
+    const keys = 'bcdefghijk'.split('');
     const commands = keys.map((to) => call('a', { to, count: 64 }));
     log.apply({
       duty: 'batch',

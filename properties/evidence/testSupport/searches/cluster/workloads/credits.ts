@@ -32,7 +32,12 @@ import { isIncreasing, type World } from '../world.js';
 export const creditLaw = 'Each Message Has One Fate';
 
 export const creditSituations: readonly string[] = [
-  ...['applied', 'returned', 'inbox', 'deadLetter', 'declined', 'moved while kept'],
+  'applied',
+  'returned',
+  'inbox',
+  'deadLetter',
+  'declined',
+  'moved while kept',
   ...['failed', 'threw', 'final', 'discarded'].map((reason) => `dropped as ${reason}`),
 ].map((it) => `a credit: ${it}`);
 

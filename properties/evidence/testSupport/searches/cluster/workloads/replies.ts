@@ -117,7 +117,7 @@ function createCaller(
     if (type === 'start') return start(options.id);
     if (type === 'forget') {
       count = undefined;
-      return void (await logic.forget());
+      return logic.forget();
     }
     const { id, create, snapshot, rejectUnhandled } = options;
     const isRepeat = id !== undefined && repliesById.has(id);
