@@ -41,10 +41,10 @@ function excludedIn(mode: string): string[] {
 const longestFiles = [
   /\/(?:alerts|deploy|deployments|document\w+|jobQueues|folders|shardScenarios)\.all\./u,
   /\/(?:backup|billing|instancesInCluster|mapReduceInput|processes|smallHeap|upgrade)\.all\./u,
-  /\/(?:assertRaft|hostileCommands|idleTime)\.all\./u,
+  /\/(?:assertRaft|hostileCommands|idleTime|raft)\.all\./u,
   // The other files start by descending size, so these short sources would run last.
   /\/(?:clusterClients|figureEight|interleavings|overload|savedRuns)\.all\.|\/scenarios\.test\./u,
-  /\/(?:raft|tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
+  /\/(?:tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
 ];
 
 /** Starts the longest files first, so that no core idles at the end. */

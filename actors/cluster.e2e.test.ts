@@ -130,7 +130,7 @@ describe('a cluster', () => {
     expect(watchers.size).toBe(0);
   });
 
-  it('rejects an oversized command', async () => {
+  it('rejects an oversized command', slow, async () => {
     const texts = fromReducer({
       initial: 0,
       apply: (total, text: string) => ({ state: total + text.length, result: text.length }),

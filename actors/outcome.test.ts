@@ -1,6 +1,7 @@
 /** Tests what the outcome of a proposal promises: `notDone` never takes effect, `unknown` may. */
 import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../properties/evidence/testSupport/harnesses/changingCluster.js';
+import { slow } from '../properties/evidence/testSupport/sampling.js';
 
 /** Proposes to add 100 to a total of 1 on a leader, then lets that leader hear no responses. */
 async function proposeWithoutResponses({ reachesFollowers }: { reachesFollowers: boolean }) {
@@ -35,10 +36,14 @@ describe('the outcome of a proposal', () => {
     expect(await wait(leader.query())).toBe(2);
   });
 
-  it('is unknown after a timeout, when a new leader may have committed the entry', async () => {
-    const { wait, follower, outcome } = await proposeWithoutResponses({ reachesFollowers: true });
-    const error = { code: 'RAFT_TIMEOUT', outcome: 'unknown' };
-    expect(await wait(outcome)).toMatchObject({ type: 'unknown', error });
-    expect(await wait(follower.query())).toBe(101);
-  });
+  it(
+    'is unknown after a timeout, when a new leader may have committed the entry',
+    slow,
+    async () => {
+      const { wait, follower, outcome } = await proposeWithoutResponses({ reachesFollowers: true });
+      const error = { code: 'RAFT_TIMEOUT', outcome: 'unknown' };
+      expect(await wait(outcome)).toMatchObject({ type: 'unknown', error });
+      expect(await wait(follower.query())).toBe(101);
+    },
+  );
 });

@@ -149,7 +149,7 @@ describe('the program', () => {
     expect(actionArgs).toEqual([{ data: 'd', acceptLoss: true, json: true }]);
   });
 
-  it('lists members, and turns each member command into one change', async () => {
+  it('lists members, and turns each member command into one change', slow, async () => {
     const connect = [{ host: 'h', port: 1 }];
     const changes: readonly (readonly [string, unknown])[] = [
       ['add s4=h:4', { add: { s4: 'h:4' } }],

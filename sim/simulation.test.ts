@@ -147,7 +147,7 @@ describe('an invariant', () => {
     expect(simulation.step()).toBe(false);
   });
 
-  it('does not affect the run while it holds', () => {
+  it('does not affect the run while it holds', slow, () => {
     const watched = simulate({
       schedule: busySchedule,
       seed: 1,

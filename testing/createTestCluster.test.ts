@@ -196,7 +196,7 @@ describe('faults in a test cluster', () => {
     expect(await cluster.settled(pending)).toBe(1);
   });
 
-  it('a pause: the resumed leader finds that another server leads', async () => {
+  it('a pause: the resumed leader finds that another server leads', slow, async () => {
     const cluster = counterCluster();
     const first = await cluster.eventually(() => cluster.leader());
     cluster.pause(first);

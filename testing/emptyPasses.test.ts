@@ -81,7 +81,7 @@ describe.each(Object.entries(runners))('%s', (_, run) => {
     expectWarning((options) => run(lamp, { ...handlers, ...change }, options, [press]), text),
   );
 
-  it('warns of a misspelt option, a mistyped event and an ignored meta.test', async () => {
+  it('warns of a misspelt option, a mistyped event and an ignored meta.test', slow, async () => {
     await expectWarning(
       (options) => run(lamp, handlers, { ...options, inputs: 1 }, [press]),
       'did you mean input?',

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { vote } from '../../properties/evidence/testSupport/charts/script.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { DurabilityGate } from './durabilityGate.js';
 
 /** Returns a gate and the ids of the messages it released. A message's term serves as its id. */
@@ -85,7 +86,7 @@ describe('the durability gate', () => {
     expect(released).toEqual([1]);
   });
 
-  it('sends every message exactly once, and never before its write', () => {
+  it('sends every message exactly once, and never before its write', slow, () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('write' as const) }),
       fc.record({ type: fc.constant('send' as const), back: fc.nat(5) }),

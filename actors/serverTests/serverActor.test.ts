@@ -143,7 +143,7 @@ describe('a follower', () => {
     expect(s1.sentOf('AppendEntriesResponse')).toMatchObject([{ success: true, matchIndex: 3 }]);
   });
 
-  it('keeps handling messages while it applies a backlog in slices', () => {
+  it('keeps handling messages while it applies a backlog in slices', slow, () => {
     const s1 = new ActorHarness({ settings: { electionTimeoutMinMs: 200 } }).asFollower();
     const terms = Array<number>(12_287).fill(2);
     s1.receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }));

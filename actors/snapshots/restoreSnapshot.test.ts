@@ -100,7 +100,7 @@ describe('restoring', () => {
     expect(store.openSnapshots).toBe(0);
   });
 
-  it('yields to the event loop between chunks', () => {
+  it('yields to the event loop between chunks', slow, () => {
     for (const isSynchronous of [false, true]) {
       const { restored, steps, inSteps } = createStateMachines();
       const harness = startRestoring(inSteps, snapshotBytes(), isSynchronous);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../properties/evidence/testSupport/eventually.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { entry, identity } from '../testSupport/walHistory.fixture.js';
 import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
 import type { Recovered, SnapshotWriter } from './logStore.js';
@@ -76,7 +77,7 @@ describe('nodeDisk with short reads, short writes and a full disk', () => {
     expect([content.length, content.replaceAll('\0', '')]).toEqual([100, text]);
   });
 
-  it('reads 2 GiB or more in chunks', async () => {
+  it('reads 2 GiB or more in chunks', slow, async () => {
     const size = 2 ** 31 + 5;
     fs.writeFileSync(join(folder, 'huge'), '');
     fs.truncateSync(join(folder, 'huge'), size);

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { ByteWriter } from '../wire/bytes.js';
 import { WireError } from '../wire/wireError.js';
 import {
@@ -113,7 +114,7 @@ describe('the two frames of a handshake', () => {
     expect(decodeReply(replyBytes(removed).subarray(0, -1))).toEqual(withoutCause);
   });
 
-  it('are rejected if they are truncated or random', () => {
+  it('are rejected if they are truncated or random', slow, () => {
     fc.assert(
       fc.property(hellos, replies, fc.nat(), fc.uint8Array(), (hello, reply, cut, random) => {
         const [encodedHello, encodedReply] = [helloBytes(hello), replyBytes(reply)];

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entryKinds } from '../../machines/state/entry.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry } from './entryFormat.js';
 
@@ -31,7 +32,7 @@ describe('an encoded entry', () => {
     );
   });
 
-  it('is decoded or rejected with a RangeError, for any input', () => {
+  it('is decoded or rejected with a RangeError, for any input', slow, () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (randomBytes) => {
         try {

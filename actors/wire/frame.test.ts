@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { ByteWriter } from './bytes.js';
 import { beginFrame, endFrame, FrameReader } from './frame.js';
 import { WireError } from './wireError.js';
@@ -111,7 +112,7 @@ describe('FrameReader', () => {
     ]);
   });
 
-  it('takes linear time even if bytes arrive one by one', () => {
+  it('takes linear time even if bytes arrive one by one', slow, () => {
     // A reader that recopied its buffer for every chunk would move 10^11 bytes here.
     const body = new Uint8Array(250_000).map((_, i) => i);
     const [read] = framesOf(new FrameReader(), chunksOf(streamOf([body]), 1));

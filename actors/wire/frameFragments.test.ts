@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { heartbeat } from '../../testing/contracts/transportPair.js';
 import { ByteWriter } from './bytes.js';
 import { FragmentAssembler, MemoryBudget } from './frameFragments.js';
@@ -75,7 +76,7 @@ describe('FragmentAssembler', () => {
     }
   });
 
-  it('copies each byte a bounded number of times, however small the fragments are', () => {
+  it('copies each byte a bounded number of times, however small the fragments are', slow, () => {
     // Recopying everything for each fragment would move 10^11 bytes here.
     const assembler = new FragmentAssembler(1_000_000);
     const fragment = Uint8Array.of(7, 8);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Entry, entryKinds, proposal } from '../../machines/state/entry.js';
 import type { AppendEntriesRequest, Message } from '../../machines/state/messages.js';
 import { withReport } from '../../machines/state/messages.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { ByteReader, ByteWriter } from './bytes.js';
 import { decodeMessage, encodeMessage, largePayloadOf, mayCarryEntries } from './wire.js';
 import { WireError } from './wireError.js';
@@ -235,7 +236,7 @@ describe('messages on the wire', () => {
 });
 
 describe('malformed bytes on the wire', () => {
-  it('are rejected wherever a message is truncated', () => {
+  it('are rejected wherever a message is truncated', slow, () => {
     fc.assert(
       fc.property(
         messages,
@@ -250,7 +251,7 @@ describe('malformed bytes on the wire', () => {
     );
   });
 
-  it('are rejected or decoded faithfully when a message is corrupted', () => {
+  it('are rejected or decoded faithfully when a message is corrupted', slow, () => {
     const change = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
     fc.assert(
       fc.property(

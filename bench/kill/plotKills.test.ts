@@ -51,7 +51,7 @@ describe('the plot', () => {
     expect(text).toContain('role="img" aria-labelledby="title description"');
   });
 
-  it('differs between light and dark only in its colours', () => {
+  it('differs between light and dark only in its colours', slow, () => {
     const withoutColours = (text: string) => text.replaceAll(/#[0-9a-f]{6}/gu, '');
     const [light, dark] = [plotOf(twentyRounds), plotOf(twentyRounds, themes.dark)];
     expect(light).not.toBe(dark);

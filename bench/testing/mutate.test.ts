@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { stateText } from '../../testing/formatState.js';
 import { charts, machineOf } from './charts.js';
 import { differs, mutantsOf } from './mutate.js';
@@ -13,7 +14,7 @@ describe('the mutants of a chart', () => {
     expect(new Set(configs).size).toBe(mutants.length);
   });
 
-  it('differ from it if a guard or a delay changes, while the chart itself does not', () => {
+  it('differ from it if a guard or a delay changes, while the chart itself does not', slow, () => {
     expect(differs(chart, machineOf(chart.root), stateText)).toBe(false);
     const changed = mutants.filter(({ kind }) => kind === 'guard' || kind === 'delay');
     expect(changed.filter(({ machine }) => differs(chart, machine, stateText))).toHaveLength(6);

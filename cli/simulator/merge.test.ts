@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { manyRuns, requiredSituations } from '../../properties/laws/requiredSituations.js';
 import { CliError } from '../cliError.js';
 import { merge } from './merge.js';
@@ -81,7 +82,7 @@ describe('the shards of a campaign', () => {
     expect(manyRuns).toBeLessThanOrEqual(4_000);
   });
 
-  it('are rejected if one is missing, duplicated, or from another campaign', async () => {
+  it('are rejected if one is missing, duplicated, or from another campaign', slow, async () => {
     const invalidSets: readonly (readonly [CampaignResult, CampaignResult | undefined, string])[] =
       [
         [result(0), undefined, 'shard 1/2 is missing: give the results of all 2'],

@@ -31,16 +31,20 @@ describe('the page and the diagram of a run', () => {
     expect(readOutput('c.html')).toContain('"futures":{"of":1,"moments":[{"at":0,"broken":0},');
   });
 
-  it('are refused in one line for an unwritable path, or futures without a page', async () => {
-    const writeWith = (options: object) => writePageFiles(testCase, 'again', options);
-    await expect(writeWith({ futures: 3 })).rejects.toThrow('name a file for it with --html');
-    const inMissingFolder = inFolder('away/a.html');
-    await expect(writeWith({ html: inMissingFolder })).rejects.toThrow(
-      `${inMissingFolder}: there is no such folder`,
-    );
-    await expect(writeWith({ svg: folder })).rejects.toMatchObject({
-      message: `${folder}: it is a folder; name a file that can be written`,
-      exitCode: 2,
-    });
-  });
+  it(
+    'are refused in one line for an unwritable path, or futures without a page',
+    slow,
+    async () => {
+      const writeWith = (options: object) => writePageFiles(testCase, 'again', options);
+      await expect(writeWith({ futures: 3 })).rejects.toThrow('name a file for it with --html');
+      const inMissingFolder = inFolder('away/a.html');
+      await expect(writeWith({ html: inMissingFolder })).rejects.toThrow(
+        `${inMissingFolder}: there is no such folder`,
+      );
+      await expect(writeWith({ svg: folder })).rejects.toMatchObject({
+        message: `${folder}: it is a folder; name a file that can be written`,
+        exitCode: 2,
+      });
+    },
+  );
 });

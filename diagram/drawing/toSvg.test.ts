@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { chartOf, statesOf } from '../chart.js';
 import { toOverviewSvg, toSvg } from './toSvg.js';
 
@@ -25,7 +26,7 @@ describe('the SVG of a chart', () => {
     expect(svg.replace('xmlns="http://www.w3.org/2000/svg"', '')).not.toMatch(/http|href|<script/);
   });
 
-  it('escapes markup, and replaces control characters', async () => {
+  it('escapes markup, and replaces control characters', slow, async () => {
     const name = '<b>&"\u0007';
     const machine = createMachine({ id: 'm', initial: name, states: { [name]: {} } } as never);
     expect(await toSvg(chartOf(machine))).toContain('&lt;b>&amp;&quot;?');

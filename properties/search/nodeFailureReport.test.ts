@@ -52,7 +52,7 @@ describe('the report of a violation', () => {
     expect(message).not.toContain('page.html');
   });
 
-  it('does not hide the violation if it cannot be written', () => {
+  it('does not hide the violation if it cannot be written', slow, () => {
     const file = path.join(folder, 'file');
     writeFileSync(file, '');
     const { report, message } = catchViolation({ reportDirectory: file, reportFutures: 0 });

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../actors/store/disk.js';
 import { load, stateMachine } from '../../properties/evidence/testSupport/runs/busyRun.js';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import type { Law } from '../law.js';
 import { benign } from '../schedule.js';
@@ -38,7 +39,7 @@ describe('the copy of a folder that is recovered at each segment change', () => 
     settings: { snapshotAfterEntries: 4, trailingEntriesMax: 0 },
   };
 
-  it('contains the durable entries', () => {
+  it('contains the durable entries', slow, () => {
     const lastIndices: number[] = [];
     const recordingLaw: Law = {
       name: 'Looking',

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { lineOfPath, offsetOfPath } from './jsonLocation.js';
 
 describe('the location of a value', () => {
@@ -12,7 +13,7 @@ describe('the location of a value', () => {
     expect(lineOfPath(text, ['a', 9])).toBe(2);
   });
 
-  it('is found for every value of every document', () => {
+  it('is found for every value of every document', slow, () => {
     const property = fc.property(fc.jsonValue(), fc.nat(4), (value, indent) => {
       const text = JSON.stringify(value, undefined, indent);
       const visit = (node: unknown, path: readonly (string | number)[]) => {

@@ -147,7 +147,7 @@ describe('a client', () => {
     restore: () => {},
   });
 
-  it('follows redirects, retries, and caches the owner', () => {
+  it('follows redirects, retries, and caches the owner', slow, () => {
     const groups = new SimulatedGroups<number, string>({
       schedule: benignGroups(['west', 'east'], 3, 3_000),
       stateMachine: redirecting,

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { type KvInput, type KvValue, kv } from './kv.js';
 
 const get: KvInput = { type: 'get', key: 'x' };
@@ -19,7 +20,7 @@ describe('the model of a key-value store', () => {
     expect({ ...kv, initial: '' }.step('', get, '')).toBe('');
   });
 
-  it('never prunes a result that some order produces', () => {
+  it('never prunes a result that some order produces', slow, () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 2 });
     const write = fc.record({ type: fc.constantFrom('put', 'append'), value: text });
     fc.assert(

@@ -2,12 +2,13 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { sourcePicture, sourcePicturePath } from './sourcePicture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 describe('the picture of a chart beside its source', () => {
-  it('is up to date (if not: npm run diagrams)', async () => {
+  it('is up to date (if not: npm run diagrams)', slow, async () => {
     const committed = readFileSync(path.join(root, sourcePicturePath), 'utf8');
     expect(committed).toBe(await sourcePicture(root));
   });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import {
@@ -46,7 +47,7 @@ describe('the header of a segment', () => {
     expect(decodeSegmentHeader('file', sector)).toEqual(header);
   });
 
-  it('is rejected if any bit is flipped', () => {
+  it('is rejected if any bit is flipped', slow, () => {
     for (let bit = 0; bit < segmentHeaderBytes * 8; bit++) {
       const offset = bit >> 3;
       const flipped = sector.with(offset, sector[offset]! ^ (1 << (bit & 7)));

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
 import {
@@ -37,7 +38,7 @@ describe('the write-ahead log on a sector disk', () => {
 });
 
 describe('a store that was closed', () => {
-  it('writes again once it is opened again', async () => {
+  it('writes again once it is opened again', slow, async () => {
     const store = walStore({ disk: new SectorDisk((_kind, _file, run) => queueMicrotask(run)) });
     const open = () =>
       new Promise<Recovered>((resolve, reject) =>

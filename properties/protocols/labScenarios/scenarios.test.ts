@@ -5,6 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { playScenario } from '../../evidence/testSupport/labs/lab/runScenario.js';
 import { scenarios } from '../../evidence/testSupport/labs/raft/scenarios.js';
+import { slow } from '../../evidence/testSupport/sampling.js';
 import { playedRows } from '../../evidence/testSupport/scenarioRows.js';
 import { clientLaws } from '../../laws/clients/clientLaws.js';
 import { raftLaws } from '../../laws/raft/raftLaws.js';
@@ -31,7 +32,7 @@ describe('the scenario table', () => {
     expect(new Set(scenarios.map(({ row }) => row)).size).toBe(scenarios.length);
   });
 
-  it('is determined by the seed', () => {
+  it('is determined by the seed', slow, () => {
     const scenario = scenarios.find(({ row }) => row === 'R11')!;
     const [first, repeated, other] = [3, 3, 4].map((seed) => playScenario(scenario, seed).digest);
     expect(repeated).toBe(first);

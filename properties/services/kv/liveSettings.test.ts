@@ -94,7 +94,7 @@ describe('a long script', () => {
     ]);
   });
 
-  it('that completes is reported as such by every process', () => {
+  it('that completes is reported as such by every process', slow, () => {
     const kills = [0, 1, 2].map((process): Step => [40, process, 'SCRIPT KILL', 'GET a']);
     const [result, ...replies] = play(['main'], [[0, 0, script('280')], ...kills]);
     expect(result).toEqual([1]);

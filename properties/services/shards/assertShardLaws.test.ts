@@ -18,7 +18,7 @@ const requests = {
 };
 
 describe('the search of a sharded state machine', () => {
-  it('passes a correct machine', () => {
+  it('passes a correct machine', slow, () => {
     const runs = triesAll ? 12 : 1;
     const { sometimes } = assertShardLaws({ stateMachine: sums, ...requests, runs });
     expect(sometimes['a history was strictly serializable']).toBeGreaterThan(runs / 2);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { crc16, hashCount, keyHash, keySlot, slotCount } from './keySlot.js';
 import { latin1Bytes } from './latin1.js';
 
@@ -42,7 +43,7 @@ const hashOf = (key: string) => keyHash(latin1Bytes(key));
 const keys = Array.from({ length: 2000 }, (_, n) => `key:${n}`);
 
 describe('keyHash', () => {
-  it('orders keys by slot first', () => {
+  it('orders keys by slot first', slow, () => {
     for (const key of keys) {
       expect(Math.floor(hashOf(key) / 65_536)).toBe(keySlot(latin1Bytes(key)));
       expect(hashOf(key)).toBeLessThan(hashCount);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { commandFromRequest, encodeCommand } from '../../host/protocol/commandEncoding.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
 import { defaultRedisLimits } from '../../host/redis/limits.js';
@@ -48,7 +49,7 @@ describe('commandFromRequest', () => {
     expect(isSame(command, encodeCommand(operation.setAll, 0, ...fields))).toBe(true);
   });
 
-  it('copies a request if encoding in place would retain too much other memory', () => {
+  it('copies a request if encoding in place would retain too much other memory', slow, () => {
     const parser = parserOf(['MSET', 'a', longValue, 'b', longValue]);
     const { buffer } = parser.bytes;
     expect(commandFromRequest(operation.setAll, 0, parser).buffer === buffer).toBe(false);

@@ -248,12 +248,12 @@ describe('a process that has not learned of the other groups yet', () => {
     expect(result.match(/key \d+/gu)).toHaveLength(100);
   });
 
-  it('clears the keys of all groups', () => {
+  it('clears the keys of all groups', slow, () => {
     const cleared = afterRestart('execute', command(operation.clear));
     expect(cleared).toEqual({ result: '+OK', keyCount: ':0' });
   });
 
-  it('reports no success for a logged request that has covered only one group', () => {
+  it('reports no success for a logged request that has covered only one group', slow, () => {
     const transaction = new TransactionEncoder();
     transaction.add(command(operation.clear));
     expect(afterRestart('execute', transaction.encode([]).command).result).toBe('unknown');

@@ -128,7 +128,7 @@ describe('a monitor', () => {
   const total = ({ counts }: { readonly counts: readonly number[] }) =>
     counts.reduce((a, b) => a + b);
 
-  it('times commands and syncs, and counts the commands that fail', async () => {
+  it('times commands and syncs, and counts the commands that fail', slow, async () => {
     const { clock, servers, monitor, start, setLinks, write, observed } = await setUp(3);
     start();
     write(4);

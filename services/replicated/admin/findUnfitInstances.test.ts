@@ -51,7 +51,7 @@ it('lists each instance that could not follow, with the reason', async () => {
   });
 });
 
-it('reads a running cluster in pages', async () => {
+it('reads a running cluster in pages', slow, async () => {
   const large = createMachine({ context: { text: 'x'.repeat(200_000) } });
   const first = replicate({ large });
   const other = await createCluster({ servers: 1, stateMachine: first });

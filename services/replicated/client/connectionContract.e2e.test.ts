@@ -360,16 +360,12 @@ async function checkContract(subject: Subject, ...more: ((subject: Subject) => P
 }
 
 for (const [kind, open] of Object.entries(connectionKinds)) {
-  it(
-    `${kind} keeps the contract`,
-    ['createCluster', 'connect'].includes(kind) ? {} : slow,
-    async () => {
-      const opened: OpenConnection = await open(machines);
-      const boxOf = (key: string) => machines.actor(opened.connection, 'box', key);
-      const stop = () => opened.connection.stop();
-      await checkContract({ ...opened, boxOf, stop }, copiesListsAndRepairs, keepsBuffersInRecipes);
-    },
-  );
+  it(`${kind} keeps the contract`, kind === 'connect' ? {} : slow, async () => {
+    const opened: OpenConnection = await open(machines);
+    const boxOf = (key: string) => machines.actor(opened.connection, 'box', key);
+    const stop = () => opened.connection.stop();
+    await checkContract({ ...opened, boxOf, stop }, copiesListsAndRepairs, keepsBuffersInRecipes);
+  });
 }
 
 /** With these options, the clock of `webClientOf` ends a call before its second attempt. */
@@ -414,7 +410,7 @@ it('the web client keeps the contract, and gets no name or data of an error', sl
   expect(subject.bodies.join()).not.toMatch(/OutOfStock|(?<!"reason":")missing|Jammed|slot/u);
 });
 
-it('without an explanation, only a reader gets the reason of a rejection', async () => {
+it('without an explanation, only a reader gets the reason of a rejection', slow, async () => {
   const { connection } = await connectionKinds.createServer(machines);
   const causes: unknown[] = [];
   const { boxOf, bodies } = webClientOf(connection, {

@@ -174,7 +174,7 @@ describe.each([
     other.stop();
   });
 
-  it('emits what the machine emits, once and in the order of the log', async () => {
+  it('emits what the machine emits, once and in the order of the log', slow, async () => {
     const logic = logicOf();
     const actor = createActor(logic).start();
     const received: string[] = [];

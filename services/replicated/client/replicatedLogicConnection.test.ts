@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createActor, createMachine, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { replicate } from '../replicate.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
@@ -214,7 +215,7 @@ describe('without a response from the cluster', () => {
   });
 });
 
-it('an actor whose instance ends rejects its queued events before it ends', async () => {
+it('an actor whose instance ends rejects its queued events before it ends', slow, async () => {
   const cluster = createTestCluster({ stateMachine: machines });
   onTestFinished(() => cluster.stop());
   const execute = async (command: never) => {

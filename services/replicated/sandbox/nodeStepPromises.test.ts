@@ -2,6 +2,7 @@ import { promiseHooks } from 'node:v8';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { collectGarbage } from '../../../actors/testSupport/nodeGarbage.fixture.js';
 import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { beginBatch, inSandbox } from './sandbox.js';
 
 let nowMs = 1e9;
@@ -72,7 +73,7 @@ it('the hooks for continuations end with the last promise of a step', async () =
   expect(stop).toHaveBeenCalledOnce();
 });
 
-it('those hooks also end if a promise can never settle', async () => {
+it('those hooks also end if a promise can never settle', slow, async () => {
   const [createHook, stop] = [promiseHooks.createHook.bind(promiseHooks), vi.fn()];
   setUp();
   vi.spyOn(promiseHooks, 'createHook').mockImplementation((callbacks) =>

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { inSandbox } from './sandbox.js';
 import { SeededBits } from './seededBits.js';
 import { now, random } from './stepContext.js';
@@ -13,7 +14,7 @@ describe('now() and random()', () => {
     expect(inSandbox({ at: 5, seed: 10 }, '', draw)).not.toEqual(once.slice(1));
   });
 
-  it('random() is uniform in [0, 1)', () => {
+  it('random() is uniform in [0, 1)', slow, () => {
     const values = Array.from({ length: 10_000 }, (_, seed) =>
       inSandbox({ at: 0, seed }, '', () => random()),
     );

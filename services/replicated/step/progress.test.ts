@@ -20,7 +20,7 @@ describe.each(['the leader', 'a worker'])('progress on %s', (place) => {
     return jobs;
   }
 
-  it('survives a retry, a pause and a failure, and fences earlier attempts', async () => {
+  it('survives a retry, a pause and a failure, and fences earlier attempts', slow, async () => {
     const jobs = await start();
     void jobs.last.sendBack(token('a'), { checkpoint: new Date(1) });
     jobs.last.reject(new Error('broke'));
@@ -91,7 +91,7 @@ it('checkpoints that are not awaited never fill the queue', slow, async () => {
   expect((await jobs.admin('describe')).activities[0].checkpoint).toBe(10_099);
 });
 
-it('only a lost attempt without a new checkpoint adds to the interruptions', async () => {
+it('only a lost attempt without a new checkpoint adds to the interruptions', slow, async () => {
   const jobs = new Jobs();
   const code = jobs.code({ interruptionsMax: 2 });
   await (await jobs.serve(code)).start('k');
@@ -168,7 +168,7 @@ it('a deploy converts checkpoints, also those of an attempt that outlives it', a
   expect([jobs.last.checkpoint, (await jobs.admin('describe')).context.text]).toEqual(['B', 'aB']);
 });
 
-it('a deploy must keep the conversion for the checkpoints of a running attempt', async () => {
+it('a deploy must keep the conversion for the checkpoints of a running attempt', slow, async () => {
   const jobs = await new Jobs().serve();
   await jobs.addWorker();
   await jobs.start('k');

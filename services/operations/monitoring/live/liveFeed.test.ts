@@ -66,15 +66,19 @@ describe('the live view', () => {
     expect(roles).toContain('leader');
   });
 
-  it('finds the pages of the members that have one, and remembers a silent one’s', async () => {
-    const urls = ['http://db0:7201/', 'http://db1:7201/'];
-    const { clock, setLinks, views } = await watched(3, urls);
-    clock.advance(askIntervalMs);
-    setLinks('cut', ['s1']);
-    clock.advance(2 * askIntervalMs);
-    expect(views.map(({ frame }) => frame.foundPeers)).toEqual([[urls[1]], [urls[0]], []]);
-    expect(views[1]!.feed.peerViews.viewerUrls).toEqual([urls[0]]);
-  });
+  it(
+    'finds the pages of the members that have one, and remembers a silent one’s',
+    slow,
+    async () => {
+      const urls = ['http://db0:7201/', 'http://db1:7201/'];
+      const { clock, setLinks, views } = await watched(3, urls);
+      clock.advance(askIntervalMs);
+      setLinks('cut', ['s1']);
+      clock.advance(2 * askIntervalMs);
+      expect(views.map(({ frame }) => frame.foundPeers)).toEqual([[urls[1]], [urls[0]], []]);
+      expect(views[1]!.feed.peerViews.viewerUrls).toEqual([urls[0]]);
+    },
+  );
 
   it('gives viewers no URL from a request, and keeps none of a non-member', async () => {
     const { clock, transports, views } = await watched(2, ['http://db0:7201/']);
@@ -90,7 +94,7 @@ describe('the live view', () => {
     expect(views[0]!.feed.peerViews.viewerUrls).toEqual(['http://db1:7201/']);
   });
 
-  it('measures throughput and lag', async () => {
+  it('measures throughput and lag', slow, async () => {
     const { setLinks, write, views } = await watched(3);
     setLinks('cut', ['s2']);
     for (let n = 0; n < 30; n++) write(10);
@@ -99,7 +103,7 @@ describe('the live view', () => {
     expect(sample.lagEntries).toBeGreaterThan(150);
   });
 
-  it('disconnects a viewer that has stopped reading, and no other', async () => {
+  it('disconnects a viewer that has stopped reading, and no other', slow, async () => {
     const { clock, views } = await watched(1);
     const events: string[] = [];
     const offer = () => events.push('offer') < 0;

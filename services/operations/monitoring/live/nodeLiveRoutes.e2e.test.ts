@@ -37,7 +37,7 @@ describe('the routes of the live view', () => {
     expect(await (await serve(false)).status()).toBe(404);
   });
 
-  it('answer without a token only on loopback, under a local name', async () => {
+  it('answer without a token only on loopback, under a local name', slow, async () => {
     const { status } = await serve({ peers: ['http://127.0.0.1:7202/'] });
     for (const headers of [
       {},
@@ -85,7 +85,7 @@ describe('the routes of the live view', () => {
     await Promise.all(viewers.map((viewer) => once(viewer.resume(), 'end')));
   });
 
-  it('do not keep Fastify from closing', async () => {
+  it('do not keep Fastify from closing', slow, async () => {
     const app = Fastify().register(createMonitoringHandler([], { liveView: true }).fastify);
     const response = await fetch(`${await app.listen({ host: '127.0.0.1', port: 0 })}/events`);
     await app.close();
@@ -103,7 +103,7 @@ describe('the routes of the live view', () => {
     expect((await new Response(body).text()).match(/^data: /gmu)).toHaveLength(1);
   });
 
-  it('count instances, and name failed ones only with showKeys', async () => {
+  it('count instances, and name failed ones only with showKeys', slow, async () => {
     const explode = () => {
       throw new Error('secret error');
     };

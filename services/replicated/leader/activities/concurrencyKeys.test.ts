@@ -4,6 +4,7 @@ import {
   burn,
   SimulatedInterrupter,
 } from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { interrupterOption } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
@@ -22,7 +23,7 @@ describe.each([0, 64])('with %i slots on workers', (slots) => {
     return jobs;
   }
 
-  it('each key has its limit within the total, and keys take turns', async () => {
+  it('each key has its limit within the total, and keys take turns', slow, async () => {
     const jobs = await serve({ total: 3 });
     await jobs.start('a1', 'a2', 'a3');
     await jobs.start('b1');

@@ -201,16 +201,20 @@ describe('versions of replicated machines', () => {
     expect(() => replicate({ m }, { version: 0 })).toThrow('version: 0');
   });
 
-  it('stop a server whose log has entries of level 5 for a version that it lacks', async () => {
-    const cluster = await RollingCluster.start(atLevel(5, onlyOne));
-    try {
-      await onlyOne.actor(cluster.server('s1'), 'm', 'k').execute(brew as never, { id: 'first' });
-      await cluster.restart('s1', onlyTwo);
-      expect(await cluster.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
-    } finally {
-      await cluster.stop();
-    }
-  });
+  it(
+    'stop a server whose log has entries of level 5 for a version that it lacks',
+    slow,
+    async () => {
+      const cluster = await RollingCluster.start(atLevel(5, onlyOne));
+      try {
+        await onlyOne.actor(cluster.server('s1'), 'm', 'k').execute(brew as never, { id: 'first' });
+        await cluster.restart('s1', onlyTwo);
+        expect(await cluster.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
+      } finally {
+        await cluster.stop();
+      }
+    },
+  );
 
   it('allow a rolling upgrade: first the code on each server, then the log', slow, async () => {
     const cluster = await RollingCluster.start(onlyOne);

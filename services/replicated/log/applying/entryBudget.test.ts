@@ -36,7 +36,7 @@ describe('an entry stops at its budget', () => {
     expect(log.instances.size.timers).toBe(0);
   });
 
-  it('among the events of one actor, unless its sender would not resend the rest', () => {
+  it('among the events of one actor, unless its sender would not resend the rest', slow, () => {
     const command = { duty: 'send', machine: 'm', key: 'k', events: keys.map(() => event) };
     const outcomesOf = (fields: object, log = createLog()) =>
       (log.apply({ ...command, ...fields }) as unknown as SendResult).outcomes;
@@ -47,7 +47,7 @@ describe('an entry stops at its budget', () => {
     expect(outcomesOf({ isDivisible: true }, oldLog)).toHaveLength(8);
   });
 
-  it('in a batch whose events are rejected after their work', () => {
+  it('in a batch whose events are rejected after their work', slow, () => {
     const log = createLog();
     for (const key of keys) log.send(event, 0, key);
     const commands = keys.map((key) => ({ machine: 'm', key, event: { type: 'throw' } }));

@@ -137,7 +137,7 @@ describe.each([
     expect(snapshot.context.seen).toEqual(upTo(10));
   });
 
-  it('without its caller, through a restart, and before later messages', async () => {
+  it('without its caller, through a restart, and before later messages', slow, async () => {
     const { deployment, machines, seen, tell } = await afterPlan('fail');
     const retry = deployment.connection.execute({ duty: 'retry', ...name } as never);
     await deployment.settle(Promise.all([retry, tell({ type: 'note', n: 11 })]));
@@ -178,7 +178,7 @@ it('an activity does not run again if its state has expired meanwhile', async ()
   expect(world.attempts).toBe(1);
 });
 
-it('an operator can pause an instance that is catching up', async () => {
+it('an operator can pause an instance that is catching up', slow, async () => {
   onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
   const { deployment, repair, seen, send, show, world } = start();
   world.broken.add(1);

@@ -78,7 +78,7 @@ describe('entries that were in the log when the server started', () => {
 });
 
 describe('a restarted server', () => {
-  it('notifies observers of new events, and repeats none', async () => {
+  it('notifies observers of new events, and repeats none', slow, async () => {
     // This machine has no timers, so the test's duration does not matter.
     const timerless = createMachine({
       ...shop.config,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { TroubledOrders } from '../../testSupport/troubledOrders.fixture.js';
 
 const a = { machine: 'order', key: 'a' };
@@ -52,7 +53,7 @@ describe('below feature level 8, a paused instance', () => {
     expect((await orders.admin.resume(a)).instances).toMatchObject([{ outcome: 'done', value }]);
   });
 
-  it('leaves messages in the outbox once its inbox is full, and loses none', async () => {
+  it('leaves messages in the outbox once its inbox is full, and loses none', slow, async () => {
     const orders = await pausedIn('other');
     const texts = Array.from({ length: 14 }, (_, n) => n);
     for (const text of texts) {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { exportShards, importShards } from '../../log/sharding/shardTransfer.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
@@ -79,19 +80,23 @@ describe.each([
     return jobs;
   }
 
-  it('moved activities start in the order of their invocations, among the others', async () => {
-    const [source, jobs] = [await serveOne(), await serveOne()];
-    await jobs.start('first');
-    await source.deployment.wait(50);
-    await source.start('a', 'b', 'c', 'd');
-    await jobs.deployment.wait(200);
-    await jobs.start('x', 'y');
-    await move(storeOf(source), jobs);
-    await finishAll(jobs);
-    expect(jobs.inputs).toBe('first a b c d x y');
-  });
+  it(
+    'moved activities start in the order of their invocations, among the others',
+    slow,
+    async () => {
+      const [source, jobs] = [await serveOne(), await serveOne()];
+      await jobs.start('first');
+      await source.deployment.wait(50);
+      await source.start('a', 'b', 'c', 'd');
+      await jobs.deployment.wait(200);
+      await jobs.start('x', 'y');
+      await move(storeOf(source), jobs);
+      await finishAll(jobs);
+      expect(jobs.inputs).toBe('first a b c d x y');
+    },
+  );
 
-  it('a pause and a repair keep the age of an activity, and a retry does not', async () => {
+  it('a pause and a repair keep the age of an activity, and a retry does not', slow, async () => {
     const jobs = await serveOne();
     await jobs.start('a', 'b', 'c', 'd', 'e', 'f', 'g');
     jobs.last.reject(new Error('busy'));

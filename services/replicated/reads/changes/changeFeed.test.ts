@@ -188,7 +188,7 @@ describe('a watch', () => {
     expect(() => log.instances.query(request)).toThrow('after must be a version');
   });
 
-  it('waits, responds or throws for any query, and never changes the state', () => {
+  it('waits, responds or throws for any query, and never changes the state', slow, () => {
     const { log } = startLog();
     log.send({ type: 'add' });
     const digest = log.instances.digest();

@@ -91,7 +91,7 @@ describe('recent changes', () => {
     expect(versions(ring, 2 * changesMax)).toHaveLength(changesMax);
   });
 
-  it('are dropped when their total length exceeds the limit', () => {
+  it('are dropped when their total length exceeds the limit', slow, () => {
     const long = 'x'.repeat(1024 * 1024);
     const ring = new ChangeRing();
     const emitted = [{ type: 'told', long }];

@@ -216,7 +216,7 @@ it.each(['leader', 'worker'])('a signal on a %s tells why it has aborted', async
   );
 });
 
-it('a worker has metrics, and is ready only while its group responds', async () => {
+it('a worker has metrics, and is ready only while its group responds', slow, async () => {
   const { spawn, start, wait } = await setUp();
   const { monitoring, kill } = await spawn();
   const statusOf = async (path: string) =>

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { assign, enqueueActions, setup } from 'xstate';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { parseAddress } from '../../model/state/instance.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
@@ -80,7 +81,7 @@ describe('a message', () => {
     expect(log.instances.size.instances).toBe(0);
   });
 
-  it('waits in the outbox and in snapshots if an entry has delivered too many', () => {
+  it('waits in the outbox and in snapshots if an entry has delivered too many', slow, () => {
     const { log, send, received } = createLog();
     const { deliveredPerEntryMax } = messageLimits;
     const ignored = Array.from({ length: deliveredPerEntryMax }, () => ({ type: 'other' }));

@@ -108,7 +108,7 @@ describe('receipts', () => {
     expect(all.map(({ id }) => twin.get('m/k', id))).toEqual(all);
   });
 
-  it('expire a bounded number in one entry, and none of a shard that is moving', () => {
+  it('expire a bounded number in one entry, and none of a shard that is moving', slow, () => {
     const receipts = new Receipts();
     for (let n = 0; n < 5_000; n++) receipts.add(receiptOf(`${n}`));
     expire(receipts, 0, (shard) => shard !== shardOfAddress('m/k'));
@@ -353,7 +353,7 @@ it('many short records fit behind a long one', () => {
   expect(['29', '30'].map((id) => receipts.get('m/k', id))).toEqual([receiptOf('29'), undefined]);
 });
 
-it('a restore goes on behind a record that needs a segment of its own', () => {
+it('a restore goes on behind a record that needs a segment of its own', slow, () => {
   const all = [segmentBytesMax / 2, 1].map((length) =>
     receiptOf(`${length}`, { unknownType: 'x'.repeat(length) }),
   );
@@ -395,7 +395,7 @@ it('a restored record of several lines expires at its own time', () => {
   expect(restored(receipts.freeze()).oldestMs(serveAll)).toBe(7);
 });
 
-it('a restore finds a receipt that follows a record of 4 MiB in its line', () => {
+it('a restore finds a receipt that follows a record of 4 MiB in its line', slow, () => {
   const all = [receiptOf('long', { unknownType: 'x'.repeat(2 ** 22) }), receiptOf('short')];
   const records = Buffer.concat(all.map((each) => encodeReceipt(hashOfId('m/k', each.id), each)));
   const receipts = new Receipts();

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { slow } from '../../../../../properties/evidence/testSupport/sampling.js';
 import { TextReceipts, textReceiptLimits } from './textReceipts.js';
 
 const { keptMsMin, keptMsMax, bytesMax } = textReceiptLimits;
@@ -33,7 +34,7 @@ describe('TextReceipts', () => {
     expect([receipts.get('m/k', 'a'), [...view]]).toEqual([undefined, [receiptOf('a')]]);
   });
 
-  it('reject new ids when full, rather than forget one of the last ten minutes', () => {
+  it('reject new ids when full, rather than forget one of the last ten minutes', slow, () => {
     const receipts = new TextReceipts();
     const failed = Array.from({ length: 100_000 }, () => ({ error: '' }));
     const count = Math.ceil(bytesMax / (failed.length * textReceiptLimits.errorLengthMax));

@@ -2,7 +2,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
-import { sampleOf, slow, triesAll } from '../evidence/testSupport/sampling.js';
 import { requiredSituations } from '../laws/requiredSituations.js';
 import { assertLaws, type Case, play } from './assertLaws.js';
 import { drawn } from './campaign.js';
@@ -22,7 +21,7 @@ describe('the Raft invariants', () => {
     expect(missed.length).toBeLessThan(requiredSituations.length / 2);
   });
 
-  it('are all exercised by the 300 runs of a default search', slow, () => {
+  it('are all exercised by the 300 runs of a default search', () => {
     const missed = new Set<string>([...requiredSituations, ...faultKinds]);
     for (const run of new Set([...richRuns, ...Array(300).keys()])) {
       if (missed.size === 0) break;
@@ -33,8 +32,8 @@ describe('the Raft invariants', () => {
     expect([...missed]).toEqual([]);
   });
 
-  it('are exercised by every kind of fault: each has an effect on its own', slow, () => {
-    for (const kind of sampleOf(faultKinds, 5)) {
+  it('are exercised by every kind of fault: each has an effect on its own', () => {
+    for (const kind of faultKinds) {
       const singleKind = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
       const cases = fc.sample(fc.record({ schedule: singleKind, seed: fc.nat(2 ** 30) }), {
         seed: 1,
@@ -46,11 +45,11 @@ describe('the Raft invariants', () => {
     }
   });
 
-  it('hold for a single server, for two, and for seven', slow, () => {
-    assertLaws({ runs: triesAll ? 60 : 12, seed: 2, servers: [1, 2, 7] });
+  it('hold for a single server, for two, and for seven', () => {
+    assertLaws({ runs: 60, seed: 2, servers: [1, 2, 7] });
   });
 
-  it('hold with thrifty leaders, whose runs differ', slow, () => {
+  it('hold with thrifty leaders, whose runs differ', () => {
     const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     let differingCount = 0;
     for (const { schedule, seed } of fc.sample(arbitraryCase, { seed: 3, numRuns: 30 })) {
@@ -72,7 +71,7 @@ describe('the Raft invariants', () => {
 });
 
 describe('a run', () => {
-  it('is identical for the same schedule and seed', slow, () => {
+  it('is identical for the same schedule and seed', () => {
     const digests = () => {
       const seen: string[] = [];
       for (let seed = 0; seed < 20; seed++) {
