@@ -29,14 +29,6 @@ export function treeCpuSeconds(pids: readonly number[]): number {
   return ticks / ticksPerSecond;
 }
 
-/** Like {@link processCpuSeconds}, but precise to nanoseconds, and without threads that ended. */
-export function preciseCpuSeconds(pids: readonly number[]): number {
-  const files = pids.flatMap((pid) =>
-    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
-  );
-  return files.reduce((sum, file) => sum + Number.parseFloat(readFileSync(file, 'utf8')) / 1e9, 0);
-}
-
 /** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any text. */
 export function parseCpuSeconds(stat: string): number {
   // Split the text after the process name, so that `fields[0]` is field 3 of the file (the state).

@@ -2,14 +2,10 @@
  * Runs the benchmarks named as arguments, or all of them. A numeric argument overrides the data
  * size of benchmarks that have one. Exits with 1 if a target is missed.
  */
-import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
-import { run as ladder } from './concurrencyLevels.js';
 import { run as hostile } from './hostile/hostile.js';
 import { run as instancesIdle } from './instances/idleInstances.js';
 import { run as instances } from './instances/instances.js';
-import { run as instancesLarge } from './instances/largeState.js';
-import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
 import { run as overloadActors } from './overload/actors.js';
@@ -18,16 +14,11 @@ import { run as redis } from './redis/redis.js';
 import { run as regression } from './regression.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
-import { run as collections } from './size/collections.js';
 import { run as instancesCapacity } from './size/instanceCapacity.js';
-import { run as instancesSize } from './size/instanceMemory.js';
-import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
 import { type Print, print } from './table.js';
 import { run as testing } from './testing/testing.js';
-import { run as transactions } from './transactions/transactions.js';
-import { run as viewer } from './viewer.js';
 
 /**
  * A benchmark prints its tables and returns whether it met all targets. It throws if it cannot take
@@ -36,29 +27,20 @@ import { run as viewer } from './viewer.js';
 type Benchmark = (print: Print, size?: number) => Promise<boolean>;
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
-  appendEntries,
   simulator,
-  linearizability,
-  kvSize,
-  collections,
   instances,
   instancesCapacity,
   instancesIdle,
-  instancesLarge,
-  instancesSize,
   mapReduce,
   mapReduceMemory,
   overloadActors,
   overloadStore,
   restart,
   stackSize,
-  ladder,
   cluster,
   redis,
   regression,
   shards,
-  transactions,
-  viewer,
   hostile,
   testing,
 };

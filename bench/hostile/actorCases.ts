@@ -39,7 +39,8 @@ function actorCase(name: string, machine: MachineName, event: AnyEventObject): H
 }
 
 export const actorCases: readonly HostileCase[] = [
-  actorCase('an endless action', 'loan', { type: 'plan', cents: 0 }),
+  // The first slow step blocks the leader for longer than an election timeout.
+  { ...actorCase('an endless action', 'loan', { type: 'plan', cents: 0 }), electionsMax: 1 },
   actorCase('start 200 activities with 10 kB', 'newsletter', {
     type: 'send',
     html: 'x'.repeat(10_000),

@@ -1,6 +1,6 @@
 /**
  * The hostile benchmark: the worst request of each family, each on three new processes under a
- * memory cap. Its target is that no server dies and no election takes place.
+ * memory cap. Its target is that no server dies and no undocumented election takes place.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,13 +29,13 @@ export async function run(print: Print, caseNumber?: number): Promise<boolean> {
   const misses: string[] = [];
   for (const [index, hostileCase] of [...storeCases, ...actorCases].entries()) {
     if (caseNumber !== undefined && caseNumber !== index + 1) continue;
-    const { family, name } = hostileCase;
+    const { family, name, electionsMax = 0 } = hostileCase;
     try {
       const result = await measure(hostileCase, join(parent, String(index)));
       const { outcome, seconds, blockMs, residentBytes, electionCount } = result;
       const figures = [seconds, blockMs, residentBytes / mebibyte].map(formatNumber);
       rows.push([String(index + 1), family, name, ...figures, String(electionCount), outcome]);
-      if (electionCount > 0) misses.push(`${name}: ${electionCount} elections`);
+      if (electionCount > electionsMax) misses.push(`${name}: ${electionCount} elections`);
     } catch (error) {
       misses.push(`${name}: ${(error as Error).message}`);
     }

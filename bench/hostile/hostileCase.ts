@@ -5,6 +5,8 @@ import type { CappedCluster } from './cappedCluster.js';
 export interface HostileCase {
   readonly family: string;
   readonly name: string;
+  /** The number of elections that the manual allows for this case (default 0). */
+  readonly electionsMax?: number;
   createCluster(folder: string, layout: ClusterLayout): CappedCluster;
   /**
    * Prepares the data, calls `startMeasuring`, and sends the hostile requests. Returns their

@@ -21,7 +21,6 @@ describe('the options', () => {
       seed: 1,
       pauseMs: 5,
       minutes: 60,
-      plot: undefined,
     });
   });
 
@@ -29,7 +28,7 @@ describe('the options', () => {
     const args = ['--rounds', '2', '--repeats=0', '--seconds=1', '--seed=7', '--pause=0'];
     const changes = ['--members', '--change-seconds=600'];
     const cases = ['--case=slow-syncs', '--case', 'faults', '--kills=1'];
-    expect(parseOptions([...args, ...cases, ...changes, '--plot', 'pictures'])).toEqual({
+    expect(parseOptions([...args, ...cases, ...changes])).toEqual({
       runs: ['faults', 'members', 'slow-syncs'],
       kills: 1,
       rounds: 2,
@@ -39,7 +38,6 @@ describe('the options', () => {
       seed: 7,
       pauseMs: 0,
       minutes: 60,
-      plot: 'pictures',
     });
   });
 
@@ -53,8 +51,5 @@ describe('the options', () => {
       '--case takes one of faults, members, shards, big-values, slow-syncs, clock-jumps, ' +
         "busy-loops, soak, not 'slow'",
     );
-    for (const conflictingFlag of ['--rounds=0', '--case=slow-syncs']) {
-      expect(parseOptions([conflictingFlag, '--plot=pictures'])).toMatch(/^--plot draws kills/u);
-    }
   });
 });

@@ -39,8 +39,6 @@ export interface KillOptions {
   readonly minutes: number;
   /** The first of the soak's ports. By default it finds free ones. */
   readonly port: number | undefined;
-  /** Output folder for the plot. */
-  readonly plot: string | undefined;
 }
 
 export const usage = [
@@ -53,7 +51,6 @@ export const usage = [
   '  --change-seconds N  duration of membership changes or slot moves under kills (60)',
   '  --seed N      seed for keys, followers and delays between rounds (1; soak: random)',
   '  --pause MS    delay between a response and the next request (5)',
-  '  --plot DIR    write the measurements and the light and dark plots to this folder',
   '  --minutes N   duration of the soak, which injects each fault at least once (60)',
   '  --port N      the first of the 81 ports of the soak (any free ones)',
   '  --case NAME   run only this case; may be repeated:',
@@ -81,7 +78,6 @@ const optionSpecs = {
   case: { type: 'string', multiple: true, default: [] },
   members: { type: 'boolean', default: false },
   shards: { type: 'boolean', default: false },
-  plot: { type: 'string' },
 } satisfies NonNullable<ParseArgsConfig['options']>;
 
 /** Returns the options, or an error message if the arguments are invalid. */
@@ -96,11 +92,6 @@ export function parseOptions(args: readonly string[]): KillOptions | string {
       requestedScenarios.length === 0 ? defaultScenarios : requestedScenarios,
     );
     const rounds = parseInteger('rounds', values.rounds, 0, 1_000);
-    if (values.plot !== undefined && (rounds === 0 || !runs.includes('faults'))) {
-      throw new RangeError(
-        '--plot draws kills of the leader: it needs the case faults, and --rounds of at least 1',
-      );
-    }
     const seed = values.seed ?? String(runs.includes('soak') ? randomInt(2 ** 32) : 1);
     return {
       runs,
@@ -114,7 +105,6 @@ export function parseOptions(args: readonly string[]): KillOptions | string {
       minutes: parseInteger('minutes', values.minutes, 1, 1_440),
       port:
         values.port === undefined ? undefined : parseInteger('port', values.port, 1_024, 65_000),
-      plot: values.plot,
     };
   } catch (error) {
     return (error as Error).message;
