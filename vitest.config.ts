@@ -44,7 +44,7 @@ const longestFiles = [
   /\/(?:assertRaft|hostileCommands|idleTime|raft)\.all\./u,
   // The other files start by descending size, so these short sources would run last.
   /\/(?:clusterClients|figureEight|interleavings|overload|savedRuns)\.all\.|\/scenarios\.test\./u,
-  /\/(?:tidy|(?:connectionContract|diagram|nodeDisk|nodeKvServer)\.e2e)\.test\./u,
+  /\/(?:tidy|(?:connectionContract|diagram)\.e2e)\.test\./u,
 ];
 
 /** Starts the longest files first, so that no core idles at the end. */

@@ -112,7 +112,7 @@ it('test:all runs each file of which npm test leaves out a part', () => {
   );
   const helpers = /\/testSupport\/(?:sampling|scenarioRows|testSelection.*)\.ts$/u;
   const slowFiles = [...allFiles, ...releaseFiles];
-  expect(users).toContain('properties/search/raft.all.test.ts');
+  expect(users).toContain('services/replicated/client/connectionContract.e2e.test.ts');
   expect(users.filter((file) => !helpers.test(file) && !slowFiles.includes(file))).toEqual([]);
 });
 

@@ -7,7 +7,6 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
-import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import type { KvServer } from '../../host/hostProcess.js';
 import { foundKvServer, groupFolder } from '../../host/nodeDataFolder.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
@@ -59,7 +58,7 @@ const plan = async () => JSON.parse(String(await client.call('RAFTCHART', 'SHARD
 const halfOfSlots = { slots: 8_192, slotsPlanned: 8_192, leaderId: 's1' };
 
 describe('a process with servers of two groups', () => {
-  it('distributes the keys over the groups automatically', slow, async () => {
+  it('distributes the keys over the groups automatically', async () => {
     await eventually(async () =>
       expect(await plan()).toMatchObject({ groups: [halfOfSlots, halfOfSlots] }),
     );
@@ -77,26 +76,22 @@ describe('a process with servers of two groups', () => {
     expect(keys[0]! + keys[1]!).toBe(50);
   });
 
-  it(
-    'notices a watched key that is created and deleted, in one group and across two',
-    slow,
-    async () => {
-      // `a` is in the upper half of the slots, and `b` in the lower.
-      for (const watched of [['a', 'b'], ['a'], ['b']]) {
-        for (const changed of ['a', 'b', 'c']) {
-          await client.watch(watched);
-          await client.set(changed, '1');
-          await client.del(changed);
-          const replies = await client.multi().del('a', 'b').exec();
-          expect(replies, `${watched.join()} ${changed}`).toEqual(
-            watched.includes(changed) ? null : [[null, 0]],
-          );
-        }
+  it('notices a watched key that is created and deleted, in one group and across two', async () => {
+    // `a` is in the upper half of the slots, and `b` in the lower.
+    for (const watched of [['a', 'b'], ['a'], ['b']]) {
+      for (const changed of ['a', 'b', 'c']) {
+        await client.watch(watched);
+        await client.set(changed, '1');
+        await client.del(changed);
+        const replies = await client.multi().del('a', 'b').exec();
+        expect(replies, `${watched.join()} ${changed}`).toEqual(
+          watched.includes(changed) ? null : [[null, 0]],
+        );
       }
-    },
-  );
+    }
+  });
 
-  it('takes snapshots of all groups, and restarts from them', slow, async () => {
+  it('takes snapshots of all groups, and restarts from them', async () => {
     await promisify((done: (error?: Error) => void) => server.snapshot(done))();
     for (const number of [1, 2]) {
       const files = readdirSync(groupFolder(folder, number));
@@ -110,7 +105,7 @@ describe('a process with servers of two groups', () => {
     );
   });
 
-  it('counts the memory of all groups against one limit', slow, async () => {
+  it('counts the memory of all groups against one limit', async () => {
     const value = 'x'.repeat(100_000);
     const writes = Array.from({ length: 15 }, (_, i) => client.set(`large:${i}`, value));
     await Promise.allSettled(writes);

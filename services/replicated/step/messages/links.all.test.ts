@@ -10,7 +10,6 @@ import {
   stopChild,
   toPromise,
 } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { attachSearch } from '../../leader/searchHooks.js';
@@ -519,7 +518,7 @@ it('a message with `create: false` returns unless its receiver exists', async ()
   expect([await seen(), (await show('c')).value]).toEqual([['missing'], 'closed']);
 });
 
-it('a group at an earlier level sends no such messages', slow, async () => {
+it('a group at an earlier level sends no such messages', async () => {
   const { run } = await start({}, 6);
   for (const step of ['p go', 'p ping'])
     await expect(run(step)).rejects.toMatchObject({
@@ -542,7 +541,7 @@ it.each([
   expect(() => log.apply(command)).toThrow('earlier release');
 });
 
-it('a call behind a timer that waits for the level is told so', slow, async () => {
+it('a call behind a timer that waits for the level is told so', async () => {
   const states = { a: { after: { 1: 'b' } }, b: { invoke: { src: instance('child') } } };
   const { run } = await start({ src: createMachine({ initial: 'a', states }) }, 6);
   await run('p go');

@@ -2,14 +2,13 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { recordedAt } from '../../model/state/storedCharts.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { temporaryFolder } from '../testSupport/localServer.fixture.js';
 import { platformOf, prepareFolder, resetFolder } from './nodeDevFolder.js';
 
-it('a reset removes only the log of a development server that is not running', slow, async () => {
+it('a reset removes only the log of a development server that is not running', async () => {
   const [foreign, own] = [temporaryFolder(), temporaryFolder()];
   const haveLogs = () => [foreign, own].map((folder) => existsSync(join(folder, 'log')));
   mkdirSync(join(foreign, 'log'));
@@ -37,7 +36,7 @@ it('the charts in the marker of an earlier release are read', async () => {
   });
 });
 
-it('a new folder is hidden from git, and a reset closes its log', slow, async () => {
+it('a new folder is hidden from git, and a reset closes its log', async () => {
   const folder = join(temporaryFolder(), 'new');
   await prepareFolder(folder);
   expect(readFileSync(join(folder, '.gitignore'), 'utf8')).toBe('*\n');

@@ -7,7 +7,6 @@ import { createMachine } from 'xstate';
 import { createCluster } from '../../../../actors/cluster.js';
 import { eventually } from '../../../../properties/evidence/testSupport/eventually.js';
 import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { replicate } from '../../../replicated/replicate.js';
 import { fetchExchange } from '../../http/fetchExchange.js';
 import { Monitor } from '../monitor.js';
@@ -37,7 +36,7 @@ describe('the routes of the live view', () => {
     expect(await (await serve(false)).status()).toBe(404);
   });
 
-  it('answer without a token only on loopback, under a local name', slow, async () => {
+  it('answer without a token only on loopback, under a local name', async () => {
     const { status } = await serve({ peers: ['http://127.0.0.1:7202/'] });
     for (const headers of [
       {},
@@ -75,7 +74,7 @@ describe('the routes of the live view', () => {
       expect(() => createMonitoringHandler([], { liveView: bad })).toThrow(RangeError);
   });
 
-  it('limit the viewers, and free the place of one that leaves', slow, async () => {
+  it('limit the viewers, and free the place of one that leaves', async () => {
     const { handler, request, status } = await serve(true);
     const viewers = await Promise.all(Array.from({ length: viewersMax }, () => request()));
     expect(await status()).toBe(503);
@@ -85,7 +84,7 @@ describe('the routes of the live view', () => {
     await Promise.all(viewers.map((viewer) => once(viewer.resume(), 'end')));
   });
 
-  it('do not keep Fastify from closing', slow, async () => {
+  it('do not keep Fastify from closing', async () => {
     const app = Fastify().register(createMonitoringHandler([], { liveView: true }).fastify);
     const response = await fetch(`${await app.listen({ host: '127.0.0.1', port: 0 })}/events`);
     await app.close();
@@ -103,7 +102,7 @@ describe('the routes of the live view', () => {
     expect((await new Response(body).text()).match(/^data: /gmu)).toHaveLength(1);
   });
 
-  it('count instances, and name failed ones only with showKeys', slow, async () => {
+  it('count instances, and name failed ones only with showKeys', async () => {
     const explode = () => {
       throw new Error('secret error');
     };

@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine, enqueueActions, raise } from 'xstate';
 import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { replicate } from '../../replicate.js';
@@ -137,7 +136,7 @@ describe.each([
     expect(snapshot.context.seen).toEqual(upTo(10));
   });
 
-  it('without its caller, through a restart, and before later messages', slow, async () => {
+  it('without its caller, through a restart, and before later messages', async () => {
     const { deployment, machines, seen, tell } = await afterPlan('fail');
     const retry = deployment.connection.execute({ duty: 'retry', ...name } as never);
     await deployment.settle(Promise.all([retry, tell({ type: 'note', n: 11 })]));
@@ -178,7 +177,7 @@ it('an activity does not run again if its state has expired meanwhile', async ()
   expect(world.attempts).toBe(1);
 });
 
-it('an operator can pause an instance that is catching up', slow, async () => {
+it('an operator can pause an instance that is catching up', async () => {
   onTestFinished(overrideLimits({ workPerEntryMax: 1 }));
   const { deployment, repair, seen, send, show, world } = start();
   world.broken.add(1);
@@ -213,7 +212,7 @@ it.each([
   },
 );
 
-it('megabytes of messages precede a later timer', slow, async () => {
+it('megabytes of messages precede a later timer', async () => {
   const { deployment, repair, seen, send, tell } = start();
   await send({ type: 'remind' });
   await repair('pause');

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { assign, createMachine, raise, spawnChild } from 'xstate';
-import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { chartsInUse } from '../../log/sharding/chartsInUse.js';
@@ -337,7 +336,7 @@ describe('adapting is a step', () => {
     expect([group.stateOf('k').value, keys.size]).toEqual([state, count]);
   });
 
-  it('that is checked for a paused instance as for any other', slow, async () => {
+  it('that is checked for a paused instance as for any other', async () => {
     const { group, admin, deploy, wait } = await start({ invoke: { src: 'bill' } });
     await wait(admin.pause(order));
     const actions = assign(({ event }: any) => ({ log: event.amount + 1 }));
