@@ -225,6 +225,23 @@ groups:
         annotations:
           summary: "Replicated actors of {{ $labels.group }} have failed"
           runbook: docs/2-guides/operations/troubleshooting.md#instances-have-failed
+      - alert: RaftchartDeadLetters
+        expr: max by (job, namespace, group) (raftchart_dead_letters) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replicated actors of {{ $labels.group }} have thrown at messages"
+          runbook: docs/2-guides/operations/troubleshooting.md#dead-letters-wait
+      - alert: RaftchartMessagesDropped
+        # A server counts again while it replays its log, which increase() would take for new drops.
+        expr: >-
+          max by (job, namespace, group, reason) (raftchart_dropped_messages_total{reason=~"failed|threw|expired"})
+          > max by (job, namespace, group, reason) (max_over_time(raftchart_dropped_messages_total[1h] offset 15m))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.group }} drops messages for broken receivers ({{ $labels.reason }})"
+          runbook: docs/2-guides/operations/troubleshooting.md#messages-are-dropped
       - alert: RaftchartEndlessRetries
         expr: max by (job, namespace, group) (raftchart_activity_failures_max) >= 10
         for: 15m

@@ -17,7 +17,7 @@ import type { ListActorsOptions } from './showActors.js';
 /** The address of `raftchart dev`. */
 const defaultActorsHttp = '127.0.0.1:7300';
 
-const filterNames = ['prefix', 'state', 'status', 'condition', 'context'];
+const filterNames = ['prefix', 'state', 'status', 'condition', 'context', 'deadLetters'];
 
 const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
   send: 'send an event; an instance that is named by its key is created if needed',
@@ -77,6 +77,7 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
         .requiredOption('--event <event>', 'a type, or JSON: \'{"type":"pay"}\'', eventValue)
         .option('--id <id>', 'an idempotency key: each instance applies the event only once');
     }
+    if (operation === 'retry') command.option('--messages', 'also deliver dead letters again');
     addFilterOptions(command)
       .option('--all', 'instead of keys or a filter: all instances of the machine')
       .option('--dry-run', 'print which instances would be affected, and change nothing')
@@ -112,7 +113,8 @@ function addFilterOptions(command: Command): Command {
     .option('--state <state>', 'only instances in this state, such as paying or paying.card')
     .option('--context <field=value>', 'only this value of a context field; repeatable', fieldValue)
     .addOption(choice('--status <status>', 'only this status', ['active', 'done', 'error']))
-    .addOption(choice('--condition <condition>', 'only this condition', instanceConditions));
+    .addOption(choice('--condition <condition>', 'only this condition', instanceConditions))
+    .option('--dead-letters', 'only receivers that have dead letters');
 }
 
 function urlValue(text: string): string {

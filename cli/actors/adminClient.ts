@@ -78,8 +78,9 @@ export function filterOf({
   status,
   condition,
   context,
+  deadLetters,
 }: FilterOptions): FilterOptions {
-  return { prefix, state, status, condition, context };
+  return { prefix, state, status, condition, context, deadLetters };
 }
 
 /** Prints a result. Keys, contexts and errors are user data, and must not control the terminal. */

@@ -1,4 +1,4 @@
-/** Implements `raftchart actors start`, `send`, `retry`, `pause`, `resume`, `forget`, `erase`. */
+/** Implements the subcommands of `raftchart actors` that change instances. */
 
 import type {
   ActorAdmin,
@@ -26,6 +26,7 @@ export interface RepairActorsOptions extends AdminOptions, FilterOptions {
   readonly dryRun?: boolean;
   readonly event?: AdminEvent;
   readonly id?: string;
+  readonly messages?: boolean;
 }
 
 /** The text lists this many instances, those with problems first. `--json` lists all. */
@@ -36,14 +37,14 @@ export async function repairActors(
   { machine, keys }: { readonly machine: string; readonly keys: readonly string[] },
   options: RepairActorsOptions,
 ): Promise<void> {
-  const { all = false, dryRun = false, event, id } = options;
+  const { all = false, dryRun = false, event, id, messages } = options;
   const filter = filterOf(options);
   const hasFilter = Object.values(filter).some((value) => value !== undefined);
   if ([keys.length > 0, hasFilter, all].filter(Boolean).length !== 1)
     throw badInput('give either keys, or a filter such as --state, or --all');
   let instances: readonly RepairOutcome[] = [];
   const repair = async (target: RepairRequest) => {
-    const request = { ...target, dryRun, event: event!, id };
+    const request = { ...target, dryRun, event: event!, id, messages };
     const result = await withAdmin(options, (admin) => admin[operation](request));
     instances = instances.concat(result.instances);
     return result;

@@ -9,6 +9,7 @@ import type {
   InstanceName,
   InstanceSummary,
   MachineSummary,
+  WaitingMessage,
 } from '../../services/operations/admin/actorAdmin.js';
 import { idOf } from '../../services/replicated/web/protocol.js';
 import { badInput, CliError } from '../cliError.js';
@@ -51,7 +52,7 @@ export async function listActors(machine: string | undefined, options: ListActor
     it.key,
     stateText(it.value),
     conditionText(it),
-    it.error ?? '',
+    [it.error, it.deadLetters && deadLettersText(it.deadLetters)].filter(Boolean).join('; '),
   ]);
   const table = textTable(['machine', 'key', 'state', 'condition', 'error'].map(leftColumn), rows);
   const hasMore = cursor !== undefined;
@@ -84,8 +85,27 @@ async function showCounts(machine: string | undefined, options: AdminOptions): P
 
 export async function showActor(name: InstanceName, options: AdminOptions): Promise<void> {
   const instance = await withAdmin(options, (admin) => admin.describe(name));
+  if (instance !== null && instance.deadLetters === undefined)
+    return printInstances(options, instance, descriptionLines(instance));
+  const { count, messages } = await withAdmin(options, (admin) =>
+    admin.deadLetters(name).catch((error: unknown) => {
+      // A server of an earlier release lacks this route.
+      if (instance === null) return { count: 0, messages: [] };
+      throw error;
+    }),
+  );
+  const lines = messages.flatMap((it) => [messageText(it), `  ${it.error}`]);
+  const remedy = 'use `actors retry --messages` or `actors discard`';
+  if (instance !== null || count > 0)
+    printInstances(options, { ...(instance ?? name), deadLetterMessages: messages }, [
+      ...(instance === null ? [] : descriptionLines(instance)),
+      ...sectionLines({ rejected: [`${deadLettersText(count)}: ${remedy}`, ...lines] }),
+    ]);
   if (instance === null) throw missingInstance(name);
-  printInstances(options, instance, descriptionLines(instance));
+}
+
+function deadLettersText(count: number): string {
+  return `${count} dead ${count === 1 ? 'letter' : 'letters'}`;
 }
 
 export async function showActorHistory(name: InstanceName, options: AdminOptions): Promise<void> {
@@ -116,7 +136,7 @@ function noteOf({ error, attempt, status, isIgnored }: HistoryEntry): string {
 function descriptionLines(instance: InstanceDescription): string[] {
   const { context, output, failure, children, timers, activities, messages } = instance;
   const { pausedAtMs, parent } = instance;
-  const sections = {
+  return sectionLines({
     instance: [idOf(instance)],
     state: [stateText(instance.value)],
     condition: [conditionText(instance)],
@@ -135,10 +155,15 @@ function descriptionLines(instance: InstanceDescription): string[] {
       return `${timeText(dueAtMs)} ${action}${to === undefined ? '' : ` for ${to}`}`;
     }),
     activities: activities.flatMap(activityLines),
-    messages: messages.map(({ sinceMs, from, to, event }) => {
-      return `${timeText(sinceMs)} ${idOf(from)} to ${idOf(to)}: ${eventText(event)}`;
-    }),
-  };
+    messages: messages.map(messageText),
+  });
+}
+
+function messageText({ sinceMs, from, to, event }: WaitingMessage): string {
+  return `${timeText(sinceMs)} ${idOf(from)} to ${idOf(to)}: ${eventText(event)}`;
+}
+
+function sectionLines(sections: Readonly<Record<string, readonly string[]>>): string[] {
   return Object.entries(sections).flatMap(([title, lines]) =>
     lines.map((line, i) => `${(i === 0 ? title : '').padEnd(12)}${line}`.trimEnd()),
   );
@@ -164,7 +189,8 @@ function errorLines({ name, message, stack = '' }: ErrorDescription): string[] {
   return [`${name}: ${message}`, ...frames.map((frame) => `  ${frame}`)];
 }
 
-function conditionText({ condition, status }: InstanceSummary): string {
+function conditionText({ condition, status, isMissing }: InstanceSummary): string {
+  if (isMissing) return 'missing';
   return condition === 'normal' ? status : condition;
 }
 

@@ -189,3 +189,43 @@ describe('the console', () => {
     },
   );
 });
+
+const market = (port: number) => `
+  import { replicate, sendToInstance } from 'raftchart';
+  import { devServer } from 'raftchart/node';
+  import { assign, createMachine } from 'xstate';
+
+  let isBroken = true;
+  const book = assign(({ context }) => {
+    if (isBroken) throw new Error('no fee for ${markup}');
+    return { credits: context.credits + 1 };
+  });
+  const seller = createMachine({ context: { credits: 0 }, on: { credit: { actions: book } } });
+  const entry = ['ann', 'ann', 'bob'].map((key) => sendToInstance('seller', key, { type: 'credit' }));
+  const machines = replicate({ deal: createMachine({ entry }), seller });
+  const server = await devServer(machines, { port: ${port} });
+  for (const [name, key] of [['seller', 'ann'], ['deal', '7']])
+    await machines.actor(server, name, key).start({ timeoutMs: ${hangTimeoutMs} });
+  isBroken = false;
+  console.log('ready');
+`;
+
+it('the console delivers and discards dead letters', needs(chromiumProgram), async () => {
+  const [port] = (await freePorts(1)) as [number];
+  const run = projectWith({ 'market.js': market(port) }).runScript('market.js');
+  browser ??= await launchChromium();
+  await run.printed(/ready/u);
+  const page = await openPage(browser, `http://127.0.0.1:${port}/#actors`);
+  const click = (role: 'link' | 'button', name: RegExp) => page.getByRole(role, { name }).click();
+  await click('link', /^dead letters$/u);
+  await click('link', /^ann/u);
+  await shows(page, '.instance', /Dead letters.*credit.*deal 7.*no fee for <img/isu);
+  await keepPicture(page, 'dead-letters');
+  expect(await axeFindings(page)).toEqual([]);
+  await click('button', /^Deliver again$/u);
+  await shows(page, '.instance', /credits"?: 2/u);
+  await click('link', /^bob.*missing/u);
+  await click('button', /^Discard…$/u);
+  await click('button', /^Discard$/u);
+  await shows(page, '.instances ul', /No instance matches/u);
+});

@@ -103,6 +103,16 @@ scenario(
   },
 );
 
+scenario('DeadLetters MessagesDropped', async (site) => {
+  const [server] = await site.startGroup(1, ...withMachines, '--maxmemory', '1mb');
+  const send = await server.sender();
+  await site.provoke('DeadLetters', (round) => round > 0 || send('a', { type: 'post' }));
+  await site.provoke('MessagesDropped', () => times(150, () => send('a', { type: 'post' })));
+  await eventually(() =>
+    expect(server.process.output()).toMatch(/as a dead letter.*dropped the message fill/su),
+  );
+});
+
 scenario('Overloaded', async (site) => {
   const [server] = await site.startGroup(1, ...withMachines);
   const send = await server.sender();

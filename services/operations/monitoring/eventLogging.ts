@@ -4,7 +4,7 @@
  */
 
 import { oneLine } from '../../../actors/basics/sanitizeText.js';
-import type { FailedInstance } from '../../../actors/failedActors.js';
+import type { DropReason, FailedInstance } from '../../../actors/failedActors.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { LogLevel, LogRecord } from './logger.js';
@@ -77,6 +77,7 @@ export class EventLogger {
 function rateLimitKeyOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
   if (event.type === 'activityFailed') return `activity ${event.machine}/${event.activity}`;
+  if (event.type === 'messagesDropped') return `dropped ${event.machine} ${event.reason}`;
   return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
 }
 
@@ -103,6 +104,8 @@ function levelOf(event: RaftEvent): LogLevel {
   switch (event.type) {
     case 'diskChanged':
       return ({ ok: 'info', stalled: 'warn', full: 'error' } as const)[event.disk];
+    case 'messagesDropped':
+      return dropLines[event.reason][0];
     case 'snapshotInstalled':
     case 'membersChanged':
     case 'removed':
@@ -116,6 +119,18 @@ function levelOf(event: RaftEvent): LogLevel {
       return 'warn';
   }
 }
+
+const notTakenBack = 'and the sender did not handle @undelivered';
+const dropLines: Readonly<Record<DropReason, readonly [level: LogLevel, cause: string]>> = {
+  final: ['warn', `it has ended, ${notTakenBack}`],
+  missing: ['warn', `it does not exist, ${notTakenBack}`],
+  unhandled: ['warn', `no transition took the event, ${notTakenBack}`],
+  failed: ['error', 'it has failed and can keep no more; retry or forget failed instances'],
+  threw: ['error', 'it threw and can keep no more; retry or discard dead letters'],
+  expired: ['error', 'it was removed after its end, with its dead letters'],
+  discarded: ['info', 'an operator has removed its dead letters'],
+  lateOutput: ['info', 'it had ended before its cancellation, and its parent ignored the output'],
+};
 
 const diskLines = {
   ok: 'the disk serves again',
@@ -174,6 +189,15 @@ function logLineOf(event: RaftEvent): string | undefined {
       return instanceLine(event, 'failed');
     case 'eventRejected':
       return instanceLine(event, `threw on the event ${event.eventType}`);
+    case 'deadLetterKept': {
+      const line = instanceLine(event, `keeps the message ${event.eventType} as a dead letter`);
+      return `${line}; see \`raftchart actors list --dead-letters\``;
+    }
+    case 'messagesDropped': {
+      const { count, eventType, machine, key, reason } = event;
+      const subject = count === 1 ? `the message ${eventType}` : `${count} messages`;
+      return `dropped ${subject} for instance ${key} of ${machine}: ${dropLines[reason][1]}`;
+    }
     case 'activityFailed': {
       const next = event.retryInMs === undefined ? 'the last' : `retry in ${event.retryInMs} ms`;
       return instanceLine(event, `failed attempt ${event.attempt} of ${event.activity} (${next})`);

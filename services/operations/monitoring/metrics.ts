@@ -259,6 +259,22 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     (s) => s.instances && s.instances.outbox.ageMs / 1_000,
   ],
   [
+    'inbox_messages',
+    'Messages that wait for paused or failed instances.',
+    (s) => s.instances?.inboxMessages,
+  ],
+  [
+    'dead_letters',
+    'Messages on which their receivers threw, and which wait for an operator.',
+    (s) => s.instances?.deadLetters,
+  ],
+  [
+    'dropped_messages_total',
+    'Messages between instances that the group has dropped, by `reason`. The count is replicated, ' +
+      'so take the maximum of the servers.',
+    (s) => byLabel('reason', s.instances?.droppedMessages),
+  ],
+  [
     'instance_bytes',
     'The memory of the instances, with their histories, indexes, event ids and messages.',
     (s) => s.instances?.bytes,

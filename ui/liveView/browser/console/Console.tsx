@@ -31,6 +31,9 @@ const countsWidth = 140;
 export function Console({ selection }: { readonly selection: Selection }): JSX.Element {
   const repairs = useRepairs();
   const { value, error } = usePoll('machines', repairs.revision, (admin) => admin.machines());
+  const receiver = usePoll('dead letters', repairs.revision, (admin) =>
+    admin.list({ deadLetters: true, limit: 1 }),
+  ).value?.instances[0];
   const machines = value?.machines ?? [];
   const machine =
     machines.find(({ name }) => name === selection.machine) ??
@@ -62,6 +65,11 @@ export function Console({ selection }: { readonly selection: Selection }): JSX.E
             )
           );
         })}
+        {receiver && (
+          <a class="tag failed" href={hashOf({ machine: receiver.machine, deadLetters: true })}>
+            dead letters
+          </a>
+        )}
         <ThemeButton />
       </header>
       <DeployCard />

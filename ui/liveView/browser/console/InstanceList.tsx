@@ -65,6 +65,14 @@ export function InstanceList(props: {
             {condition ?? 'all'}
           </button>
         ))}
+        <button
+          type="button"
+          class="chip"
+          aria-pressed={filter.deadLetters === true}
+          onClick={() => select({ ...selection, deadLetters: !filter.deadLetters || undefined })}
+        >
+          dead letters
+        </button>
       </div>
       {machine.indexes?.map((field) => (
         <div key={field} class="bar">
@@ -93,6 +101,9 @@ export function InstanceList(props: {
               <ConditionTag {...instance} />
               <span class="muted">{stateText(instance.value)}</span>
               {instance.error && <small>{instance.error}</small>}
+              {instance.deadLetters && (
+                <small>dead letters: {countText(instance.deadLetters)}</small>
+              )}
             </a>
           </li>
         ))}
@@ -123,7 +134,12 @@ export function InstanceList(props: {
   );
 }
 
-export function ConditionTag({ condition, status }: InstanceSummary): JSX.Element | null {
+export function ConditionTag({
+  condition,
+  status,
+  isMissing,
+}: InstanceSummary): JSX.Element | null {
+  if (isMissing) return <span class="tag">missing</span>;
   const text = condition === 'normal' ? status : condition;
   return text === 'active' ? null : <span class={`tag ${text}`}>{text}</span>;
 }

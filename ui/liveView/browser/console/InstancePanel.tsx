@@ -2,12 +2,13 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { waitTexts } from '../../../../services/operations/admin/activityWaits.js';
 import type {
+  DeadLetter,
   InstanceDescription,
   InstanceName,
   MachineSummary,
 } from '../../../../services/operations/admin/actorAdmin.js';
 import { childText, eventText, stateText } from '../../statePaths.js';
-import { jsonText, timeText } from '../formats.js';
+import { countText, jsonText, timeText } from '../formats.js';
 import { ConditionTag } from './InstanceList.js';
 import { Replay } from './Replay.js';
 import type { Repairs } from './repairs.js';
@@ -22,9 +23,12 @@ export function InstancePanel(props: {
   const { machine, instanceKey: key, repairs } = props;
   const name = { machine: machine.name, key: key! };
   const { value, error } = usePoll('instance', repairs.revision, async (admin) =>
-    key === undefined ? undefined : Promise.all([admin.describe(name), admin.history(name)]),
+    key === undefined
+      ? undefined
+      : Promise.all([admin.describe(name), admin.history(name), admin.deadLetters(name)]),
   );
-  const [instance, history] = value ?? [];
+  const [instance, history, letters] = value ?? [];
+  const deadLetters = letters?.count ? <DeadLetters {...{ ...letters, name, repairs }} /> : null;
   if (!instance) {
     let hint = error?.message ?? (value ? `There is no instance ${key}.` : 'Loading…');
     if (key === undefined)
@@ -32,6 +36,7 @@ export function InstancePanel(props: {
     return (
       <section class="card instance" aria-label="Instance">
         <p class="hint">{hint}</p>
+        {deadLetters && <div class="details">{deadLetters}</div>}
       </section>
     );
   }
@@ -60,6 +65,7 @@ export function InstancePanel(props: {
       </div>
       <div class="details" {...{ role: 'group', tabindex: 0, 'aria-label': 'Details' }}>
         <Problem {...instance} />
+        {deadLetters}
         <Replay chart={machine.chart} value={instance.value} entries={history?.entries ?? []} />
         <Section title="Context" note="at present">
           <pre>{jsonText(instance.context)}</pre>
@@ -90,6 +96,37 @@ function Problem({ error, failure, activities, condition }: InstanceDescription)
         </details>
       )}
     </div>
+  );
+}
+
+function DeadLetters(props: {
+  readonly name: InstanceName;
+  readonly count: number;
+  readonly messages: readonly DeadLetter[];
+  readonly repairs: Repairs;
+}): JSX.Element {
+  const { name, count, messages, repairs } = props;
+  return (
+    <Section title="Dead letters" note={countText(count)}>
+      <p>
+        <button type="button" onClick={() => repairs.run('retry', { ...name, messages: true })}>
+          Deliver again
+        </button>{' '}
+        <button type="button" onClick={() => repairs.confirmDiscard(name)}>
+          Discard…
+        </button>
+      </p>
+      <dl class="rows">
+        {messages.map(({ from, event, sinceMs, error }) => (
+          <>
+            <dt title={jsonText(event)}>{event.type}</dt>
+            <dd>
+              from {linkTo(from)}, since {timeText(sinceMs)}: {error}
+            </dd>
+          </>
+        ))}
+      </dl>
+    </Section>
   );
 }
 

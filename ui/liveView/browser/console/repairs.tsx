@@ -15,7 +15,8 @@ export interface Repairs {
   /** Grows with each change, so that the page reads its effect at once. */
   readonly revision: number;
   readonly dialog: JSX.Element | undefined;
-  run(operation: RepairOperation, instance: InstanceName): void;
+  run(operation: RepairOperation, request: InstanceName & { readonly messages?: true }): void;
+  confirmDiscard(instance: InstanceName): void;
   confirmForget(instance: InstanceName): void;
   /** Asks for an event, and for a key unless one is given. */
   compose(machine: MachineSummary, key?: string): void;
@@ -75,8 +76,14 @@ export function useRepairs(): Repairs {
     revision,
     dialog,
     run: (operation, instance) => void repair(operation, instance).catch(showFailure),
+    confirmDiscard(instance) {
+      const title = `Discard the dead letters of ${instance.machine} ${instance.key}?`;
+      ask(title, 'Discard', <p>This cannot be undone.</p>, () => repair('discard', instance));
+    },
     confirmForget(instance) {
-      const warning = <p>This removes its state, timers and history, and cannot be undone.</p>;
+      const warning = (
+        <p>This removes its state, timers, history and messages, and cannot be undone.</p>
+      );
       ask(`Forget ${instance.machine} ${instance.key}?`, 'Forget', warning, () =>
         repair('forget', instance),
       );

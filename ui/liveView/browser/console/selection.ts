@@ -8,6 +8,7 @@ export interface Selection {
   readonly machine?: string | undefined;
   readonly state?: string | undefined;
   readonly condition?: InstanceCondition | undefined;
+  readonly deadLetters?: true | undefined;
   readonly prefix?: string | undefined;
   /** The values of indexed fields, as a query string. */
   readonly fields?: string | undefined;
@@ -17,11 +18,19 @@ export interface Selection {
 /** Returns undefined unless the address is that of the console. */
 export function selectionOf(hash: string): Selection | undefined {
   if (!/^#actors(?:\?|$)/u.test(hash)) return undefined;
-  const { machine, state, prefix, fields, key, condition } = Object.fromEntries(
+  const { machine, state, prefix, fields, key, condition, deadLetters } = Object.fromEntries(
     new URLSearchParams(hash.slice('#actors'.length)),
   );
   const known = instanceConditions.find((name) => name === condition);
-  return { machine, state, prefix, fields, key, condition: known };
+  return {
+    machine,
+    state,
+    prefix,
+    fields,
+    key,
+    condition: known,
+    deadLetters: deadLetters ? true : undefined,
+  };
 }
 
 export function hashOf(selection: Selection): string {
