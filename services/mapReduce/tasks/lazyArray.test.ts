@@ -36,6 +36,7 @@ it.each<Use>([
   (values) => Math.max(...values) - Math.min(...values),
   (values) => [...values, values.length],
   (values) => [values.next(), values[0]],
+  (values) => Array.from(values, () => [...values]),
   (values) => {
     const [first] = values;
     return [first, ...values];

@@ -69,7 +69,8 @@ const lazyHelpers: readonly string[] = ['map', 'filter', 'flatMap', 'take', 'dro
 export class ValueStream<T> extends LazyArray<T> {
   #iterator: Iterator<T>;
   #state: 'unread' | 'streaming' | 'ended' | 'loaded' = 'unread';
-  #hasLooped = false;
+  /** The iterator of the latest loop. */
+  #reader: Reader<T> | undefined;
 
   static {
     for (const name of Object.getOwnPropertyNames(iteratorPrototype)) {
@@ -93,9 +94,9 @@ export class ValueStream<T> extends LazyArray<T> {
   /** A loop may continue after `next`, but a second loop must not silently find nothing. */
   override [Symbol.iterator](): Iterator<T> {
     if (this.#state === 'loaded') return super[Symbol.iterator]();
-    if (this.#state === 'ended' && this.#hasLooped) throw readTwiceError();
-    this.#hasLooped = true;
-    return this;
+    if (this.#state === 'ended' && this.#reader !== undefined) throw readTwiceError();
+    if (this.#reader !== undefined) this.#reader.isReplaced = true;
+    return (this.#reader = new Reader(this));
   }
 
   next(): IteratorResult<T> {
@@ -114,6 +115,29 @@ export class ValueStream<T> extends LazyArray<T> {
     const array = super.readAll();
     [this.#state, this.#iterator] = ['loaded', array.values()];
     return array;
+  }
+}
+
+/** The iterator of one loop. It throws if a later loop has begun, which would steal its items. */
+class Reader<T> implements Iterator<T> {
+  isReplaced = false;
+  readonly #stream: ValueStream<T>;
+
+  static {
+    Object.setPrototypeOf(Reader.prototype, iteratorPrototype);
+  }
+
+  constructor(stream: ValueStream<T>) {
+    this.#stream = stream;
+  }
+
+  next(): IteratorResult<T> {
+    if (this.isReplaced) throw readTwiceError();
+    return this.#stream.next();
+  }
+
+  return(value?: unknown): IteratorResult<T> {
+    return this.#stream.return(value);
   }
 }
 
