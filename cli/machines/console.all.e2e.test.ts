@@ -201,7 +201,7 @@ const market = (port: number) => `
     return { credits: context.credits + 1 };
   });
   const seller = createMachine({ context: { credits: 0 }, on: { credit: { actions: book } } });
-  const entry = ['ann', 'ann', 'bob'].map((key) => sendToInstance('seller', key, { type: 'credit' }));
+  const entry = ['ann', 'ann', 'bob'].map((to) => sendToInstance('seller', to, { type: 'credit' }));
   const machines = replicate({ deal: createMachine({ entry }), seller });
   const server = await devServer(machines, { port: ${port} });
   for (const [name, key] of [['seller', 'ann'], ['deal', '7']])

@@ -270,8 +270,8 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
   ],
   [
     'dropped_messages_total',
-    'Messages between instances that the group has dropped, by `reason`. The count is replicated, ' +
-      'so take the maximum of the servers.',
+    'Messages between instances that the group has dropped, by `reason`. The count is ' +
+      'replicated, so take the maximum of the servers.',
     (s) => byLabel('reason', s.instances?.droppedMessages),
   ],
   [

@@ -11,7 +11,7 @@ import type { Activity, Instance, InstanceFailure, Timer } from './state/instanc
 import type { StateHead } from './state/stateText.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
-export interface Delivery extends Pick<InstanceFailure, 'onRetry'> {
+export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> {
   readonly event: Packed;
   /** The number of the receiving actor within the instance. Absent for the root. */
   readonly to?: number | undefined;

@@ -25,11 +25,14 @@ export class ClerkInboxes extends ClerkModel {
 
   override deliver(letter: Letter): boolean {
     if (this.rules < 8) return super.deliver(letter);
-    const { to, kind, hasThrown, isDead } = letter;
+    const { to, kind, hasThrown, isDead, isDeclined, isKept } = letter;
     if (this.clerks.get(to)?.isCatchingUp) this.catchUp(to);
-    const { inbox, isCatchingUp } = this.clerks.get(to) ?? {};
+    const { inbox, isCatchingUp, failure } = this.clerks.get(to) ?? {};
     if (kind === 'wakeUp') return !isCatchingUp;
-    if (hasThrown && !isDead) this.deadLetters.push({ ...letter, isDead: true });
+    const comesBack = isDeclined && !isKept && !isDead;
+    if (comesBack && (hasThrown || failure !== letter.failure))
+      this.deadLetters.push({ ...letter, isDead: true });
+    else if (comesBack) this.#park({ ...letter, isKept: true });
     else if (inbox && kind !== 'start') this.#park(letter);
     else return super.deliver(letter);
     return true;
@@ -59,7 +62,7 @@ export class ClerkInboxes extends ClerkModel {
   override forget(key: string): void {
     const clerk = this.clerks.get(key);
     super.forget(key);
-    if (clerk) this.dropDeadLetters(key, clerk.status === 'done' ? 'expired' : 'discarded');
+    this.dropDeadLetters(key, clerk?.status === 'done' ? 'expired' : 'discarded');
   }
 
   deadLettersOf(key: string): Letter[] {
@@ -110,11 +113,14 @@ export class ClerkInboxes extends ClerkModel {
   }
 
   protected override reject(letter: Letter, reason: string, hasThrown = false): void {
-    const { heldMs: _, ...original } = letter;
-    if (letter.isDead) this.deadLetters.push(original);
-    else if (this.rules < 9 || !['failed', 'threw'].includes(reason)) this.bounce(letter, reason);
-    else if (letter.isDeclined && !hasThrown) this.#park(letter);
-    else this.bounce(letter, reason, { ...original, hasThrown, isDeclined: true });
+    const { heldMs: _, isKept, ...original } = letter;
+    const isIgnored = isKept && reason === 'unhandled';
+    const { failure } = this.clerks.get(letter.to) ?? {};
+    const declined = { ...original, hasThrown: isIgnored || hasThrown, isDeclined: true, failure };
+    const mayBeKept = this.rules >= 9 && (isIgnored || ['failed', 'threw'].includes(reason));
+    if (letter.isDead || (isIgnored && letter.kind !== 'insist'))
+      this.deadLetters.push({ ...original, isDead: true });
+    else this.bounce(letter, reason, mayBeKept ? declined : undefined);
   }
 
   protected override deliverNotice(letter: Letter): void {

@@ -116,6 +116,9 @@ export interface Letter {
   readonly isDeclined?: boolean;
   readonly hasThrown?: boolean;
   readonly isDead?: boolean;
+  readonly isKept?: boolean;
+  /** The failure of the receiver that has caused the bounce. Each failure is another object. */
+  readonly failure?: Order | undefined;
 }
 
 export interface Clerk {
@@ -239,7 +242,7 @@ export class ClerkModel {
   }
 
   fail(key: string, clerk: Clerk, failure: Order): void {
-    this.clerks.set(key, this.rules === 1 ? clerk : { ...clerk, failure });
+    this.clerks.set(key, this.rules === 1 ? clerk : { ...clerk, failure: { ...failure } });
     this.#tellParent(key, clerk.parent, 'INSTANCE_FAILED', []);
   }
 
@@ -369,7 +372,8 @@ export class ClerkModel {
     const { to, kind, order } = letter;
     if (kind === 'visit' && !this.clerks.has(to)) return this.reject(letter, 'missing');
     const result = orDenial(() => this.receive(to, order));
-    if (result === false && (kind === 'insist' || letter.isDead)) this.reject(letter, 'unhandled');
+    if (result === false && (kind === 'insist' || letter.isDead || letter.isKept))
+      this.reject(letter, 'unhandled');
     if (result instanceof Delay) throw result;
     if (typeof result === 'boolean') return;
     const reason = result.message === 'ended' ? 'final' : 'threw';

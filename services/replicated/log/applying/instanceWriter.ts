@@ -71,6 +71,7 @@ export class InstanceWriter {
       });
     }
     store.remove(instance);
+    this.#outgoing.declineFailedEvent(instance);
     this.#inbox.discard(instance);
     this.#deadLetters.drop(address, isFinal ? 'expired' : 'discarded');
     this.notify({ address, version: store.version, text: undefined, emitted: [] });

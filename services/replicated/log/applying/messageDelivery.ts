@@ -211,8 +211,8 @@ export class MessageDelivery {
     const { pause } = store.get(message.to) ?? {};
     if (message.isWakeUp) return pause?.isCatchingUp !== true;
     store.work += lengthOf(message);
-    const isDeadLetter = this.arrivesAsDeadLetter(message);
-    if (pause !== undefined && message.link?.kind !== 'start' && !isDeadLetter) {
+    const isDeclined = this.arrivesDeclined(message);
+    if (pause !== undefined && message.link?.kind !== 'start' && !isDeclined) {
       const isHeld = this.hold(message, heldSinceMs);
       if (isHeld) this.#deliveredCount++;
       return isHeld;
@@ -225,7 +225,7 @@ export class MessageDelivery {
     );
     try {
       let isDelivered: boolean;
-      if (isDeadLetter) isDelivered = this.#rejected.keep(message);
+      if (isDeclined) isDelivered = this.#rejected.keepDeclined(this.withIdentity(message));
       else if (message.link?.kind === 'start') isDelivered = startChild(this.parts, message);
       else if (isNotice(message)) isDelivered = this.deliverNotice(message, heldSinceMs);
       else isDelivered = this.#deliverEvent(message, heldSinceMs);
@@ -398,8 +398,8 @@ export class MessageDelivery {
     return this.parts.context.store.get(address)?.failure !== undefined;
   }
 
-  protected arrivesAsDeadLetter({ error, isDeadLetter }: Message): boolean {
-    return error !== undefined && isDeadLetter !== true;
+  protected arrivesDeclined({ isDeclined, isKept, isDeadLetter }: Message): boolean {
+    return isDeclined === true && !isKept && !isDeadLetter;
   }
 
   /** Returns why a message counts as rejected although its step has succeeded, if it does. */
@@ -407,7 +407,8 @@ export class MessageDelivery {
     if (handled) return undefined;
     // An instance whose initial state is final has not seen the event.
     if (state.status !== 'active') return { reason: 'final' };
-    if (message.isDeadLetter) return { reason: 'unhandled', error: 'no transition takes it' };
+    if (message.isDeadLetter ?? message.isKept)
+      return { reason: 'unhandled', error: 'no transition takes it' };
     return message.returnUnhandled === true ? { reason: 'unhandled' } : undefined;
   }
 

@@ -1,5 +1,6 @@
 /** Collects the messages that the steps of one log entry send or return. */
 
+import { supports } from '../../../../actors/capabilities.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import { plainDataExtension } from '../../model/packing/packExtensions.js';
 import { parseState } from '../../model/packing/packedState.js';
@@ -150,6 +151,12 @@ export class OutgoingMessages {
       : createMessage(to, from, { ...fields, event: JSON.parse(event) as Packed });
     const returned = this.withRelease(this.withReturnFields(bounce, { senders }), message.release);
     this.#messages.push({ ...returned, isBounce: true, ...(original && { original }) });
+  }
+
+  /** Call it if an instance will not take the event on which it failed, which may be a bounce. */
+  declineFailedEvent({ failure }: Instance): void {
+    if (failure?.declined && supports(this.context.store.semanticsLevel, 'keptMessages'))
+      this.push(failure.declined);
   }
 
   /** Adds a message as it is. */

@@ -27,7 +27,7 @@ const shards = { first: 0, last: 255 };
 const range = (length: number) => Array.from({ length }, (_, n) => n);
 
 function setUp(level?: number) {
-  const bugs = { report: true, credit: (_n: number) => false };
+  const bugs = { report: true, guard: false, credit: (_n: number) => false };
   const book: any = assign(({ context, event }: any) => {
     if (bugs.credit(event.n)) throw new Error('no fee');
     return { credits: [...context.credits, event.n] };
@@ -40,9 +40,18 @@ function setUp(level?: number) {
     context: { credits: [] },
     initial: 'open',
     states: {
-      open: { on: { credit: { actions: book }, report: 'reporting', rest: 'away', end: 'ended' } },
+      open: {
+        on: {
+          credit: { actions: book },
+          report: 'reporting',
+          rest: 'away',
+          travel: 'packing',
+          end: 'ended',
+        },
+      },
       reporting: { after: { 1: { target: 'open', actions: report } } },
-      away: {},
+      packing: { after: { 1: { target: 'away', actions: report } } },
+      away: { on: { return: 'open' } },
       ended: { type: 'final' },
     },
   });
@@ -63,7 +72,10 @@ function setUp(level?: number) {
       },
     });
   const picky = dealWith({
-    '@undelivered': { guard: ({ event }: any) => event.event.n % 2 === 1, actions: takeBack },
+    '@undelivered': {
+      guard: ({ event }: any) => (bugs.guard ? event.evnet : event.event).n % 2 === 1,
+      actions: takeBack,
+    },
   });
   const reports: any[] = [];
   const interruption: object = { [interrupterOption]: () => new SimulatedInterrupter() };
@@ -130,6 +142,44 @@ describe('a failed receiver', () => {
       bugs.report = false;
       await admin('retry');
       expect([(await contextOf('seller')).credits, drops]).toEqual([[0, 1], { failed: 3 }]);
+    },
+  );
+
+  it('makes dead letters of the kept messages that it ignores after the repair', async () => {
+    const { bugs, send, admin, contextOf } = setUp();
+    await send('seller', 'travel');
+    await send('plain', 'close', range(3));
+    bugs.report = false;
+    await admin('retry');
+    await send('seller', 'return');
+    await admin('retry', { ...ann, messages: true });
+    expect((await contextOf('seller')).credits).toEqual(range(3));
+  });
+
+  it.each([
+    ['retry', 'still failed', [0], 0],
+    ['forget', 'still failed', [0], 0],
+    ['retry', 'repaired', [], 1],
+    ['retry', 'failed anew', [], 1],
+  ])(
+    'after the %s of a sender that threw at the bounce is %s',
+    async (how, state, credits, dead) => {
+      const { bugs, send, admin, contextOf } = setUp();
+      const repair = async () => {
+        bugs.report = false;
+        await admin('retry');
+        bugs.report = true;
+      };
+      await send('seller', 'report');
+      bugs.guard = true;
+      await send('picky', 'pay', [0]);
+      bugs.guard = false;
+      if (state !== 'still failed') await repair();
+      if (state === 'failed anew') await send('seller', 'report');
+      await admin(how, { ...ann, machine: 'picky' });
+      await repair();
+      expect((await contextOf('seller')).credits).toEqual(credits);
+      expect((await admin('deadLetters')).count).toBe(dead);
     },
   );
 

@@ -4,8 +4,9 @@
  * The message returns to its sender as a bounce, the event `@undelivered`. Only the sender's step
  * shows whether a transition takes that event. If none does, and the receiver has failed or threw,
  * the message goes back to the receiver, which keeps it in its inbox or as a dead letter. If the
- * sender's chart could never take a bounce, a failed receiver keeps the message at once, so that no
- * later message can overtake it. A receiver that is at a limit returns the message for good.
+ * sender's chart could never take a bounce, a failed receiver keeps the message at once. A message
+ * that comes back after the repair may have been overtaken, so it becomes a dead letter. So does
+ * one that the repaired receiver ignores. A receiver at a limit returns the message for good.
  *
  * Invariant: a message is in one place at a time, and ends as applied, as taken back by its sender,
  * or as counted among the dropped ones.
@@ -26,7 +27,7 @@ import type { CoreParts } from './timers.js';
 
 export interface Refusal {
   readonly reason: ReturnReason;
-  /** Set if the message's own step threw or timed out. */
+  /** Set if the message can become a dead letter, as when its own step threw or timed out. */
   readonly error?: string;
 }
 
@@ -40,6 +41,8 @@ const rejectionReasons = {
   missing: 'missing',
 } as const;
 
+const overtakenText = 'it came back from its sender after the repair, so later ones may be applied';
+
 export class RejectedMessages {
   protected readonly parts: CoreParts;
 
@@ -50,19 +53,36 @@ export class RejectedMessages {
   /** Returns or keeps a message. Returns false if the message must wait. */
   settle(message: Message, { reason, error }: Refusal): boolean {
     const { outgoing, deadLetters } = this.parts;
+    const mayBeKept = reason === 'failed' || error !== undefined;
     if (message.isDeadLetter) deadLetters.add(message, error ?? `its delivery ended as ${reason}`);
-    else if (reason !== 'failed' && reason !== 'threw') outgoing.returnToSender(message, reason);
-    else if (error === undefined && !this.#mayBeTakenBack(message)) return this.keep(message);
+    else if (!mayBeKept) outgoing.returnToSender(message, reason);
+    else if (reason === 'unhandled' && !message.returnUnhandled) return this.#keep(message, error);
+    else if (error === undefined && !this.#mayBeTakenBack(message)) return this.#keep(message);
     else {
       const { to, link, create, returnUnhandled } = message;
-      const original = copyJson({ to, link, create, returnUnhandled, error });
+      const failureId = error === undefined ? this.#failureIdOf(to) : undefined;
+      const original = copyJson({ to, link, create, returnUnhandled, error, failureId });
       outgoing.returnToSender(message, reason, original as Message['original']);
     }
     return true;
   }
 
-  #mayBeTakenBack({ from, isDeclined }: Message): boolean {
-    if (isDeclined) return false;
+  /** Keeps a message that its sender has not taken back. Returns false if it must wait. */
+  keepDeclined(message: Message): boolean {
+    const { to, error, failureId } = message;
+    const isStillFailed = this.parts.context.store.get(to)?.failure?.id === failureId;
+    return this.#keep(message, error ?? (isStillFailed ? undefined : overtakenText));
+  }
+
+  #failureIdOf(address: string): number {
+    const { context, writer } = this.parts;
+    const instance = context.store.get(address)!;
+    if (instance.failure!.id !== undefined) return instance.failure!.id;
+    writer.update({ ...instance, failure: { ...instance.failure!, id: instance.version } });
+    return instance.version;
+  }
+
+  #mayBeTakenBack({ from }: Message): boolean {
     const chart = this.parts.context.store.charts?.machines.get(parseAddress(from).machine);
     return chart === undefined || mayHandle(chart.skeleton, '@undelivered');
   }
@@ -71,15 +91,15 @@ export class RejectedMessages {
    * Stores a message with an `error` as a dead letter, and any other in the inbox of its failed
    * receiver. Returns false if the message must wait.
    */
-  keep(message: Message): boolean {
+  #keep(message: Message, error?: string): boolean {
     const { inbox, deadLetters, outgoing } = this.parts;
-    const { to, error } = message;
+    const { to } = message;
     const reason = error === undefined ? 'failed' : 'threw';
     const isFull = error === undefined ? inbox.isFullForFailed(to) : deadLetters.isFullFor(to);
     const fits = !isFull && this.#hasMemory(to, reason);
     if (fits === undefined) return false;
     if (!fits) outgoing.returnToSender(message, reason);
-    else if (error === undefined) inbox.add(message);
+    else if (error === undefined) inbox.add({ ...message, isKept: true });
     else deadLetters.add(message, error);
     return true;
   }
@@ -102,9 +122,9 @@ export class RejectedMessages {
     const { context, writer } = this.parts;
     const { to: address, senders = [] } = message;
     const bounce = JSON.parse(message.event) as Bounce;
-    const original = this.originalOf(message);
+    const declined = this.originalOf(message) && declinedOf(message, bounce.event);
     // A message that waits for a repair will be applied, so it must not be reported as rejected.
-    const awaitsRepair = original !== undefined && original.error === undefined;
+    const awaitsRepair = declined !== undefined && declined.error === undefined;
     const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
     const rejection = new Rejection(rejectionReasons[bounce.reason], problem);
     const report = (): void => writer.reportRejection(address, bounce.event, rejection);
@@ -117,7 +137,11 @@ export class RejectedMessages {
         isTaken = draft?.handled !== false;
         if (isTaken || !awaitsRepair) report();
       };
-      const delivery = madeBy(message.release, { event: bounce, ...route });
+      const delivery = madeBy(message.release, {
+        event: bounce,
+        ...route,
+        ...(declined && { declined }),
+      });
       if (!this.applyBounce(sender, delivery, onAdmitted)) return false;
     } else if (!awaitsRepair) {
       if (sender !== undefined) {
@@ -128,21 +152,15 @@ export class RejectedMessages {
       const fields = { code: 'MESSAGE_UNDELIVERED', undelivered: describeEvent(bounce) };
       context.observer?.onUndelivered(address, Object.assign(error, fields));
     }
-    if (!isTaken) this.#decline(message, bounce, original);
+    if (!isTaken) this.#decline(message, bounce, declined);
     return true;
   }
 
-  #decline(message: Message, bounce: Bounce, original: Message['original']): void {
+  #decline({ link }: Message, bounce: Bounce, declined: Message | undefined): void {
     const { outgoing, deadLetters } = this.parts;
-    const { to: sender, senders, release, trace, link } = message;
-    if (original === undefined) {
-      const reason = link?.kind === 'outcome' ? 'lateOutput' : bounce.reason;
-      return deadLetters.countDropped(addressOf(bounce.machine, bounce.key), bounce.event, reason);
-    }
-    const fields = { ...original, senders, release, trace, isDeclined: true };
-    // The copy has no undefined fields, and so equals one that has passed through a snapshot.
-    const defined = copyJson(fields) as Partial<Message>;
-    outgoing.push({ ...createMessage(sender, original.to, bounce.event), ...defined });
+    if (declined !== undefined) return outgoing.push(declined);
+    const reason = link?.kind === 'outcome' ? 'lateOutput' : bounce.reason;
+    deadLetters.countDropped(addressOf(bounce.machine, bounce.key), bounce.event, reason);
   }
 
   protected originalOf(bounce: Message): Message['original'] {
@@ -163,4 +181,12 @@ export class RejectedMessages {
     const source = { number: context.store.version, cause: 'message', onAdmitted } as const;
     return steps.applyInternalEvent(sender, delivery, source);
   }
+}
+
+/** Returns the message that goes back to the receiver if the sender does not take its bounce. */
+function declinedOf(bounce: Message, event: Packed): Message {
+  const { to: sender, original, senders, release, trace } = bounce;
+  // The copy has no undefined fields, and so equals one that has passed through a snapshot.
+  const fields = copyJson({ ...original, senders, release, trace }) as Partial<Message>;
+  return { ...createMessage(sender, original!.to, event), ...fields, isDeclined: true };
 }

@@ -49,6 +49,7 @@ export class Repairs {
     const instance = context.store.get(address);
     if (command.kind === 'forget') {
       if (instance !== undefined) writer.forget(instance);
+      else this.parts.deadLetters.drop(address, 'discarded');
       return { version: context.store.version };
     }
     if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
@@ -177,6 +178,7 @@ export class Repairs {
     const recorded = failure!.to === noActor ? {} : { event };
     const draft = this.#redeliver({ ...restored, lastNumber }, failure!, seedOf(index, address));
     if (draft !== undefined) writer.store(draft);
+    if (draft?.handled === false) this.parts.outgoing.declineFailedEvent(instance);
     if (draft?.isChanged === true) {
       writer.record(address, 'retry', recorded);
       return events.viewAfter(draft);

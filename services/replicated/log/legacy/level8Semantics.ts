@@ -39,7 +39,7 @@ class Level8Delivery extends MessageDelivery {
     return false;
   }
 
-  protected override arrivesAsDeadLetter(): boolean {
+  protected override arrivesDeclined(): boolean {
     return false;
   }
 }

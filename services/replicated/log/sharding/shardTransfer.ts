@@ -192,7 +192,7 @@ export function prerequisiteOf(
   const usesInbox = ({ isParked, atMs, isWakeUp }: Message) =>
     isWakeUp ?? (isParked && atMs !== undefined);
   const messages = store.outbox.messages((from) => first <= from && from <= last);
-  if (messages.some((it) => it.isDeadLetter ?? it.isDeclined ?? it.original))
+  if (messages.some((it) => it.isDeadLetter ?? it.isKept ?? it.isDeclined ?? it.original))
     return prerequisite(capabilities.keptMessages, { kind: 'keepsMessages' });
   if (messages.some(usesInbox)) return prerequisite(capabilities.inboxes, { kind: 'catchUp' });
   if (!hasNewerData(store, shards)) return undefined;

@@ -98,6 +98,10 @@ export function checkpointOf(value: Packed): Checkpoint {
 
 /** The data that `retry` needs to resume a failed instance. */
 export interface InstanceFailure {
+  /** Tells this failure from later ones. It is set when the first message returns to its sender. */
+  readonly id?: number;
+  /** If `event` is a bounce: what goes back to the receiver if the instance never takes it. */
+  readonly declined?: Message;
   /** If the instance failed in an upgrade, the machine version that could not adapt it. */
   readonly refusedBy?: number | undefined;
   /** From feature level 6 on, also the id of the charts that could not adapt it. */
@@ -155,11 +159,18 @@ export interface Message {
   /** The `traceparent` of the call that has caused the message. */
   readonly trace?: string;
   /** Set on a bounce whose message goes back to its receiver unless the sender takes it. */
-  readonly original?: Pick<Message, 'to' | 'link' | 'create' | 'returnUnhandled' | 'error'>;
+  readonly original?: Pick<
+    Message,
+    'to' | 'link' | 'create' | 'returnUnhandled' | 'error' | 'failureId'
+  >;
   /** Set once the sender has had a bounce of this message, and has not taken it. */
   readonly isDeclined?: true;
   /** What the receiver threw at this message. It then arrives as a dead letter. */
   readonly error?: string;
+  /** The failure of the receiver because of which the message was offered to its sender. */
+  readonly failureId?: number;
+  /** Set if the message is in an inbox because its receiver has failed. */
+  readonly isKept?: true;
   /** Set with `isParked` while the message is stored as a dead letter. */
   readonly isDeadLetter?: true;
 }

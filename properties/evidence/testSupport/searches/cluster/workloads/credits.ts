@@ -120,6 +120,8 @@ export class CreditRun {
   readonly #reports: (Drop & Record<'process' | 'server' | 'total', number>)[] = [];
   /** The drops that the operator's actions explain, each as a receiver and a reason. */
   readonly #excuses = new Set<string>();
+  /** The numbers of the credits that have ever been dead letters. */
+  readonly #deadLetters = new Set<number>();
   #world!: World;
   #admin!: ActorAdmin;
   #code!: Replicated<any>;
@@ -134,6 +136,11 @@ export class CreditRun {
     for (const [server, instances] of servers.entries()) {
       const context = instances[attachSearch]() as EntryContext;
       const observer = context.observer!;
+      const onDeadLetter = observer.onDeadLetter.bind(observer);
+      observer.onDeadLetter = (receiver, event, error) => {
+        if (isOwn(receiver)) this.#deadLetters.add(Object(event).number);
+        onDeadLetter(receiver, event, error);
+      };
       const onDropped = observer.onDropped.bind(observer);
       observer.onDropped = (receiver, event, reason, count) => {
         const total = dropCountOf(context.store);
@@ -322,13 +329,12 @@ export class CreditRun {
     this.#checkOrder();
   }
 
-  /** Only a dead letter, or a credit whose bounce was declined, may be overtaken. */
+  /** Only a dead letter may be overtaken. */
   #checkOrder(): void {
-    const ordered = this.#credits.filter(
-      ({ from, effect }) => from.startsWith('payer/') && effect !== 'throws',
-    );
+    const ordered = this.#credits.filter(({ number }) => !this.#deadLetters.has(number));
     const payers = new Map(ordered.map(({ number, from }) => [number, from]));
-    for (const notes of this.#instances.map(notesOf)) {
+    const payees = this.#instances.filter(({ address }) => address.startsWith('payee/'));
+    for (const notes of payees.map(notesOf)) {
       for (const from of new Set(payers.values())) {
         const numbers = notes.filter((it) => payers.get(it) === from);
         check(isIncreasing(numbers), `the credits of ${from} were applied in the order`, numbers);
