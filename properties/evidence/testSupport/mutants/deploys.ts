@@ -125,7 +125,7 @@ export const deployMutants: readonly Mutant[] = [
       'inbox.add(this.withIdentity(message))',
       'inbox.add(message)',
     ],
-    'leader/deploys/workInFlight',
+    'leader/deploys/workInFlight.all',
   ),
   mutant(
     'unknown-event-uses-id',
