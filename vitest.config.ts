@@ -67,9 +67,6 @@ function timeoutMsOf(mode: string): number {
 /** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
 const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(word));
 
-/** `npm run search:untested` sets the variable. */
-const runnerName = process.env.COUNT_BRANCHES ? 'coverageRunner' : 'watchdogRunner';
-
 /**
  * Quick tests run much code a few times each, so V8 spends a quarter of their processor time on
  * optimizations that never pay, and on threads that find no free core.
@@ -102,7 +99,7 @@ function projectsOf(mode: string) {
       tags: [{ name: 'slow' }],
       testTimeout: timeoutMsOf(mode),
       hookTimeout: timeoutMsOf(mode),
-      runner: `./tools/testSupport/${runnerName}.ts`,
+      runner: `./tools/testSupport/watchdogRunner.ts`,
       // Test files share a process. Starting one for each file and reloading all modules would take
       // twice as long as the tests themselves. `tools/tidy.test.ts` checks that tests do not
       // need isolation.

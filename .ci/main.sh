@@ -22,7 +22,7 @@ run_steps() {
 # Runs the searches on two cores. Usage: search MINUTES SEED
 search() {
   local failures=reports/counterexamples
-  local command="node --max-semi-space-size=64 .build/tools/search/search.js --no-coverage"
+  local command="node --max-semi-space-size=64 .build/tools/search/search.js"
   command+=" --minutes $1 --seed $2 --failures $failures --shard"
   rm -rf "$failures"
   side_by_side "$command 0/2" "$command 1/2" || {

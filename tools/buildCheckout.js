@@ -85,8 +85,8 @@ function build() {
 }
 
 /**
- * Removes the modules that have no source. The compiler leaves them behind, and `npm run search`
- * imports whole folders. Bundling writes the generated modules again.
+ * Removes the modules that have no source, which the compiler leaves behind. Bundling writes the
+ * generated modules again.
  */
 function removeStaleModules() {
   for (const name of readdirSync(modules, { recursive: true, encoding: 'utf8' })) {

@@ -1,9 +1,7 @@
 /** Tests the loader and the runner of mutants, with one mutant of each kind. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { mutationsOf } from './mutations.js';
 
 const command = fileURLToPath(new URL('../../.build/tools/mutants/mutants.js', import.meta.url));
 
@@ -34,30 +32,6 @@ describe('the mutants', () => {
       { id: 'B3', by: 'pinned', laws: ['Whole Recovery'] },
       { id: 'wire-count', by: 'unitTest', file: 'actors/wire/wire.test.ts' },
     ]);
-    expect(status).toBe(0);
-  });
-
-  it('are drawn by a seed, and can be named by their ids', () => {
-    const { stdout } = run('--sample', '3', '--seed', '5', '--try', 'none');
-    const ids = stdout.match(/(?<="id":")[^"]+/gu)!;
-    expect(new Set(ids).size).toBe(3);
-    expect(run('--ids', ids.join(), '--try', 'none').stdout).toBe(stdout);
-  });
-
-  it('are killed by an ordinary search if they are mechanical', () => {
-    const file = 'actors/durability/durabilityGate.ts';
-    const { key } = mutationsOf(
-      readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8'),
-    ).find(({ kind, code }) => kind === 'negate' && code.startsWith('send.awaits <='))!;
-    const { status, stdout } = run(
-      '--ids',
-      `${file}@${key}`,
-      '--try',
-      'searches',
-      '--only',
-      'raft',
-    );
-    expect(JSON.parse(stdout)).toMatchObject({ by: 'search', search: 'raft' });
     expect(status).toBe(0);
   });
 

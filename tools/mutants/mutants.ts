@@ -12,12 +12,6 @@
  * - `--at-once N` (2): the number of concurrent processes
  * - `--check`: only check that each change matches
  *
- * Mechanical mutants, one at a time (docs/internals/search-strength.md):
- * - `--sample N`: draw N of them; or `--ids FILE@KEY,…`: try these again
- * - `--seed N` (1): the seed of the draw and of the searches; `--seconds N` (45): each one's time
- * - `--try none|searches|tests|both` (both): `none` only lists them
- * - `--only NAMES`, `--tests FILES`: use these searches or test files, whatever the coverage says
- *
  * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -26,8 +20,6 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { allMutants } from '../../properties/evidence/testSupport/mutants/allMutants.js';
 import type { Mutant } from '../../properties/evidence/testSupport/mutants/mutant.js';
-import { selectWorkloads } from '../../properties/evidence/testSupport/searches/allSearches.js';
-import { drawMutants, sampledMutant } from './mutantSample.js';
 import { mutantTable } from './mutantTable.js';
 import {
   judgeMutant,
@@ -36,7 +28,6 @@ import {
   mutantSources,
   runRemovalTests,
 } from './mutantVerdict.js';
-import { judgeSample, sampleStages } from './sampleVerdict.js';
 
 const reportPath = path.join('reports', 'mutants.md');
 /** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
@@ -107,20 +98,6 @@ function describeVerdict(verdict: MutantVerdict): string {
   }
 }
 
-async function measureSample(values: Flags): Promise<number> {
-  const { sample, ids, try: stage = 'both' } = values;
-  if (!sampleStages.includes(stage))
-    throw new RangeError(`--try: expected one of ${sampleStages.join(', ')}`);
-  const named = values.only === undefined ? undefined : selectWorkloads(values.only.split(','));
-  const searches = named?.map(({ name }) => name);
-  const seed = parseCount('seed', values.seed, 1);
-  const seconds = parseCount('seconds', values.seconds, 45);
-  const mutants =
-    ids?.split(',').map(sampledMutant) ?? drawMutants(parseCount('sample', sample, 1), seed);
-  const options = { stage, seed, seconds, searches, tests: values.tests?.split(',') };
-  return (await judgeSample(mutants, options)) === 0 ? 0 : 1;
-}
-
 type Flags = ReturnType<typeof parseFlags>;
 
 function parseFlags(args: string[]) {
@@ -134,11 +111,6 @@ function parseFlags(args: string[]) {
       runs: stringOption,
       seconds: stringOption,
       'at-once': stringOption,
-      sample: stringOption,
-      seed: stringOption,
-      try: stringOption,
-      only: stringOption,
-      tests: stringOption,
       fast: flag,
       check: flag,
     },
@@ -177,9 +149,7 @@ function parseCount(name: string, text: string | undefined, defaultValue: number
 }
 
 try {
-  const flags = parseFlags(process.argv.slice(2));
-  const isSample = flags.sample !== undefined || flags.ids?.includes('@') === true;
-  process.exitCode = await (isSample ? measureSample(flags) : main(parseOptions(flags)));
+  process.exitCode = await main(parseOptions(parseFlags(process.argv.slice(2))));
 } catch (error) {
   process.stderr.write(`mutants: ${(error as Error).message}\n`);
   process.exitCode = 2;

@@ -18,7 +18,6 @@ import type { Case } from '../../properties/search/campaign.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
-import type { BranchCounts } from './branchCoverage.js';
 import { processorMs } from './processorTime.js';
 
 export interface RunningSearchOptions {
@@ -30,7 +29,7 @@ export interface RunningSearchOptions {
 }
 
 /** What determines a run: a schedule with a seed, or only a seed. */
-export type SearchCase = Case<unknown> | number;
+type SearchCase = Case<unknown> | number;
 
 /** A run that still waits after this long, in ms, ends the process. */
 const runTimeoutMs = 300_000;
@@ -51,8 +50,6 @@ export class RunningSearch {
   readonly sometimes: Record<string, number> = {};
   /** The processor time of the runs, in ms. The caller adds to it. */
   usedMs = 0;
-  /** The branches that the runs executed. The caller adds to it. */
-  readonly branchCounts: BranchCounts = {};
   readonly #options: RunningSearchOptions;
   readonly #search: ScheduleSearch | AsyncSearch | SeedSearch;
   readonly #cases: GuidedCases<unknown> | undefined;

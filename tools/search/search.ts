@@ -1,39 +1,30 @@
 /**
  * `npm run search`: runs all random searches in turn, with fresh seeds, until its time is up or
- * three runs have failed. It shrinks and saves each failure. At the end it lists the branches that
- * no search reached. With `--scenarios` it runs the scenario tables instead.
- *
- * This file must import no code whose coverage it measures before the measurement has begun.
+ * three runs have failed. It shrinks and saves each failure.
+ * With `--scenarios` it runs the scenario tables instead.
  */
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 import { Command, CommanderError } from 'commander';
-import { BranchCounter, clearCoverage, loadCoverage, saveCoverage } from './branchCoverage.js';
-import { reportUnreached } from './coverageReport.js';
-import { buildUrl } from './measuredCode.js';
+import { durationValue, seedFromClock, seedValue, shardValue } from '../../cli/optionValues.js';
+import { verdictExitCodes } from '../../cli/simulator/simulationReport.js';
+import { leftColumn, rightColumn, textTable } from '../../cli/terminal/textTable.js';
+import {
+  allSearches,
+  raftTransitions,
+  selectWorkloads,
+} from '../../properties/evidence/testSupport/searches/allSearches.js';
+import {
+  assertCampaignCovered,
+  NotCovered,
+} from '../../properties/evidence/testSupport/searches/raft/coverage.js';
+import { missedSituations } from '../../properties/laws/requiredSituations.js';
 import { processorMs } from './processorTime.js';
-import type { RunningSearch } from './runningSearch.js';
+import { nextInTurn, RunningSearch } from './runningSearch.js';
 
 // A search runs much code a few times each, so inlining costs the compiler more than it saves.
 setFlagsFromString('--no-turbo-inlining');
-// The measurement slows the runs down, and says little about a part of the searches.
-const isPartial = process.argv.some((argument) =>
-  /^--(?:only|scenarios|no-coverage)/u.test(argument),
-);
-const counter = isPartial && !process.argv.includes('--coverage') ? undefined : new BranchCounter();
-await counter?.start();
-if (counter !== undefined) await useUnbundledLuaEngine();
-const { durationValue, seedFromClock, seedValue, shardValue } = await import(
-  '../../cli/optionValues.js'
-);
-const { leftColumn, rightColumn, textTable } = await import('../../cli/terminal/textTable.js');
-const { verdictExitCodes } = await import('../../cli/simulator/simulationReport.js');
-const { allSearches, raftTransitions, selectWorkloads } = await import(
-  '../../properties/evidence/testSupport/searches/allSearches.js'
-);
-const { RunningSearch: Search, nextInTurn } = await import('./runningSearch.js');
 
 interface SearchOptions {
   readonly failures?: string;
@@ -53,13 +44,6 @@ const progressIntervalMs = 10_000;
 /** The distance between the seeds of the parts of a divided search. */
 const shardSeedDistance = 10_000_019;
 
-/** Makes scripts run on the measured modules, instead of their bundle (`lazyLuaEngine.ts`). */
-async function useUnbundledLuaEngine(): Promise<void> {
-  const require = createRequire(new URL('services/kv/lua/', buildUrl));
-  const exports: unknown = await import(new URL('services/kv/lua/engine.js', buildUrl).href);
-  require.cache[require.resolve('./engine.cjs')] = { loaded: true, exports } as NodeJS.Module;
-}
-
 async function search(options: SearchOptions): Promise<boolean> {
   const { minutes, scenarios, seed = seedFromClock(), shard, replay } = options;
   let deadlineMs = processorMs() + minutes * 60_000;
@@ -77,32 +61,21 @@ async function search(options: SearchOptions): Promise<boolean> {
   const sum = (name: 'runs' | 'failures') =>
     searches.reduce((n, { counts }) => n + counts[name], 0);
   const shouldStop = () => isOver() || sum('failures') >= failuresMax;
-  // Reading the counters after each turn is costly, so a measured search gets few, long turns.
-  const turnMs = counter === undefined ? 0 : Math.min(minutes * 300, 2_000);
   let progressShownMs = processorMs();
   do {
     const next = nextInTurn(searches);
     const startMs = processorMs();
-    do {
-      await next.playNext();
-      // Yield to the event loop, so that signals are handled.
-      await new Promise(setImmediate);
-    } while (processorMs() - startMs < turnMs && !shouldStop());
+    await next.playNext();
+    // Yield to the event loop, so that signals are handled.
+    await new Promise(setImmediate);
     next.usedMs += processorMs() - startMs;
-    await counter?.addTo(next.branchCounts);
     if (startMs - progressShownMs < progressIntervalMs) continue;
     progressShownMs = startMs;
     process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
   } while (!shouldStop());
-  if (counter !== undefined) {
-    if (options.only === undefined) clearCoverage('searches');
-    for (const { name, usedMs, branchCounts } of searches)
-      saveCoverage('searches', { name, ms: usedMs, counts: branchCounts });
-    reportUnreached('unreached', loadCoverage('searches'));
-  }
   printSummary(searches, seed);
   const raft = searches.find(({ name }) => name === 'raft');
-  return (raft === undefined || (await isRaftCovered(raft))) && sum('failures') === 0;
+  return (raft === undefined || isRaftCovered(raft)) && sum('failures') === 0;
 }
 
 function createSearches({ only, shrink, replay, failures }: SearchOptions, seed: number) {
@@ -112,7 +85,7 @@ function createSearches({ only, shrink, replay, failures }: SearchOptions, seed:
   if (!/^\d+$/u.test(shrink)) command.error(`--shrink: ${shrink} is not a number of runs`);
   const shrinkRunsMax = Number(shrink);
   return workloadsNamed(names).map(
-    (workload) => new Search({ workload, seed, shrinkRunsMax, failuresFolder: failures }),
+    (workload) => new RunningSearch({ workload, seed, shrinkRunsMax, failuresFolder: failures }),
   );
 }
 
@@ -139,11 +112,7 @@ function printSummary(searches: readonly RunningSearch[], seed: number): void {
 }
 
 /** Whether the search of Raft covered every required situation and every transition. */
-async function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): Promise<boolean> {
-  const { missedSituations } = await import('../../properties/laws/requiredSituations.js');
-  const { assertCampaignCovered, NotCovered } = await import(
-    '../../properties/evidence/testSupport/searches/raft/coverage.js'
-  );
+function isRaftCovered({ counts: { runs }, sometimes }: RunningSearch): boolean {
   try {
     assertCampaignCovered({ runs, transitions: raftTransitions.result });
   } catch (error) {
