@@ -34,6 +34,20 @@ it('raftchart passes the search and all scenarios through the adapter', () => {
   expect(assertRaft({ make: raftchartPeer, runs: 30, strict: true }).scenarios).toHaveLength(28);
 });
 
+it('reports its progress, and begins with the directed schedules', () => {
+  const lines: string[] = [];
+  const onProgress = (line: string) => lines.push(line);
+  assertRaft({ make: example(), lab: '2A', runs: 500, strict: true, onProgress });
+  expect(lines.splice(0)).toEqual([
+    'running the directed schedules',
+    'running the random schedules',
+    '500 of 500 random schedules passed',
+    'running the scenarios',
+  ]);
+  failureOf({ make: example('figure8'), onProgress });
+  expect(lines).toEqual(['running the directed schedules']);
+});
+
 describe('a failure', () => {
   it.each(Object.keys(bugs))('is found and shrunk for the bug %s', (bug) => {
     const { schedule } = failureOf({ make: example(bug) }).found.case;

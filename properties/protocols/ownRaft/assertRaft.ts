@@ -1,10 +1,10 @@
 /**
  * Tests a user's own Raft, through an adapter in the shape of the MIT 6.824 labs.
  *
- * A random search runs first, because its failures are short. A directed schedule for each rule of
- * the paper follows, and then the scenarios of the labs. All check the invariants of Figure 3 after
- * every step. The clock, the network, the faults, the shrinker and the scenarios are those that
- * test raftchart itself.
+ * A directed schedule for each rule of the paper runs first, because those find most mistakes within
+ * seconds. A random search follows, and then the scenarios of the labs. All check the invariants of
+ * Figure 3 after every step. The clock, the network, the faults, the shrinker and the scenarios are
+ * those that test raftchart itself.
  *
  * Parts:
  * - raftPeer.ts: what the user writes.
@@ -37,7 +37,12 @@ import { raftScenarios } from '../labScenarios/raft/raftScenarios.js';
 import { reportRun } from '../reportRun.js';
 import { shrinkAcrossSeeds } from '../shrinkAcrossSeeds.js';
 import { directedCases } from './directedCases.js';
-import { runAsynchronously, runSynchronously, type SlicedTest } from './nodeEventLoop.js';
+import {
+  runAsynchronously,
+  runSynchronously,
+  type SlicedTest,
+  writeToStderr,
+} from './nodeEventLoop.js';
 import { createPeerCluster, playPeers, withoutDuplicates } from './peerCluster.js';
 import { PeerLab } from './peerLab.js';
 import { PeerRecorder } from './peerRecorder.js';
@@ -63,6 +68,8 @@ export interface RaftTestOptions extends WarningOptions {
   readonly replay?: Case<unknown>;
   /** A failure's page and schedule are written below this folder. Node only. */
   readonly reportDirectory?: string;
+  /** Receives the lines of progress. By default they go to Node's stderr, unless `runs` is 0. */
+  onProgress?(message: string): void;
 }
 
 /** The options of {@link assertRaftAsync}. */
@@ -91,6 +98,7 @@ const optionNames: OptionNames<RaftTestOptions> = {
   seed: true,
   replay: true,
   reportDirectory: true,
+  onProgress: true,
 };
 
 /** For each part, how many of `raftScenarios` it includes, and what its search must reach. */
@@ -103,6 +111,7 @@ const parts = {
 
 /** An async test lets the event loop turn after this many runs. */
 const runsPerSlice = 50;
+const runsPerProgressLine = 500;
 /** The number of seeds among which a failed scenario's shortest failure is chosen. */
 const scenarioSeeds = 8;
 /** Shrinking a scenario replays about this many steps at most. */
@@ -178,6 +187,7 @@ function* testRaft(
     warnings.assertNone();
   }
   const sometimes = runs > 0 ? yield* search(test, runs, warnings) : {};
+  if (scenarios.length > 0) showProgress(test, 'running the scenarios');
   for (const scenario of scenarios) {
     yield;
     if (!new PeerLab(make, scenario, seed).play(test.rounds).ok)
@@ -190,6 +200,12 @@ function* testRaft(
     sometimes,
     warnings: warnings.messages,
   };
+}
+
+function showProgress(test: Test, message: string): void {
+  if (test.onProgress !== undefined) test.onProgress(message);
+  // A test runner may hold back the console until the test ends, or fail a test that uses it.
+  else if (test.runs !== 0) writeToStderr(`raftchart: lab ${test.lab}: ${message}\n`);
 }
 
 function replayCase(test: Test, testCase: Case<unknown>): Run {
@@ -230,6 +246,9 @@ function* search(
     return isSame ? run : playPeers(make, lab, calmer);
   };
   const electionMs = measureElectionMs(make);
+  showProgress(test, 'running the directed schedules');
+  yield* playDirected(test, electionMs);
+  showProgress(test, 'running the random schedules');
   const schedules = peerSchedules(lab, electionMs);
   const results = campaign<unknown>({ runs, seed, failuresMax: 1, schedules, play });
   let sometimes: RaftTestResult['sometimes'] = {};
@@ -243,9 +262,10 @@ function* search(
         found.run,
       );
     sometimes = result.sometimes;
+    if (result.runs % runsPerProgressLine === 0)
+      showProgress(test, `${result.runs} of ${runs} random schedules passed`);
     if (result.runs % runsPerSlice === 0) yield;
   }
-  yield* playDirected(test, electionMs);
   for (const name of labParts.flatMap((part) => (part <= lab ? parts[part].situations : []))) {
     const effect = name.endsWith('getLog')
       ? ', so log matching and leader completeness were not checked'

@@ -16,7 +16,7 @@ const makeWith = (mistake?: Mistake) => (host: AsyncRaftHost) => new AsyncRaft(h
 /** The schedules of the default search, for the election time that it measures for this Raft. */
 const schedules = peerSchedules('2D', 355.75);
 
-// After a change of the schedules, take each number from `found.run` of a default search.
+// After a change of the schedules, take the number of the first run that fails with the mistake.
 it.each<[Mistake, run: number, PaperRule]>([
   ['trustsHeartbeats', 1, 'previousEntry'],
   ['alwaysTruncates', 2, 'conflictsOnly'],
@@ -50,9 +50,14 @@ it('the mistake appliesLate fails a scenario', async () => {
   );
 });
 
-it('a failure shrinks, and repeats exactly', async () => {
-  const make = makeWith('commitsOldTerm');
-  const { found, message } = await assertRaftAsync({ make }).catch((error) => error);
+it('a failure of a random schedule shrinks, and repeats exactly', async () => {
+  // The mistake begins after the directed schedules, which would find it first.
+  let mistake: Mistake | undefined;
+  const onProgress = (line: string): void => {
+    if (line.includes('random')) mistake = 'commitsOldTerm';
+  };
+  const make: MakePeer = (host) => new AsyncRaft(host, mistake);
+  const { found, message } = await assertRaftAsync({ make, onProgress }).catch((error) => error);
   const { windows, load } = drawn(schedules, 1, found.run).schedule;
   expect(found.case.schedule.windows.length).toBeLessThanOrEqual(Math.min(4, windows.length - 1));
   expect(found.case.schedule.load.length).toBeLessThan(load.length);

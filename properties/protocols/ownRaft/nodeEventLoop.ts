@@ -208,6 +208,11 @@ export function runAsynchronously<T>(test: SlicedTest<T>): Promise<T> {
   });
 }
 
+/** Does nothing outside Node. */
+export function writeToStderr(text: string): void {
+  nodeProcess?.stderr.write(text);
+}
+
 function canRunJobs(): boolean {
   let hasRun = false;
   void Promise.resolve().then(() => (hasRun = true));
