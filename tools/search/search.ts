@@ -3,6 +3,7 @@
  * three runs have failed. It shrinks and saves each failure.
  * With `--scenarios` it runs the scenario tables instead.
  */
+
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
@@ -20,6 +21,7 @@ import {
   NotCovered,
 } from '../../properties/evidence/testSupport/searches/raft/coverage.js';
 import { missedSituations } from '../../properties/laws/requiredSituations.js';
+import { aimReport } from './aimReport.js';
 import { processorMs } from './processorTime.js';
 import { nextInTurn, RunningSearch } from './runningSearch.js';
 
@@ -73,6 +75,7 @@ async function search(options: SearchOptions): Promise<boolean> {
     progressShownMs = startMs;
     process.stderr.write(`${sum('runs')} runs, ${sum('failures')} failed; seed ${seed}\n`);
   } while (!shouldStop());
+  for (const line of aimReport(searches.map(({ sometimes }) => sometimes))) console.log(line);
   printSummary(searches, seed);
   const raft = searches.find(({ name }) => name === 'raft');
   return (raft === undefined || isRaftCovered(raft)) && sum('failures') === 0;
@@ -132,8 +135,6 @@ const command: Command = new Command('npm run search --')
     '--only <names>',
     `only some of ${Object.keys(allSearches).join(',')}, or workloads such as cluster/web`,
   )
-  .option('--coverage', 'with --only: measure the coverage of these searches again')
-  .option('--no-coverage', 'do not measure the coverage, which slows the runs down')
   .option(
     '--failures <folder>',
     'where to save failures; default: properties/evidence/counterexamples',

@@ -291,7 +291,8 @@ function clientOptionsOf(
   };
 }
 
-function runCase<T>(
+/** @internal Builds the options of a case's simulation, and passes them to `run`. */
+export function runCase<T>(
   search: PlayedSearch<any>,
   { schedule: anySchedule, seed }: Case<Requests>,
   run: (options: SimulatedGroupsOptions<Requests>) => T,

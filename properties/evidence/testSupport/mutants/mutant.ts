@@ -22,7 +22,8 @@ export interface Mutant {
   readonly part?: MethodReplacement;
   /**
    * Where to search for the bug (default: a single cluster): a kind of simulation, or for a `text`
-   * mutant the name of a search in `allSearches.ts`. `'shards programs'` names its `programs`.
+   * mutant the name of a search in `allSearches.ts`, or of a part such as `raft/aimed`.
+   * `'shards programs'` names its `programs`.
    */
   readonly searchSpace?: SearchSpace | string;
   /** A hand-written schedule, for a bug that random search hits too rarely. */

@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import type { Violation } from '../../../../sim/law.js';
 import type { Case, Found } from '../../../search/assertLaws.js';
 import { drawn } from '../../../search/campaign.js';
-import { allSearches } from '../searches/allSearches.js';
+import { allSearches, allWorkloads } from '../searches/allSearches.js';
 import { minimizeAsync } from '../searches/minimizeAsync.js';
 import { type Mutant, withMutant } from './mutant.js';
 import { type SearchSpace, singleClusterSpace } from './searchSpace.js';
@@ -53,7 +53,9 @@ export function spaceOf({ searchSpace = singleClusterSpace }: Mutant): AnySpace 
 }
 
 function createSpace(name: string): AnySpace {
-  const created = allSearches[name.replace(/ programs$/u, '')]?.create();
+  const listed =
+    allSearches[name.replace(/ programs$/u, '')] ?? allWorkloads.find((it) => it.name === name);
+  const created = listed?.create();
   const search =
     name.endsWith(' programs') && typeof created === 'object' ? created.programs : created;
   if (search === undefined) throw new RangeError(`there is no search ${name}`);

@@ -162,6 +162,28 @@ export const voteMutants: readonly Mutant[] = [
     machine: provide({ guards: { hasLostQuorum: () => false } }),
   },
   {
+    id: 'campaign-within-lease',
+    bug: 'A follower whose leader has disconnected campaigns without waiting for its lease to end.',
+    breaks: ['Leases Are Kept'],
+    searchSpace: 'raft/aimed',
+    text: replaceIn(
+      'machines/rules/following.ts',
+      'Math.min(timer.minMs, Math.floor(atMs - leaderContactMs))',
+      'timer.minMs',
+    ),
+  },
+  {
+    id: 'quorum-check-ignores-joint',
+    bug: 'During a change of the members, a leader checks its quorum in only one set of voters.',
+    breaks: ['Leaders Need a Quorum'],
+    searchSpace: 'raft/aimed',
+    text: replaceIn(
+      'machines/rules/election.ts',
+      'isQuorum(configuration.voters, (other) =>',
+      'isQuorum(configuration.voters.slice(-1), (other) =>',
+    ),
+  },
+  {
     id: 'slow-votes',
     bug: 'A candidate does not extend its timeout when votes are slow to save.',
     breaks: ['Progress'],

@@ -22,6 +22,9 @@ import { Dice } from '../runs/dice.js';
 import { withFaultBursts } from '../runs/faultBursts.js';
 import { jobSchedules, withBadRecords } from '../runs/jobSchedules.js';
 import { Violated } from '../runs/programChecks.js';
+import { aimedClusterRuns } from './aimed/clusterRuns.js';
+import { aimedLayerRuns } from './aimed/layerRuns.js';
+import { aimedRaftRuns } from './aimed/raftRuns.js';
 import { busyFailovers } from './causes/busyFailover.js';
 import { withCalmRuns } from './causes/calmRuns.js';
 import { checkCauses } from './causes/causeLaws.js';
@@ -46,6 +49,7 @@ import { withCallbacks } from './raft/callbackSchedules.js';
 import { withCatchUps } from './raft/catchUps.js';
 import { deposedLeaders } from './raft/deposedLeaders.js';
 import { withRareSettings } from './raft/rareSettings.js';
+import { ruleLaws } from './raft/ruleLaws.js';
 import { savedEntries } from './raft/savedEntries.js';
 import { playSessions } from './raft/sessionSearch.js';
 import { playClientPrograms } from './shards/clientPrograms.js';
@@ -79,6 +83,8 @@ export interface ListedSearch {
   create(): ScheduleSearch | AsyncSearch | SeedSearch;
   /** The workloads by name, if there are several. They get equal parts of the search's time. */
   readonly workloads?: Readonly<Record<string, ListedSearch['create']>>;
+  /** The search's aimed runs (`aimed/aimedFaults.ts`), which have a share of their own. */
+  readonly aimed?: { readonly share: number; readonly schedules: ScheduleSearch['schedules'] };
 }
 
 /** Returns the workloads that a seed plays, one after another. */
@@ -131,7 +137,9 @@ function withReturningLeaders(arbitrary: fc.Arbitrary<Schedule>): fc.Arbitrary<S
 }
 
 function raftSearch(): ScheduleSearch {
-  const options = withTransitionCounter(raftTransitions, { laws: [...allLaws, savedEntries] });
+  const options = withTransitionCounter(raftTransitions, {
+    laws: [...allLaws, ...ruleLaws, savedEntries],
+  });
   const faults = withCatchUps(fc.oneof(schedules(), deposedLeaders()));
   return {
     schedules: withReturningLeaders(withSignals(withRareSettings(withCallbacks(faults)))),
@@ -224,7 +232,12 @@ function withCauses(search: ScheduleSearch): ScheduleSearch {
 const createShardSearch = (): ScheduleSearch => withCauses(shardSearch());
 
 export const allSearches: Readonly<Record<string, ListedSearch>> = {
-  raft: { share: 4, create: () => withCauses(raftSearch()) },
+  raft: {
+    // With less, the hour of a release has too few runs for the check of their coverage.
+    share: 8,
+    create: () => withCauses(raftSearch()),
+    aimed: { share: 18, schedules: aimedRaftRuns },
+  },
   sessions: {
     share: 5,
     create: () => playChosen(chooseSessionPrograms),
@@ -243,6 +256,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
     // Mutations would spend most of the time on the two workloads that count the most situations.
     isUnguided: true,
     create: () => withCauses(layerSearch()),
+    aimed: { share: 14, schedules: aimedLayerRuns },
     workloads: Object.fromEntries(
       workloadNames.map((name) => [name, () => withCauses(layerSearch([name]))]),
     ),
@@ -252,6 +266,7 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
     // A workload gets too few runs for mutations to pay.
     isUnguided: true,
     create: () => clusterSearch(),
+    aimed: { share: 16, schedules: aimedClusterRuns },
     workloads: Object.fromEntries(
       Object.keys(workloadTable).map((name) => [name, () => clusterSearch(name as WorkloadName)]),
     ),
@@ -267,13 +282,13 @@ export const allSearches: Readonly<Record<string, ListedSearch>> = {
 };
 
 /** A workload with its part of the time. Its name is `search/workload`, or that of its search. */
-export interface Workload extends Omit<ListedSearch, 'workloads'> {
+export interface Workload extends Omit<ListedSearch, 'workloads' | 'aimed'> {
   readonly name: string;
   readonly search: string;
 }
 
-export const allWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
-  ([search, { workloads, ...listed }]) =>
+function splitSearch(search: string, { workloads, aimed, ...listed }: ListedSearch): Workload[] {
+  const ordinary =
     workloads === undefined
       ? [{ ...listed, name: search, search }]
       : Object.entries(workloads).map(([name, create], _, { length }) => ({
@@ -282,7 +297,16 @@ export const allWorkloads: readonly Workload[] = Object.entries(allSearches).fla
           search,
           share: listed.share / length,
           create,
-        })),
+        }));
+  if (aimed === undefined) return ordinary;
+  const { share, schedules } = aimed;
+  const create = () => ({ ...(listed.create() as ScheduleSearch | AsyncSearch), schedules });
+  // A mutation moves a fault in time, which would spoil its aim.
+  return [...ordinary, { name: `${search}/aimed`, search, share, isUnguided: true, create }];
+}
+
+export const allWorkloads: readonly Workload[] = Object.entries(allSearches).flatMap(
+  ([search, listed]) => splitSearch(search, listed),
 );
 
 /** Returns the workloads that these names of searches or workloads select, for `--only`. */

@@ -34,6 +34,8 @@ export type Step = { readonly seed: number } & (
 /** The times count from the moment at which all groups serve their shards. */
 export interface ClusterSchedule extends GroupsSchedule<Step> {
   readonly budgets?: LimitOverrides;
+  /** No fault of `windows` starts after this time, in ms. Default: at least `faultPhaseMs`. */
+  readonly phaseMs?: number;
 }
 
 /** How long after its end a fault can still delay a call, in ms. */
@@ -123,7 +125,7 @@ export class ClusterRun {
     const faults = load.flatMap(({ at, command }) =>
       'fault' in command! ? cluster.sleep(at).then(() => this.#inject(command, world)) : [],
     );
-    const phaseMs = Math.max(forMs, faultPhaseMs);
+    const phaseMs = this.#schedule.phaseMs ?? Math.max(forMs, faultPhaseMs);
     const healed = Promise.all([...faults, cluster.inject(windows, phaseMs)]);
     const world: FaultContext = this.#createWorld(
       client,

@@ -71,9 +71,9 @@ export type HostedFault = keyof typeof hostedFaults;
 export const drawDurationMs = (dice: Dice): number =>
   dice.between(1, dice.pick([40, 600, 600, 1_200]));
 
-const leaderKinds: readonly SketchedKind[] = ['crash', 'pause', 'isolate', 'transfer'];
+export const leaderKinds: readonly SketchedKind[] = ['crash', 'pause', 'isolate', 'transfer'];
 const clockKinds: readonly SketchedKind[] = ['clockJump', 'strobe', 'drift'];
-const abstractKinds: readonly SketchedKind[] = [
+export const abstractKinds: readonly SketchedKind[] = [
   'crashAll',
   'outOfMemory',
   'deafen',

@@ -47,6 +47,7 @@ import { launchKvProcess } from '../../../../services/kv/simulatedProcess.js';
 import { withTinyStructures } from '../../../../services/kv/tinyStructures.js';
 import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
 import { patient, Violated } from '../../runs/programChecks.js';
+import { FaultAimer } from '../aimed/faultAimer.js';
 import { checkCauses } from '../causes/causeLaws.js';
 import type { HostedStore } from './hostedStore.js';
 import { Invariants } from './invariants.js';
@@ -101,6 +102,7 @@ export class HostCluster {
   readonly #schedule: GroupsSchedule;
   readonly #groups: SimulatedGroups;
   readonly #invariants: Invariants;
+  readonly #aimer: FaultAimer;
   readonly #leaders = new Map<string, { process: number; term: number; server: Instances }>();
   readonly #hosts: MachineProcess[] = [];
   readonly #busyUntilMs: number[] = [];
@@ -129,11 +131,12 @@ export class HostCluster {
     );
     this.groups = layout.groups;
     this.processes = Array.from({ length: sitesOf(layout).length * layout.servers }, (_, n) => n);
+    this.#aimer = new FaultAimer((name) => this.#groups.group(name), layout.groups);
     this.#groups = new SimulatedGroups({
       schedule: this.#schedule,
       seed,
       ...(!options.isUnaudited && {
-        laws: this.#invariants.laws,
+        laws: [...this.#invariants.laws, this.#aimer.observer],
         groupsLaws: [...this.#invariants.groupsLaws, ...(options.laws ?? [])],
       }),
       ...store?.invariants,
@@ -349,7 +352,8 @@ export class HostCluster {
   async inject(windows: readonly GroupWindow[], phaseMs: number): Promise<void> {
     if (windows.length === 0) return;
     const groups = this.#groups;
-    for (const it of windows) groups.group(it.group).inject({ ...it, at: groups.nowMs + it.at });
+    const fromNow = windows.map((it) => ({ ...it, at: groups.nowMs + it.at }));
+    for (const it of this.#aimer.take(fromNow)) groups.group(it.group).inject(it);
     await this.sleep(phaseMs);
     const endsMs = this.groups.map((name) => groups.group(name).stopFaults(runMsMax));
     await this.sleep(Math.max(groups.nowMs, ...endsMs) - groups.nowMs);

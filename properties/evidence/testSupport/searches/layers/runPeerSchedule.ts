@@ -1,5 +1,5 @@
 /**
- * Plays a schedule of the peers of `../../actorProbes/peers`. It runs on `playActors`, as the
+ * Plays a schedule of the peers of `../../actorProbes/peers`. It runs on `runCase`, as the
  * search of a user's machines does. No host holds a move back here, so shards move between groups
  * with any versions and charts.
  *
@@ -17,7 +17,7 @@ import type { GroupsSchedule } from '../../../../../sim/groups/groupsSchedule.js
 import { serverRandom } from '../../../../../sim/random.js';
 import type { Run } from '../../../../../sim/run.js';
 import type { Case } from '../../../../search/campaign.js';
-import { type PlayedSearch, playActors } from '../../../../services/actors/assertActorLaws.js';
+import { type PlayedSearch, runCase } from '../../../../services/actors/assertActorLaws.js';
 import { overrideLimits } from '../../actorProbes/limitOverrides.js';
 import { actorLaws } from '../../actorProbes/peers/actorLaws.js';
 import { tightLimits } from '../../actorProbes/peers/hazards.js';
@@ -26,6 +26,7 @@ import { PeerObserver } from '../../actorProbes/peers/peerObserver.js';
 import { withResumes } from '../../actorProbes/peers/repairs.js';
 import { ReplicaAudit } from '../../actorProbes/replicaAudit.js';
 import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
+import { simulateAimedGroups } from '../aimed/faultAimer.js';
 
 type Requests = readonly unknown[];
 type AnyShardable = Shardable<any, any, any, any>;
@@ -163,13 +164,11 @@ function play(testCase: Case<Requests>): Run {
     },
     laws: ({ attempts }) => [...actorLaws(observer, attempts), ...audit.laws],
   };
-  if (!isOld) return playActors(search, testCase);
+  if (!isOld) return runCase(search, testCase, simulateAimedGroups);
   const oldPeers = {
     featureLevel: 5 + random.integer(2, 'level'),
     untilMs: random.integer(testCase.schedule.forMs + 1, 'level'),
   };
-  return playActors(search, {
-    ...testCase,
-    schedule: { ...testCase.schedule, oldPeers },
-  });
+  const schedule = { ...testCase.schedule, oldPeers };
+  return runCase(search, { schedule, seed }, simulateAimedGroups);
 }

@@ -1,4 +1,5 @@
 /** Makes the calls of `callbackSchedules.ts`, and checks what the server promises to its caller. */
+
 import type { ServerActor } from '../../../../../actors/serverActor.js';
 import type { ServerId } from '../../../../../machines/state/entry.js';
 import type { Law } from '../../../../../sim/law.js';
@@ -7,6 +8,7 @@ import { leaderOf, type SimulatedServer } from '../../../../../sim/simulatedServ
 import { Simulation } from '../../../../../sim/simulation.js';
 import type { Case } from '../../../../search/campaign.js';
 import { type PlayOptions, runningSum } from '../../../../search/play.js';
+import { FaultAimer } from '../aimed/faultAimer.js';
 import type { Callback, CallItem } from './callbackSchedules.js';
 import { callerLaws } from './callerLaws.js';
 import { resourceLaws } from './resourceLaws.js';
@@ -17,15 +19,20 @@ const waitMs = 100;
 
 export function playWithCallbacks({ schedule, seed }: Case, options: PlayOptions): Run {
   const calls = new CallbackCalls(() => simulation);
+  const aimer = new FaultAimer(() => simulation);
   const actorOf = (id: ServerId) => calls.serverOf(id).actor!;
   const laws = [...callerLaws, ...resourceLaws].map((law) => toLaw(law, actorOf, schedule));
   const simulation: Simulation<number> = new Simulation<number>({
     ...options,
-    schedule: { ...schedule, load: schedule.load.filter((item) => !('call' in item)) },
+    schedule: {
+      ...schedule,
+      windows: aimer.take(schedule.windows),
+      load: schedule.load.filter((item) => !('call' in item)),
+    },
     seed,
     stateMachine: runningSum,
     // The calls come last, so that the invariants have seen the step in which they are made.
-    laws: [...options.laws!, ...laws, calls.observer],
+    laws: [...options.laws!, ...laws, aimer.observer, calls.observer],
   });
   for (const item of schedule.load) if ('call' in item) calls.schedule(item as CallItem);
   simulation.finish();

@@ -16,7 +16,7 @@ import { sharded } from '../../../../../../services/sharding/shards/sharded.js';
 import type { Directions } from '../../../../../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../../../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../../../../../sim/groups/groupsSchedule.js';
-import { type GroupServer, simulateGroups } from '../../../../../../sim/groups/simulatedGroups.js';
+import type { GroupServer } from '../../../../../../sim/groups/simulatedGroups.js';
 import type { Law } from '../../../../../../sim/law.js';
 import type { Model } from '../../../../../../sim/linearizability/model.js';
 import { runningSum } from '../../../../../../sim/linearizability/runningSum.js';
@@ -25,6 +25,7 @@ import { linearizability } from '../../../../../laws/clients/linearizability.js'
 import { moveLaws, type ShardView, statusView } from '../../../../../laws/shards/moveLaws.js';
 import { perGroupLaws } from '../../../../../laws/shards/perGroupLaws.js';
 import type { RestoredTwins } from '../../../snapshots/restoredTwins.js';
+import { simulateAimedGroups } from '../../aimed/faultAimer.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 import type { UnreliableLinks } from './unreliableLinks.js';
 
@@ -110,5 +111,13 @@ export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOp
     return twins?.wrap(server.group, () => create(linked)) ?? create(linked);
   };
   const directions = shardDirections;
-  return simulateGroups({ schedule, seed, stateMachine, directions, laws, groupsLaws, machine });
+  return simulateAimedGroups({
+    schedule,
+    seed,
+    stateMachine,
+    directions,
+    laws,
+    groupsLaws,
+    machine,
+  });
 }

@@ -32,13 +32,15 @@ const features = [
 ] as const;
 const messageFeatures: readonly (typeof features)[number][] = ['slowMoves', 'repairs', 'upgrades'];
 
-export function actorRun(dice: Dice): PeerSchedule {
+/** With `only`, the run has jobs and that feature. */
+export function actorRun(dice: Dice, only?: (typeof features)[number]): PeerSchedule {
   // A job has timers, a child and an activity. The other runs have only messages.
-  const hasJobs = dice.oneIn(2);
+  const hasJobs = only !== undefined || dice.oneIn(2);
   // While the second group is cut off, messages for it pile up, and move with their senders.
   const hasBacklog = !hasJobs && dice.oneIn(3);
   const groups = ['g1', 'g2', 'g3'].slice(0, hasBacklog ? 3 : 2);
-  const chosen = hasJobs ? dice.subset(1, 2, features) : dice.subset(0, 1, messageFeatures);
+  const drawn = hasJobs ? dice.subset(1, 2, features) : dice.subset(0, 1, messageFeatures);
+  const chosen = only === undefined ? drawn : [only];
   const listFor = <T>(feature: (typeof features)[number], create: (n: number) => T): T[] =>
     chosen.includes(feature) ? dice.list(1, 2, create) : [];
   const keys = dice.subset(2, dice.pick([2, 3]), peerKeys);

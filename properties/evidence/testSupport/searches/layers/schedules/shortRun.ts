@@ -35,7 +35,7 @@ const singleServerKinds: readonly SketchedKind[] = [
   'delay',
   'loss',
 ];
-const replicatedKinds: readonly SketchedKind[] = [
+export const replicatedKinds: readonly SketchedKind[] = [
   ...singleServerKinds,
   'transfer',
   'transfer',
