@@ -83,7 +83,9 @@ describe('the check of a protocol', () => {
 describe('the check of a minimal Raft', () => {
   it('reports the runs and scenarios that passed', async () => {
     const text = await outputOf('ownRaft/check.js', ['--runs', '30']);
-    expect(text).toBe('30 runs and 28 scenarios passed\n');
+    expect(text).toMatch(
+      /^(?:raftchart: lab 2D: running .*\n){3}30 runs and 28 scenarios passed\n$/u,
+    );
   });
 });
 
