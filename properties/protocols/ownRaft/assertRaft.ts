@@ -1,7 +1,7 @@
 /**
  * Tests a user's own Raft, through an adapter in the shape of the MIT 6.824 labs.
  *
- * A directed schedule for each rule of the paper runs first, because those find most mistakes within
+ * A directed schedule for each rule of the paper runs first, because those find most mistakes in
  * seconds. A random search follows, and then the scenarios of the labs. All check the invariants of
  * Figure 3 after every step. The clock, the network, the faults, the shrinker and the scenarios are
  * those that test raftchart itself.
@@ -68,7 +68,7 @@ export interface RaftTestOptions extends WarningOptions {
   readonly replay?: Case<unknown>;
   /** A failure's page and schedule are written below this folder. Node only. */
   readonly reportDirectory?: string;
-  /** Receives the lines of progress. By default they go to Node's stderr, unless `runs` is 0. */
+  /** Receives the lines of progress (default: Node's stderr, unless `runs` is 0). */
   onProgress?(message: string): void;
 }
 

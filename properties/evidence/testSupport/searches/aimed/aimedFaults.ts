@@ -7,7 +7,8 @@
  * shrunk like any other. This one crashes a follower 2 ms after it has got a snapshot's last chunk:
  *
  *     { at: 100, dur: 20, fault: { kind: 'crash', server: 'leader' },
- *       aim: { operation: 'installation', phase: 'lastChunk', skips: 0, delayMs: 2, isLocal: true } }
+ *       aim: { operation: 'installation', phase: 'lastChunk',
+ *              skips: 0, delayMs: 2, isLocal: true } }
  *
  * Parts:
  * - `phases.ts`: the operations and their phases.

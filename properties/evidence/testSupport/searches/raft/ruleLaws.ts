@@ -133,7 +133,7 @@ const leadersStepDown = ruleLaw(
 
 const electionsNeedMajorities = ruleLaw(
   'Elections Need Majorities',
-  'A server campaigns after a majority of pre-votes or a TimeoutNow, and leads after a majority of votes.',
+  'A candidate needs a majority of pre-votes or a TimeoutNow. A leader needs a majority of votes.',
   () => {
     const [preVoteTerms, voteTerms] = [new Map<ServerId, number>(), new Map<ServerId, number>()];
     return (step, applies) => {
@@ -191,7 +191,7 @@ const commitsOwnTerm = ruleLaw(
 
 const transfersEnd = ruleLaw(
   'Transfers End',
-  'During a transfer a leader accepts no command, and it gives up after an election timeout (thesis §3.10).',
+  'A transfer blocks commands, and is aborted after an election timeout (thesis §3.10).',
   () => {
     let startMs = 0;
     return ({ event, before, after }, applies) => {
