@@ -15,13 +15,14 @@ const targetOf = (name) => path.join(folder, 'node_modules', name);
 const lock = path.join(folder, 'package-lock.json');
 /** A copy of the lock file, which is written once an installation is complete. */
 const installedLock = targetOf('.installed-lock.json');
-const isInstalled = (name) => existsSync(installedLock) && existsSync(targetOf(name));
 
 /** Installs and links what is missing or outdated. It is also a global setup of vitest. */
 export default function installLibraries() {
   const { devDependencies } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));
   const missing = Object.keys(devDependencies).filter((name) => !existsSync(linkOf(name)));
-  if (isOutdated() || !missing.every(isInstalled)) {
+  // `npm install` in the checkout removes the links and parts of their targets, so new links alone
+  // would not repair the installation.
+  if (missing.length > 0 || isOutdated()) {
     console.error('raftchart: installing the libraries of tools/libraries …');
     execSync('npm ci --prefix . --include dev --ignore-scripts', { cwd: folder, stdio: 'inherit' });
     copyFileSync(lock, installedLock);
