@@ -36,6 +36,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
     slowLog: options.slowLog,
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
+    workMs: () => groups.reduce((sum, { actor }) => sum + actor.workMs, 0),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
     runningScripts: () => runningScriptsOf(groups),
     admin: createProcessAdmin(options),

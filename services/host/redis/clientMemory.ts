@@ -4,6 +4,7 @@
  *
  * - Above half of the limit, memory is tight: each connection gets backpressure at a small buffer,
  *   which slows down deep pipelines and closes nothing.
+ * - Above three quarters, no more requests of stalled clients are stored (`readAhead.ts`).
  * - Above the limit, the connections that hold the most are closed, until the sum is below it.
  */
 
@@ -42,6 +43,11 @@ export class ClientMemory {
   /** The sum as of each connection's last update. */
   get usedBytes(): number {
     return this.#usedBytes;
+  }
+
+  /** Whether stalled clients may send more. The margin keeps them from causing an eviction. */
+  get mayReadAhead(): boolean {
+    return this.#usedBytes < (this.#bytesMax * 3) / 4;
   }
 
   /** Returns the size at which a buffer gets backpressure, given its usual limit. */

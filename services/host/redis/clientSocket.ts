@@ -5,7 +5,7 @@ export interface ClientSocket {
   readonly localAddress: string;
   on(event: 'data', listener: (chunk: Uint8Array) => void): void;
   /**
-   * `end`: the client has half-closed. `drain`: the write buffer is empty again. `finish`: the
+   * `end`: the client has half-closed. `drain`: a full write buffer has shrunk. `finish`: the
    * socket has sent everything after `end()`. `close`: both directions are closed.
    */
   on(event: 'end' | 'drain' | 'finish' | 'close', listener: () => void): void;

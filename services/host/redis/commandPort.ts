@@ -41,6 +41,8 @@ export interface CommandPort {
   status(): Readonly<Record<string, string | number>>;
   /** This server's wall clock (ms), for TIME, TTL and CLIENT LIST. */
   wallMs(): number;
+  /** The total time that this process's state machines have worked, in ms. */
+  workMs?(): number;
   /** Called while a large request arrives, so that the server can send overdue heartbeats. */
   sendOverdueHeartbeats?(): void;
   /** Registers a listener for unexpected exceptions that cannot be attributed to a request. */

@@ -15,6 +15,7 @@ import type { MemoryHolder } from './clientMemory.js';
 import type { OnOutcome } from './commandPort.js';
 import { runCommand } from './commands/dispatch.js';
 import { Pipeline } from './pipeline.js';
+import { deadlockMs, ReadAhead } from './readAhead.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type {
@@ -70,6 +71,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
   readonly #output: ConnectionOutput;
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
+  readonly #readAhead: ReadAhead;
   /** The number of pending commands that `PipelineShares` knows of. */
   #sharedCount = 0;
   #isPaused = false;
@@ -100,9 +102,11 @@ export class RedisConnection implements RedisSession, MemoryHolder {
         bufferLimit: (bytes) => (this.#isClosed ? 0 : frontEnd.clientMemory.bufferLimit(bytes)),
         onGrowth: () => frontEnd.clientMemory.update(this),
       },
+      { monotonicMs: () => frontEnd.monotonicMs(), workMs: () => frontEnd.port.workMs?.() ?? 0 },
     );
+    this.#readAhead = new ReadAhead(frontEnd, () => this.#runGuarded(() => this.#onStalled()));
     const buffered = () => ({
-      requestBytes: this.#parser.unparsedBytes,
+      requestBytes: this.#unparsedBytes,
       replyBytes: output.unsentBytes(),
     });
     this.client = newClient(frontEnd, options, { buffered, kill: () => this.#kill() });
@@ -114,7 +118,11 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     const { transaction, watchedKeys } = this.client;
     const requestBytes = this.#parser.heldBytes + (transaction?.length ?? 0);
     const watchBytes = watchedKeys?.heldBytes ?? 0;
-    return requestBytes + watchBytes + this.#outputBytes;
+    return requestBytes + this.#readAhead.heldBytes + watchBytes + this.#outputBytes;
+  }
+
+  get #unparsedBytes(): number {
+    return this.#parser.unparsedBytes + this.#readAhead.heldBytes;
   }
 
   get #outputBytes(): number {
@@ -136,7 +144,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     try {
       this.client.lastActiveMs = this.frontEnd.port.wallMs();
       if (chunk.length >= longChunkBytes) this.frontEnd.port.sendOverdueHeartbeats?.();
-      this.#parser.push(chunk);
+      if (!this.#readAhead.tryStore(chunk)) this.#parser.push(chunk);
       this.#processRequests();
       this.frontEnd.clientMemory.update(this);
     } catch (error) {
@@ -172,6 +180,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
   }
 
   onDrain(): void {
+    this.#readAhead.onProgress();
     this.#runGuarded(() => this.#resumeProcessing());
   }
 
@@ -188,6 +197,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     this.#isEnding = true;
     this.#isClosed = true;
     this.#pipeline.clear();
+    this.#readAhead.clear();
     this.#updateShare();
     this.client.subscriber?.leave();
     this.client.waiter?.onClose();
@@ -299,7 +309,7 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     let isFirst = true;
     while (!this.#isEnding && hasCapacity && hasRequest) {
       parser.isAuthenticated = this.client.user !== undefined;
-      hasRequest = parser.next();
+      hasRequest = this.#parseNext();
       if (hasRequest) {
         if (isFirst) this.client.commandStartedMs = this.frontEnd.monotonicMs();
         isFirst = false;
@@ -310,6 +320,8 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     }
     this.#updateShare();
     if (this.#isEnding) return;
+    if (hasCapacity || this.#unsentRoomBytes > 0) this.#readAhead.onProgress();
+    else if (this.client.user !== undefined) this.#readAhead.onOutputFull();
     if (parser.protocolError !== undefined) {
       this.client.counts = undefined;
       this.reply(errorReply(parser.protocolError));
@@ -323,12 +335,36 @@ export class RedisConnection implements RedisSession, MemoryHolder {
     }
   }
 
+  /** Parses the next request, also from stored chunks. Returns false if none is complete. */
+  #parseNext(): boolean {
+    while (!this.#parser.next()) {
+      const chunk = this.#parser.protocolError === undefined ? this.#readAhead.take() : undefined;
+      if (chunk === undefined) return false;
+      this.#parser.push(chunk);
+    }
+    return true;
+  }
+
+  #onStalled(): void {
+    const mustClose = this.#readAhead.isDeadlocked && this.isEvictable && !this.#isInputEnded;
+    if (!mustClose) return this.#resumeProcessing();
+    this.frontEnd.totals.evictedClients++;
+    this.frontEnd.report(
+      `closed the connection of ${this.client.address}, which has read no reply for ` +
+        `${deadlockMs / 1000} s and whose requests do not fit into memory; ` +
+        'send shorter pipelines, or raise --maxmemory-clients',
+    );
+    this.#kill();
+  }
+
   /**
-   * Whether to keep reading from a blocked client, since a paused socket would hide a disconnect.
+   * Whether to keep reading although no request can run. A paused socket would deadlock a stalled
+   * client, and would hide the disconnect of a blocked one.
    */
   #mustKeepReading(): boolean {
+    if (this.#readAhead.wantsInput) return true;
     const { unansweredBytesMax } = this.frontEnd.limits;
-    return this.client.waiter !== undefined && this.#parser.unparsedBytes < unansweredBytesMax;
+    return this.client.waiter !== undefined && this.#unparsedBytes < unansweredBytesMax;
   }
 
   /** Counts a request, and decides whether it gets a reply. */

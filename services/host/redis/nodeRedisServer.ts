@@ -5,6 +5,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import type { ReloadingTls } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ClientSocket } from './clientSocket.js';
 import { createRedisTlsServer, loadRedisTls } from './nodeRedisTls.js';
+import { slicedOutput } from './nodeSlicedOutput.js';
 import type {
   ClientListener,
   ClientsName,
@@ -92,15 +93,16 @@ function createListener(
 function toClientSocket(socket: Socket): ClientSocket {
   // Socket errors are not logged. The 'close' event that follows cleans up the connection.
   socket.on('error', () => socket.destroy());
+  const { write, unsentBytes, end } = slicedOutput(socket);
   return {
     address: `${socket.remoteAddress}:${socket.remotePort}`,
     localAddress: `${socket.localAddress}:${socket.localPort}`,
     on: (event: string, listener: (chunk: Uint8Array) => void) => void socket.on(event, listener),
-    write: (bytes) => void socket.write(bytes),
-    unsentBytes: () => socket.writableLength,
+    write,
+    unsentBytes,
     pause: () => void socket.pause(),
     resume: () => void socket.resume(),
-    end: () => void socket.end(),
+    end,
     destroy: () => void socket.destroy(),
   };
 }

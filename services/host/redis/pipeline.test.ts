@@ -155,7 +155,7 @@ describe('commands whose replies may be long', () => {
       batches.push(pending.length);
       completeAll(2);
     }
-    expect(batches).toEqual([1, 2, 8, 89]);
+    expect(batches).toEqual([1, 2, 8, 64, 25]);
   });
 });
 

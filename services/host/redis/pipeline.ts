@@ -9,6 +9,7 @@
  * - With several groups, reads of the whole keyspace between writes form a run (`CommandRuns`).
  * - A logged command whose reply may be long waits for capacity before it is submitted, since
  *   the log offers no backpressure.
+ * - Only a window of logged commands is in flight, so connections take turns (`writeWindow.ts`).
  */
 
 import { isOverloadRefusal, overloadRefusal } from '../../../machines/state/outcome.js';
@@ -21,6 +22,7 @@ import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { ReplyWindow } from './replyWindow.js';
 import { isLongAggregate, type ReplyWriter, type RespVersion } from './respReply.js';
 import type { CommandHooks, CommandTraits } from './session.js';
+import { type WorkClock, WriteWindow, windowSizeMin } from './writeWindow.js';
 
 /**
  * Maximum number of consecutive reads that are sent through the log to keep them in order behind a
@@ -49,6 +51,7 @@ export interface SharedMemory {
 }
 
 const unsharedMemory: SharedMemory = { bufferLimit: (usualBytes) => usualBytes, onGrowth() {} };
+const stoppedClock: WorkClock = { monotonicMs: () => 0, workMs: () => 0 };
 
 export class Pipeline {
   readonly #port: CommandPort;
@@ -99,6 +102,10 @@ export class Pipeline {
     },
   });
   readonly #replyWindow: ReplyWindow;
+  /** The window of logged reads, and of writes such as SET. Most are cheap, so it starts open. */
+  readonly #plainWindow: WriteWindow;
+  /** The window of scripts, transactions and other writes whose replies may be long. */
+  readonly #costlyWindow: WriteWindow;
   readonly #watchPlacement: ReturnType<Required<CommandTraits>['watchPlacement']> | undefined;
   /** The number of WATCH commands that were sent through the log and have not completed. */
   #loggedWatchCount = 0;
@@ -115,6 +122,7 @@ export class Pipeline {
     bytesMax = Number.POSITIVE_INFINITY,
     onError: (error: unknown) => void = rethrow,
     memory = unsharedMemory,
+    clock = stoppedClock,
   ) {
     this.#memory = memory;
     this.#onError = onError;
@@ -123,6 +131,8 @@ export class Pipeline {
     this.#onReady = onReady;
     this.#bytesMax = bytesMax;
     this.#replyWindow = new ReplyWindow(bytesMax);
+    this.#plainWindow = new WriteWindow(clock, Number.POSITIVE_INFINITY);
+    this.#costlyWindow = new WriteWindow(clock, windowSizeMin);
     this.#watchPlacement = traits.watchPlacement?.(port);
   }
 
@@ -279,12 +289,7 @@ export class Pipeline {
   #mustWait(request: PendingRequest, command: Uint8Array): boolean {
     const { isWrite } = request;
     const isLogged = isWrite || (this.#isWriting && this.#inFlightCount > 0);
-    if (
-      isLogged &&
-      this.#traits.mayHaveLongReply(command) &&
-      !(this.#replyWindow.isOpen && this.#hasCapacityFor(request))
-    )
-      return true;
+    if (isLogged && !this.#hasRoomInFlight(request, command)) return true;
     if (this.#inFlightCount === 0) return false;
     if (this.#isExclusive || this.#traits.isExclusive(command)) return true;
     // Hold back EXEC until the pending WATCH commands have returned their key versions.
@@ -294,6 +299,12 @@ export class Pipeline {
     if (command[0] !== transactionOpcodes.watch)
       return !this.#traits.mayBeLogged(command, this.#port.isSharded !== true);
     return !this.#watchPlacement?.mayBeLogged(command);
+  }
+
+  #hasRoomInFlight(request: PendingRequest, command: Uint8Array): boolean {
+    if (!this.#traits.mayHaveLongReply(command)) return this.#plainWindow.isOpen;
+    const writeWindow = request.isWrite ? this.#costlyWindow : this.#plainWindow;
+    return writeWindow.isOpen && this.#replyWindow.isOpen && this.#hasCapacityFor(request);
   }
 
   #submit(request: PendingRequest, command: Uint8Array): void {
@@ -312,8 +323,12 @@ export class Pipeline {
     if (request.isLoggedWatch) this.#loggedWatchCount++;
     request.mayHaveLongReply = this.#traits.mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
+    const writeWindow =
+      request.isWrite && request.mayHaveLongReply ? this.#costlyWindow : this.#plainWindow;
+    const probe = writeWindow.onSubmit();
     const done = (outcome: PortOutcome): void => {
       try {
+        writeWindow.onOutcome(probe, outcome.type === 'done');
         this.#settle(request, outcome);
         this.#reportGrowth(outcome);
       } catch (error) {

@@ -17,7 +17,8 @@
  * - An error reply means that the command had no effect. If the outcome of a write is unknown,
  *   the connection is closed without a reply, as it would be by a crash of Redis.
  * - An unexpected exception closes the connection that was being served, and no other.
- * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused.
+ * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused, unless
+ *   that would deadlock a client that does not read yet (`readAhead.ts`).
  * - The memory of all connections together is bounded too (`clientMemory.ts`).
  * - A client that half-closes after its last request still gets its replies.
  *
@@ -217,6 +218,7 @@ function createFrontEnd(
     }),
     startedMs: options.port.wallMs(),
     monotonicMs: () => platform.clock.monotonicMs(),
+    schedule: (ms, run) => platform.clock.schedule(ms, run),
     memory: () => platform.memory(),
     random: () => platform.random(),
     totals,

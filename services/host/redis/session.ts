@@ -1,5 +1,6 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
 
+import type { Cancel } from '../../../actors/time/clock.js';
 import type { CommandInfo } from '../protocol/commandInfo.js';
 import type { Reply } from '../protocol/reply.js';
 import type { Request } from '../protocol/request.js';
@@ -201,6 +202,7 @@ export interface FrontEnd {
   /** When the front end started, in wall-clock ms. */
   readonly startedMs: number;
   monotonicMs(): number;
+  schedule(ms: number, run: () => void): Cancel;
   /** Memory use of the process: heap plus external memory, and resident set size. */
   memory(): { readonly usedBytes: number; readonly residentBytes: number };
   /** Returns a random number in [0, 1). */

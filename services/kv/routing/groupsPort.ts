@@ -183,6 +183,10 @@ export class GroupsPort implements CommandPort {
     return this.#options.processInfo.wallMs();
   }
 
+  workMs(): number {
+    return this.#options.processInfo.workMs?.() ?? 0;
+  }
+
   sendOverdueHeartbeats(): void {
     this.#options.processInfo.sendOverdueHeartbeats?.();
   }

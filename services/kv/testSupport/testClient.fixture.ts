@@ -24,7 +24,7 @@ export interface FrontEndOptions {
   readonly acl?: string | (() => string);
   /** The clock of the delays after failed logins. By default, they end at once. */
   readonly clock?: AccessControlOptions['clock'];
-  /** The clock of blocking commands. By default, it stands still. */
+  /** The clock of blocking commands and stalled clients. By default, it stands still. */
   readonly waiterClock?: ManualClock;
   readonly isForClusters?: boolean;
   readonly announce?: string;
@@ -61,7 +61,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
   const limits = { ...defaultRedisLimits, ...options.limits };
   const clients = new Map<number, ClientState>();
   const notices: string[] = [];
-  const { password, acl, clock = immediateClock } = options;
+  const { password, acl, clock = immediateClock, waiterClock = new ManualClock() } = options;
   const access = new AccessControl({
     loadUsers: () => loadRedisUsers({ password, acl }),
     hasAclFile: acl !== undefined,
@@ -83,12 +83,13 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     report: (line) => notices.push(line),
     service: kvRedisService({
       port,
-      clock: options.waiterClock ?? new ManualClock(),
+      clock: waiterClock,
       random: () => 0.5,
       report: (line) => notices.push(line),
     }),
     startedMs: port.wallMs(),
     monotonicMs: () => port.wallMs(),
+    schedule: (ms, run) => waiterClock.schedule(ms, run),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
     clientMemory: new ClientMemory(options.limits?.clientBytesMax ?? 0, () => {}),
