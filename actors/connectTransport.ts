@@ -1,7 +1,15 @@
 /**
- * Connects the streams of a server and its transport. The transport subscribes to outbound RPCs.
- * Inbound RPCs and liveness signals become timestamped statechart events, and notices about clocks,
- * store ids and removal go to their handlers.
+ * Connects a server's statechart to its transport. RPCs are RxJS streams in both directions:
+ *
+ *     sender:    statechart ─▶ rpcs.outbound$ ─▶ link ─▶ transport
+ *     receiver:  transport.messages$ ─▶ post ─▶ statechart
+ *
+ * The `link` is an RxJS operator of the user's choice, such as `(rpcs$) => rpcs$.pipe(delay(5))`.
+ * It is applied to the RPCs for each peer. Without one, delivery is synchronous.
+ *
+ * The transport has three more streams. `pieces$` and `endings$` tell the statechart that a peer is
+ * still sending or has disconnected. `notices$` reports the peers' clocks and data folders, and the
+ * removal of this server.
  */
 import type { Unsubscribable } from 'rxjs';
 import type { ServerContext, ServerEvent } from '../machines/state/context.js';
@@ -18,11 +26,14 @@ export interface ConnectOptions {
   readonly id: ServerId;
   /** The servers that are known at startup. */
   readonly peers: readonly ServerId[];
+  /** Delays, drops or reorders the RPCs to a peer. */
   readonly link: Link | undefined;
   readonly transport: Transport;
+  /** Emits what the statechart sends, and shows all RPCs to the observers of `rpcs$`. */
   readonly rpcs: RpcStreams;
   readonly time: ServerTime;
   readonly context: () => ServerContext | undefined;
+  /** Gives an event to the statechart. */
   readonly post: (event: ServerEvent) => void;
   /** Returns false for a message that the server has no memory for. */
   readonly admit: (message: Message) => boolean;

@@ -69,5 +69,6 @@ export function printShrunk(details: fc.RunDetails<[Schedule<number>, number]>):
   const { numRuns, numShrinks, errorInstance, counterexample } = details;
   const faults = counterexample[0].windows.map((window) => `\n  ${JSON.stringify(window)}`);
   console.log((errorInstance as Error).message);
-  console.log(`Found in run ${numRuns}, and shrunk in ${numShrinks} steps to:${faults.join('')}`);
+  const summary = `Found in run ${numRuns}, and shrunk in ${numShrinks} steps (server 0 is s1):`;
+  console.log(summary + faults.join(''));
 }

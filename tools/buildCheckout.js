@@ -31,6 +31,7 @@ const ignoredFolders = new Set(
     'examples',
     'fixtures',
     'properties/evidence/spec',
+    'reports',
     'tools/libraries',
     'tools/site',
   ].map((name) => path.join(root, name)),

@@ -7,8 +7,7 @@
  * | `npm run test:all`     | `all`      | the files named `*.all.*`, and tests marked as `slow` |
  * | `npm run test:release` | `release`  | the files of {@link releaseFiles}                     |
  *
- * Only a file that samples its cases runs twice: `test:all` repeats it with all of them. The tools
- * for coverage and mutants use the mode `unskipped`, which is `compiled` with the `slow` tests.
+ * Only a file that samples its cases runs twice: `test:all` repeats it with all of them.
  * `npm run properties` uses the mode `properties`, which also provides a fresh seed.
  */
 import { readFileSync } from 'node:fs';
@@ -48,5 +47,5 @@ export function selectionOf(root: string, file: string, mode: string | undefined
 
 /** Whether a mode selects tests, and runs the build. Any other runs all tests on the sources. */
 export function isTestMode(mode: string): boolean {
-  return ['compiled', 'unskipped', 'all', 'release', 'properties'].includes(mode);
+  return ['compiled', 'all', 'release', 'properties'].includes(mode);
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { activity, fromReducer, replicate } from 'raftchart';
-import { assertActorLaws, assertLaws } from 'raftchart/properties';
+import { assertActorLaws, assertLaws, schedules } from 'raftchart/properties';
 import { createTestCluster, loseRpcs } from 'raftchart/testing';
 import { propertyTest } from 'raftchart/testing/charts';
 import { delay, filter } from 'rxjs';
@@ -13,6 +13,7 @@ const stateMachine = fromReducer({
   apply: (total: number, addend: number) => ({ state: total + addend, result: total + addend }),
 });
 assertLaws({ stateMachine, command: fc.nat(3), query: fc.constant(undefined), runs: 3 });
+fc.assert(fc.property(schedules(), (schedule) => schedule.servers > 0));
 
 const order = setup({ actors: { charge: activity(async () => 'receipt') } }).createMachine({
   initial: 'open',

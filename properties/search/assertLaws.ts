@@ -208,7 +208,7 @@ export class LawBroken extends Error {
     const { law, sentence, at, server: serverId, detail } = found.violation;
     const lines = [
       `${law}: ${sentence}`,
-      `Broken at ${at} ms by ${serverId}: ${detail}`,
+      `Broken at ${Number(at.toFixed(4))} ms by ${serverId}: ${detail}`,
       ...(diagram.length === 0 ? [] : ['', ...diagram]),
       ...reportLines(report),
       '',

@@ -49,7 +49,7 @@ export interface ScheduleOptions<C = number> {
 }
 
 /** A generator of schedules for a campaign. */
-export type Schedules<C = number> = fc.Arbitrary<Schedule<C>>;
+export type Schedules<C = number> = ArbitraryLike<Schedule<C>>;
 
 /** Returns a generator that always produces `schedule`. */
 export function always<C>(schedule: Schedule<C>): Schedules<C> {

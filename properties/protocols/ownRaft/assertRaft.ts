@@ -389,6 +389,15 @@ function failureOf(
   return report(test, { schedule, seed }, play, { number, seen });
 }
 
+function driftNote({ schedule }: Case<unknown>): string[] {
+  if (!schedule.windows.some(({ fault }) => fault.kind === 'drift')) return [];
+  return [
+    '',
+    "The fault `drift` changes the speed of a server's clock, which decides who campaigns first.",
+    'The safety of Raft must not depend on that speed.',
+  ];
+}
+
 interface Finding {
   readonly number: number;
   readonly replay?: string;
@@ -411,6 +420,10 @@ function report(
   }
   const page = recorder.pageOf(testCase, run);
   const found = { violation, case: testCase, run: number };
-  const explanation = [...realClockNote(run, play), ...recorder.explanationOf(page)];
+  const explanation = [
+    ...realClockNote(run, play),
+    ...recorder.explanationOf(page),
+    ...driftNote(testCase),
+  ];
   return reportRun(found, page, test.reportDirectory, replay, explanation);
 }

@@ -94,7 +94,7 @@ export class PeerRecorder extends RunRecorder<PeerNode> {
     const laterLines = lastEvents({ ...page, events: events.slice(wrongStep.event + 1) });
     const ending = stuckLines.length > 0 ? stuckLines : ['The end of the run:', ...laterLines];
     return [
-      `First wrong step, at ${event.at} ms: ${wrongStep.detail}`,
+      `First wrong step, at ${Number(event.at.toFixed(4))} ms: ${wrongStep.detail}`,
       wrongStep.rule,
       '',
       ...lastEvents({
