@@ -49,6 +49,47 @@ export interface MembersReport {
 /** A `members` request with this payload asks the leader to include its followers' status. */
 export const withFollowersPayload: Uint8Array = Uint8Array.of(1);
 
+/** What a server knows about its leader, besides the id. */
+export interface Leadership {
+  readonly term: number;
+  /** The followers that have stopped responding. Only the leader itself lists any. */
+  readonly silent: readonly ServerId[];
+}
+
+/** The response to a leadership poll. Releases before 0.8.0 omit the further fields. */
+export interface PolledReport extends MembersReport {
+  /** The reporting server. */
+  readonly serverId?: ServerId;
+  /** Undefined while the server knows no leader. */
+  readonly leadership?: Leadership | undefined;
+}
+
+/** The first byte of a leadership poll at a client's own server, and of one at its witness. */
+const [ownPollMark, witnessPollMark] = [2, 3];
+
+export function leadershipTag({ term, silent }: Leadership): string {
+  return JSON.stringify([term, ...silent]);
+}
+
+/** Returns the payload of a `members` request that also ends when the leadership changes. */
+export function encodeLeadershipPoll(
+  known: Leadership | undefined,
+  isWitness: boolean,
+): Uint8Array {
+  const mark = String.fromCodePoint(isWitness ? witnessPollMark : ownPollMark);
+  return new TextEncoder().encode(mark + (known === undefined ? '' : leadershipTag(known)));
+}
+
+/** Returns the tag of the leadership that a poll knows, or undefined for any other payload. */
+export function decodeLeadershipPoll(bytes: Uint8Array): string | undefined {
+  const isPoll = bytes[0] === ownPollMark || isWitnessPoll(bytes);
+  return isPoll ? new TextDecoder().decode(bytes.subarray(1)) : undefined;
+}
+
+export function isWitnessPoll(bytes: Uint8Array): boolean {
+  return bytes[0] === witnessPollMark;
+}
+
 /** The payload of a `members` request that exchanges the URLs of two servers' live views. */
 export interface ViewUrl {
   /** The sender, and the URL of its live view. */

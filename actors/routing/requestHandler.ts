@@ -9,6 +9,7 @@ import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
 import {
   decodeChange,
+  decodeLeadershipPoll,
   decodeViewUrl,
   encodeReport,
   withFollowersPayload,
@@ -30,6 +31,7 @@ import { whenCancelled } from '../transport/watchCancellation.js';
 import { type KeepOpen, Watches, type WatchLimits } from '../transport/watches.js';
 import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
+import { LeadershipPolls } from './leadershipPolls.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
 import { StalenessMonitor } from './stalenessMonitor.js';
 
@@ -61,6 +63,7 @@ export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
   readonly #staleness: StalenessMonitor;
+  readonly #leadership: LeadershipPolls;
   readonly #backups: BackupRequests;
   readonly #admission: AdmissionQueue;
 
@@ -71,11 +74,17 @@ export class RequestHandler {
     const lastApplied = () => actor.lastApplied;
     this.#watches = new Watches({ stateMachine, clock, lastApplied, encodeValue, limits });
     this.#staleness = new StalenessMonitor(actor, clock, this.#watches);
+    this.#leadership = new LeadershipPolls(actor, clock);
     this.#backups = new BackupRequests(actor, clock);
     this.#admission = new AdmissionQueue(actor, clock, this.#run.bind(this));
   }
 
+  onLeaderChange(): void {
+    this.#leadership.onChange();
+  }
+
   stop(): void {
+    this.#leadership.stop();
     this.#watches.stop();
     this.#staleness.stop();
     this.#backups.stop();
@@ -159,9 +168,13 @@ export class RequestHandler {
     this.#staleness.onWatch();
   }
 
-  /** Responds with a membership report once the configuration's index differs from `knownIndex`. */
+  /**
+   * Responds with a membership report once the configuration's index differs from `knownIndex`, or
+   * the leadership from the one that a poll knows.
+   */
   #reportMembers({ sequence: knownIndex, bytes }: ForwardRequest, respond: Respond): Cancel {
     const { actor } = this.#options;
+    const knownTag = decodeLeadershipPoll(bytes);
     const sendReport = (rejection?: string) => {
       const report = actor.members();
       if (rejection !== undefined || report === undefined)
@@ -172,14 +185,28 @@ export class RequestHandler {
         const followers = includesFollowers ? actor.status().followers : undefined;
         const sender = decodeViewUrl(bytes);
         const viewUrl = sender && actor.exchangeViewUrl?.(sender);
-        const fullReport = { ...report, followers, viewUrl };
+        const polled = knownTag !== undefined && {
+          serverId: actor.id,
+          leadership: this.#leadership.current,
+        };
+        const fullReport = { ...report, ...polled, followers, viewUrl };
         respond({ type: 'done', index: report.index, bytes: encodeReport(fullReport) });
       }
     };
-    if (knownIndex > 0 && actor.members()?.index === knownIndex)
-      return actor.whenMembersChange(knownIndex, sendReport);
-    sendReport();
-    return () => {};
+    const hasNews = knownTag !== undefined && this.#leadership.hasNews(knownTag);
+    if (hasNews || knownIndex === 0 || actor.members()?.index !== knownIndex) {
+      sendReport();
+      return () => {};
+    }
+    const waits: Cancel[] = [];
+    const cancel = (): void => waits.forEach((cancelWait) => cancelWait());
+    const finish = (rejection?: string): void => {
+      cancel();
+      sendReport(rejection);
+    };
+    if (knownTag !== undefined) waits.push(this.#leadership.add(knownTag, finish));
+    waits.push(actor.whenMembersChange(knownIndex, finish));
+    return cancel;
   }
 
   /** Responds as soon as the membership change has started. Callers follow it in the log. */

@@ -203,6 +203,7 @@ export class Router {
   }
 
   #onLeaderChange(): void {
+    this.#localHandler.onLeaderChange();
     const { leaderId, term } = this.#options.actor;
     const route = this.#route;
     const isDeposed = route !== undefined && (route.leaderId !== leaderId || route.term !== term);

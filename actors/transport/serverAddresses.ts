@@ -60,6 +60,14 @@ export class ServerAddresses {
     );
   }
 
+  /** Returns the other trusted addresses. Those that were dialed longest ago come first. */
+  alternativesTo(address: Address): readonly Address[] {
+    const [trusted] = this.addressesByPriority();
+    return excludeAddresses(trusted!, [address]).toSorted(
+      (a, b) => this.#lastDialNumber(a) - this.#lastDialNumber(b),
+    );
+  }
+
   markResponsive(address: Address): void {
     this.#triedAddresses.clear();
     this.#triedAddresses.add(formatAddress(address));
@@ -107,8 +115,12 @@ export function formatAddress({ host, port }: Address): string {
   return `${host}:${port}`;
 }
 
+export function isSameAddress(a: Address, b: Address): boolean {
+  return a.host === b.host && a.port === b.port;
+}
+
 function includesAddress(addresses: readonly Address[], address: Address): boolean {
-  return addresses.some((candidate) => formatAddress(candidate) === formatAddress(address));
+  return addresses.some((candidate) => isSameAddress(candidate, address));
 }
 
 function excludeAddresses(

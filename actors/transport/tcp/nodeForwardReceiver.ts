@@ -1,8 +1,10 @@
 /** The receiving end of a TCP request stream: decodes, responds and applies backpressure. */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/state/entry.js';
+import { isWitnessPoll } from '../../membersFormat.js';
 import { WireError } from '../../wire/wireError.js';
 import type { BufferRetainer } from '../bufferRetention.js';
+import { tooManyWatches } from '../clientStream.js';
 import {
   decodeForwardRequest,
   decodeWatchCancellation,
@@ -15,7 +17,9 @@ import { RejectionLatch } from '../rejectionLatch.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import { cancelledResponse } from '../watchCancellation.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
-import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
+import type { StreamLimits } from './nodeTcpForwardStream.js';
+
+const pollBytesMax = 256;
 
 export interface ForwardReceiverOptions {
   readonly kind: 'forward' | 'client';
@@ -64,13 +68,15 @@ export class TcpForwardReceiver implements ConnectionHandler {
       throw new WireError(`a request for term ${request.term} on a ${kind} connection`);
     const pending = this.#pendingCountFor(request);
     pending.count++;
-    pending.bytes += request.bytes.length;
+    pending.bytes += countedBytesOf(request);
     const forwarded = new TcpForwardedRequest(this, request);
     if (request.kind === 'watch') this.#watchesById.set(request.id, forwarded);
     const rejection = this.#latch.rejectionOf(request) ?? this.#checkLimits(request);
     if (rejection !== undefined) forwarded.answer(rejection);
     else if (!requests$.observed) forwarded.answer(transportResponses.noHandler);
     else requests$.next(forwarded);
+    if (request.kind === 'members' && isWitnessPoll(request.bytes))
+      this.#connection.onWitnessPoll?.();
     this.#applyBackpressure();
   }
 
@@ -134,7 +140,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
     const { id } = forwarded;
     const pending = this.#pendingCountFor(forwarded);
     pending.count--;
-    pending.bytes -= forwarded.bytes.length;
+    pending.bytes -= countedBytesOf(forwarded);
     this.#disconnectCallbacks.delete(forwarded);
     const connection = this.#connection;
     if (connection.isEnded) return;
@@ -172,6 +178,11 @@ export class TcpForwardReceiver implements ConnectionHandler {
     const isDrained = this.#hasCapacity && this.#capacityCallbacks.length === 0;
     connection.setReading(isDrained && this.#pendingRequests.bytes <= queueBytesMax);
   }
+}
+
+/** A client's leadership poll is always pending, so its few bytes must not stop the reading. */
+function countedBytesOf({ kind, bytes }: Pick<ForwardRequest, 'kind' | 'bytes'>): number {
+  return kind === 'members' && bytes.length <= pollBytesMax ? 0 : bytes.length;
 }
 
 interface PendingCount {

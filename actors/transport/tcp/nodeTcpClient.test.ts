@@ -2,7 +2,14 @@
 import { expect, it } from 'vitest';
 import { encodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
-import { advertisedAddresses } from './nodeTcpClient.js';
+import { voterAddresses } from '../clusterClient.js';
+import { reportOf } from '../leaderWatch.js';
+import { mayDial, type TcpClientOptions } from './nodeTcpClient.js';
+
+function advertisedAddresses(bytes: Uint8Array, clientOptions: TcpClientOptions) {
+  const voters = voterAddresses(reportOf({ type: 'done', index: 1, bytes }) ?? { members: [] });
+  return voters.filter((address) => mayDial(clientOptions, address));
+}
 
 const options = { cluster: 'main', servers: ['127.0.0.1:1'] };
 

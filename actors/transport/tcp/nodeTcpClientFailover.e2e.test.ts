@@ -60,7 +60,7 @@ describe('a client with a frozen server', () => {
     return frozen;
   }
 
-  it('stops dialing it once the follower that waited for it responds', async () => {
+  it('stops dialing it once another server responds', async () => {
     const [pair, frozen] = [await pairOf(), await startFrozenServer()];
     await openPair(pair);
     const held: Forwarded[] = [];

@@ -46,6 +46,8 @@ export class TcpConnection {
   handler: ConnectionHandler = { onMessage: () => {}, onEnd: () => {} };
   /** The server at the other end. Undefined for clients, and until it is known. */
   peer: ServerId | undefined;
+  /** Set by the listener, which counts the second connections of clients separately. */
+  onWitnessPoll: (() => void) | undefined;
   readonly #socket: Socket;
   readonly #messageBytesMax: number;
   readonly #reader = new FrameReader(handshakeBytesMax);

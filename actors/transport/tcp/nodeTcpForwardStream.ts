@@ -3,6 +3,7 @@
 import { supports } from '../../capabilities.js';
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
+import { type ClientStream, type StreamListener, tooManyWatches } from '../clientStream.js';
 import {
   decodeForwardResponse,
   encodeForwardRequest,
@@ -25,35 +26,13 @@ export const unopenedStream: ForwardStream = {
   close: () => {},
 };
 
-export interface StreamListener {
-  onResponse?(): void;
-  /** The stream ended, and all of its pending requests were failed. */
-  onEnd?(reason: string): void;
-}
-
 export interface StreamLimits extends ConnectionLimits {
   readonly requestsMax: number;
   readonly watchesMax: number;
 }
 
-const watchAdvice = 'watch less, or on another connection';
-
-/** Whether either side made a response with `tooManyWatches`. The wire carries only its text. */
-export function isTooManyWatches(response: ForwardAnswer): boolean {
-  return response.type === 'notDone' && response.reason.endsWith(watchAdvice);
-}
-
-/** Returns the response to a watch that exceeds the limits of its connection. */
-export function tooManyWatches({ watchesMax, queueBytesMax }: StreamLimits): ForwardAnswer {
-  const limit = `${watchesMax} watches of one connection (watchesMax), or ${queueBytesMax} bytes`;
-  return {
-    type: 'notDone',
-    reason: `${limit}, may wait; ${watchAdvice}`,
-  };
-}
-
 /** A request stream over one connection. */
-export class TcpForwardStream implements ForwardStream {
+export class TcpForwardStream implements ClientStream {
   readonly #connection: TcpConnection;
   readonly #limits: StreamLimits;
   readonly #term: number;

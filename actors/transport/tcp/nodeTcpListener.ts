@@ -33,7 +33,12 @@ export class TcpListener {
   readonly #acceptors: ConnectionAcceptors;
   readonly #server: Server;
   readonly #unauthenticatedSockets: UnauthenticatedSockets;
-  readonly #openCounts: Record<ConnectionKind, number> = { raft: 0, forward: 0, client: 0 };
+  readonly #openCounts: Record<ConnectionKind | 'witness', number> = {
+    raft: 0,
+    forward: 0,
+    client: 0,
+    witness: 0,
+  };
 
   constructor(context: TcpContext, acceptors: ConnectionAcceptors) {
     this.#context = context;
@@ -155,7 +160,16 @@ export class TcpListener {
     if (kind !== 'client') connection.peer = serverId;
     this.#unauthenticatedSockets.remove(socket);
     this.#openCounts[kind]++;
-    socket.once('close', () => this.#openCounts[kind]--);
+    let countedAs: ConnectionKind | 'witness' = kind;
+    socket.once('close', () => this.#openCounts[countedAs]--);
+    // A client works without a witness, so such connections must not keep other clients out.
+    connection.onWitnessPoll = () => {
+      if (countedAs !== 'client') return;
+      countedAs = 'witness';
+      this.#openCounts.client--;
+      if (++this.#openCounts.witness > this.#context.limits.client.connectionsMax)
+        connection.close('too many clients use this server as a witness');
+    };
     this.#acceptors[kind](connection, serverId);
   }
 

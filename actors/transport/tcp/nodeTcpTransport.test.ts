@@ -23,6 +23,7 @@ import { errorWith, spyOnBuiltin } from '../../testSupport/nodeBuiltins.fixture.
 import { createAuthority } from '../../testSupport/nodeTlsCertificates.fixture.js';
 import { entry } from '../../testSupport/walHistory.fixture.js';
 import { ClientHandshake } from '../handshake.js';
+import { leadershipPoll } from '../leaderWatch.js';
 import { certificateName } from '../peerIdentity.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest, TransportOptions } from '../transport.js';
 import { withCancellation } from '../watchCancellation.js';
@@ -938,6 +939,21 @@ describe('a transport', () => {
   });
 });
 
+it('counts the connections to a witness apart from those of clients', async () => {
+  const { open, deliver } = startNetwork();
+  const { transport } = await open('a', { client: { connectionsMax: 1 } });
+  transport.clients$!.subscribe((it) => it.kind === 'query' && it.answer(success));
+  const outcomes: string[] = [];
+  const witnessPoll = leadershipPoll(undefined, true);
+  for (const [n, request] of [witnessPoll, witnessPoll, query, query].entries()) {
+    const client = new TcpClient({ cluster: 'c', servers: [servers.a] });
+    onTestFinished(() => client.close());
+    client.request(request, ({ type }) => outcomes.push(`${n} ${type}`));
+    await deliver();
+  }
+  expect(outcomes).toEqual(['1 unknown', '2 done', '3 notDone']);
+});
+
 describe('a client that starts at `a`', () => {
   const noLeader = { type: 'notDone', reason: 'no leader' } as const;
 
@@ -1049,7 +1065,7 @@ describe('a client that starts at `a`', () => {
     expect(polls.map(({ sequence }) => sequence)).toEqual([0, 7]);
     sockets.block(2);
     const dials = recordDials();
-    for (const step of [disconnect, wait, wait, wait, disconnect, wait]) await step();
+    for (const step of [disconnect, wait, wait, wait, wait, disconnect, wait]) await step();
     expect(dials).toEqual(['2 at 20', '1 at 1040', '1 at 1060']);
   });
 
