@@ -81,6 +81,8 @@ export interface LogAhead<C> {
    * would time out after further work of `nextMs`. Once true, it stays true while the caller waits.
    */
   refusesAsLate?(index: number, nextMs: number): boolean;
+  /** Whether this server has heard from no other leader for an election timeout. */
+  hasLostLeader?(): boolean;
   /** Tries the postponed entry again. */
   resume(): void;
   /** Restarts the protocol's timers, because a slow entry explains why the servers were silent. */

@@ -124,6 +124,10 @@ export class LookAhead {
       },
       refusesAsLate: (index, nextMs) =>
         server.admitted.refusesAsLate(entryAt(index)!.bytes, nextMs),
+      hasLostLeader: () => {
+        const { leaderContactMs, settings } = this.#context;
+        return clock.monotonicMs() - leaderContactMs >= settings.electionTimeoutMinMs;
+      },
       resume: () => applyLoop().resume(),
       excusePause: () => applyLoop().reportBlock(0),
     };

@@ -32,9 +32,15 @@ describe('the delay meter', () => {
     expect(reports.at(-1)).toEqual({ syncMs: 0, pauseMs: 0, crowdMs: 0 });
   });
 
+  it('forgets an outage at the next timer', () => {
+    const { meter, reports } = startMeter();
+    for (const lateMs of [1_001, 0]) meter.recordTimerDelay(lateMs);
+    expect(reports).toMatchObject([{ pauseMs: 400 }, { pauseMs: 0 }]);
+  });
+
   it('caps a long pause, and lets it decay', () => {
     const { meter, reports } = startMeter();
-    meter.recordTimerDelay(60_000);
+    meter.recordTimerDelay(1_000);
     expect(reports).toEqual([{ syncMs: 0, pauseMs: 400, crowdMs: 0 }]);
     for (let number = 0; number < 30; number++) meter.recordTimerDelay(0);
     expect(reports.at(-1)).toEqual({ syncMs: 0, pauseMs: 0, crowdMs: 0 });

@@ -20,6 +20,11 @@ const negligibleDelayMs = 10;
 const decayRate = 1 / 8;
 /** Process pauses are capped at this many ms, because one long pause does not predict another. */
 const pauseMsMax = 400;
+/**
+ * A longer pause is an outage. No timeout would cover another one, so it must not delay later
+ * failovers. It counts only until the next timer, while the server reads what it has missed.
+ */
+export const outageMs = 1_000;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const normalCpuLoad = 3;
 /** Estimated scheduling delay for each runnable task above the normal load, in ms. */
@@ -35,6 +40,7 @@ export class DelayMeter {
   readonly #loadSamples: number[] = [];
   #syncMs = 0;
   #pauseMs = 0;
+  #isAfterOutage = false;
   #lastReported: MeasuredDelays = { syncMs: 0, pauseMs: 0, crowdMs: 0 };
 
   /** `sampleCpuLoad` returns the number of runnable tasks per processor. */
@@ -55,7 +61,8 @@ export class DelayMeter {
 
   /** Records that a timer fired `lateMs` late, and samples the CPU load. */
   recordTimerDelay(lateMs: number): void {
-    const decayedMs = this.#pauseMs * (1 - decayRate);
+    const decayedMs = this.#isAfterOutage ? 0 : this.#pauseMs * (1 - decayRate);
+    this.#isAfterOutage = lateMs > outageMs;
     this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), decayedMs);
     if (this.#loadSamples.push(this.#sampleCpuLoad()) > loadSampleCount) this.#loadSamples.shift();
     const { pauseMs, crowdMs } = this.#lastReported;

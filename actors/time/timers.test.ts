@@ -31,6 +31,19 @@ function startTimers(drawn = 0) {
 }
 
 describe('a timer', () => {
+  it('wakes once in between after an outage', () => {
+    const { clock, set, fired, woke } = startTimers();
+    set('heartbeat', 50);
+    const monotonicMs = clock.monotonicMs.bind(clock);
+    clock.monotonicMs = () => monotonicMs() + 1_001;
+    clock.advance(50);
+    set('election', 900);
+    clock.advance(899);
+    expect(woke).toEqual([1_001, 0]);
+    clock.advance(1);
+    expect(fired).toContain('election at 1951');
+  });
+
   it('fires once, at its deadline', () => {
     const { clock, set, fired } = startTimers();
     set('heartbeat', 50);

@@ -12,6 +12,7 @@
 import type { SetTimer, TimerName } from '../../machines/state/effects.js';
 import type { Random } from '../basics/random.js';
 import type { Cancel, Clock } from './clock.js';
+import { outageMs } from './delayMeter.js';
 
 interface Timer {
   /** Monotonic time at which the timer fires, in ms; Infinity if it is not set. */
@@ -27,6 +28,8 @@ const timerNames = ['election', 'heartbeat'] as const;
 
 /** A timer must be at least this many ms late to be reported as a stall of the process. */
 const stallMsMin = 50;
+/** After an outage, a timer wakes within this many ms, which shows that the outage is over. */
+const recoveryMs = 100;
 
 export interface TimersListener {
   fire(timer: TimerName): void;
@@ -47,6 +50,7 @@ export class Timers {
     heartbeat: inactiveTimer(),
   };
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
+  #sleepMsMax = Number.POSITIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
   readonly #resumeListeners: (() => void)[] = [];
@@ -117,8 +121,9 @@ export class Timers {
     }
   }
 
-  #scheduleWake(name: TimerName, timer: Timer, ms: number): void {
+  #scheduleWake(name: TimerName, timer: Timer, dueInMs: number): void {
     if (this.#isSuspended) return;
+    const ms = Math.min(dueInMs, this.#sleepMsMax);
     timer.cancel();
     timer.wakeMs = this.#clock.monotonicMs() + ms;
     timer.cancel = this.#clock.schedule(ms, () => this.#onWake(name, timer));
@@ -126,6 +131,7 @@ export class Timers {
 
   #onWake(name: TimerName, timer: Timer): void {
     const nowMs = this.#clock.monotonicMs();
+    this.#sleepMsMax = nowMs - timer.wakeMs > outageMs ? recoveryMs : Number.POSITIVE_INFINITY;
     this.#listener.onWake(nowMs - timer.wakeMs);
     timer.wakeMs = Number.POSITIVE_INFINITY;
     const lateMs = nowMs - timer.deadlineMs;

@@ -144,7 +144,7 @@ export class HashSealGate {
   #awaitSeal(record: EntryRecord): false {
     const { log } = this.#host;
     const { entry } = record;
-    const mayBeSlow = this.#slowSteps.areExpected(entry);
+    const mayBeSlow = this.#slowSteps.arePossible(entry);
     if (log.role() !== 'deciding') {
       if (!mayBeSlow || log.role() !== 'following') return false;
       this.#slowSteps.tolerate(entry.index, this.#slowSteps.silenceMsFor(entry));

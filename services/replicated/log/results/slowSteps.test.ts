@@ -9,7 +9,7 @@ it('slow steps are expected briefly, and for a minute after two dangerous ones',
   const at = (stampMs: number) => ({ index: stampMs, term: 1, stampMs });
   const around = (ms: number) => [ms - 1, ms].map((stampMs) => steps.areExpected(at(stampMs)));
   for (const ms of [0, 1_000]) steps.onEntry(at(ms));
-  expect(around(3_000)).toEqual([true, false]);
+  expect(around(600)).toEqual([true, false]);
   steps.onSlowEntry(at(10_000));
   steps.onSlowEntry(at(10_000));
   expect(around(13_000)).toEqual([true, false]);
@@ -35,6 +35,17 @@ function setUp(fields: object = {}) {
   };
 }
 const entry = { index: 1, term: 1, stampMs: 0 };
+
+it('after a hand-over, a leader commits entries first for a while, but warns of none', () => {
+  const { log, steps } = setUp({ getStore: () => ({ version: 1 }) });
+  Object.assign(log, { hasLostLeader: () => false });
+  steps.onEntry(entry);
+  expect(steps.areExpected(entry)).toBe(false);
+  expect([2_999, 3_000].map((stampMs) => steps.arePossible({ ...entry, stampMs }))).toEqual([
+    true,
+    false,
+  ]);
+});
 
 it.each([
   [99, 99, undefined, [false, false, 0]],

@@ -2,9 +2,13 @@
  * Keeps slow steps from deposing one leader after another.
  *
  * A leader is silent while it runs a step, and cannot know beforehand that the step is slow. So the
- * first slow step may cause an election. After an election, and for a while after a slow step, slow
- * steps are expected: the leader warns its followers before it runs steps, and they tolerate its
- * silence for a bounded time. That costs round trips, and delays a failover by that time at most.
+ * first slow step may cause an election. For a while after a slow step, the leader warns its
+ * followers before it runs steps, and they tolerate its silence for a bounded time. That costs
+ * round trips, and delays a failover by that time at most.
+ *
+ * An election alone is no evidence of a slow step. So a new leader warns only of the entries that
+ * may have silenced its predecessor: those that it inherits, and the retries that arrive at once.
+ * For a few seconds it also commits entries before it runs them, so that a successor inherits them.
  *
  * A single slow step may be a pause of the garbage collector or of the whole machine. So warnings
  * last a few seconds, and a minute only once a second step has come close to causing an election.
@@ -37,9 +41,11 @@ interface Timing {
 const slowMs = 100;
 /** A step that takes longer can cause an election, if it begins just before a heartbeat. */
 const dangerousMs = 150;
-/** How long slow steps are expected after one, and after an election, in ms of log time. */
+/** How long slow steps are expected after one, and possible after an election, in log time. */
 const brieflyMs = 3_000;
-/** How long they are expected after two dangerous steps within this time. */
+/** The requests that a silent leader has left unanswered reach its successor within this time. */
+const retriesMs = 600;
+/** How long slow steps are expected after two dangerous steps within this time. */
 const afterRepeatMs = 60_000;
 /** The tolerated silence, as a multiple of a step's limit. It doubles with each lost leader. */
 const silenceFactor = 4;
@@ -48,6 +54,7 @@ const doublingsMax = 4;
 export class SlowSteps {
   readonly #host: LogHost;
   #term = 0;
+  #termStartMs = Number.NEGATIVE_INFINITY;
   #expectedUntilMs = Number.NEGATIVE_INFINITY;
   #lastSlowEntry = { index: 0, stampMs: Number.NEGATIVE_INFINITY };
   /** What the follower is waiting for, and until when in monotonic ms. */
@@ -61,7 +68,9 @@ export class SlowSteps {
   onEntry({ term, stampMs }: UpcomingEntry): void {
     if (term === this.#term) return;
     this.#term = term;
-    if (this.#host.getStore().version > 0) this.#expect(stampMs + brieflyMs);
+    if (this.#host.getStore().version === 0) return;
+    this.#termStartMs = stampMs;
+    if (this.#host.log.hasLostLeader?.() !== false) this.#expect(stampMs + retriesMs);
   }
 
   /** Notes a dangerous step. The leader does so twice: when it runs it, and when it applies it. */
@@ -84,10 +93,15 @@ export class SlowSteps {
     return true;
   }
 
+  /** Whether the leader must warn its followers before it runs the entry's steps. */
   areExpected({ term, stampMs }: UpcomingEntry): boolean {
-    const { log, interrupter } = this.#host;
-    const isLikely = stampMs < this.#expectedUntilMs || term < log.term();
-    return isLikely && interrupter !== undefined && log.hasPeers();
+    return (stampMs < this.#expectedUntilMs || term < this.#host.log.term()) && this.#canDepose();
+  }
+
+  /** Whether the entry must be committed before its steps run. */
+  arePossible(entry: UpcomingEntry): boolean {
+    const isTermNew = entry.stampMs < this.#termStartMs + brieflyMs;
+    return isTermNew ? this.#canDepose() : this.areExpected(entry);
   }
 
   /** Returns how long the leader may be silent while it runs the steps of an entry, in ms. */
@@ -105,6 +119,10 @@ export class SlowSteps {
     if (this.#wait?.index !== index || this.#wait.term !== term)
       this.#wait = { index, term, untilMs: nowMs + ms };
     if (nowMs < this.#wait.untilMs) log.excusePause();
+  }
+
+  #canDepose(): boolean {
+    return this.#host.interrupter !== undefined && this.#host.log.hasPeers();
   }
 
   #expect(untilMs: number): void {
