@@ -87,6 +87,7 @@ export class ClusterRun {
       layout: { ...this.#schedule, dataBytes: all[0]?.dataBytes },
       seed,
       codeOf: (process) => this.#codeOf(this.#editions[process.number] ?? 0, process),
+      usesShippedClient: all.some((it) => it.usesShippedClient),
       laws: all.flatMap((it) => it.laws ?? []),
       onCreate: (server) => all.forEach((it) => it.onCreate?.(server)),
       onStart: (process) => all.forEach((it) => it.onStart?.(process)),

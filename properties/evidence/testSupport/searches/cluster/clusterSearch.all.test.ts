@@ -50,6 +50,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
       'recipeEvents',
       ['lock: a lease expired', 'queue: an item was requeued', 'cron: a tick was claimed'],
     ],
+    ['failover', ['a leader failed', 'a follower failed']],
     ['timers', ['timers after idle hours']],
     ['queues', ['a history was strictly serializable', 'every key was read after the faults']],
     ['strings', ['strings after idle hours', 'a write was rejected for lack of memory']],

@@ -43,7 +43,8 @@ const weighted = names.flatMap((name) =>
 
 function drawLayout(dice: Dice, row: WorkloadRow, isCalm: boolean): Layout {
   const groups = [...groupNames, 'main/3'].slice(0, row.groups ?? dice.between(1, 2));
-  const isSplit = groups.length > 1 && row.servers === undefined && !dice.oneIn(3);
+  const isSplit =
+    groups.length > 1 && (row.maySplit ?? row.servers === undefined) && !dice.oneIn(3);
   const abstractLog = row.needsRaft !== true && !dice.oneIn(4);
   // Two servers are cheaper, and under the abstract log either can take over.
   const replicas = abstractLog ? 2 : 3;

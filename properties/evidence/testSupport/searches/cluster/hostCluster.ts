@@ -28,7 +28,11 @@ import { RemoteGroups } from '../../../../../services/replicated/server/client/r
 import { MachineProcess } from '../../../../../services/replicated/server/machineProcess.js';
 import { flushPromises } from '../../../../../services/replicated/testSupport/simulatedClients.fixture.js';
 import { ClientPort } from '../../../../../sim/clients/clientPort.js';
-import { type SiteProcess, sitesOf } from '../../../../../sim/groups/groupPlacement.js';
+import {
+  type SiteProcess,
+  serverAddresses,
+  sitesOf,
+} from '../../../../../sim/groups/groupPlacement.js';
 import type { GroupsLaw } from '../../../../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule, GroupWindow } from '../../../../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../../../../sim/groups/simulatedGroups.js';
@@ -46,11 +50,13 @@ import { keyPools } from '../../../../services/kv/loadWriter.js';
 import { launchKvProcess } from '../../../../services/kv/simulatedProcess.js';
 import { withTinyStructures } from '../../../../services/kv/tinyStructures.js';
 import { SimulatedInterrupter } from '../../actorProbes/simulatedInterrupter.js';
+import { Dice } from '../../runs/dice.js';
 import { patient, Violated } from '../../runs/programChecks.js';
 import { FaultAimer } from '../aimed/faultAimer.js';
 import { checkCauses } from '../causes/causeLaws.js';
 import type { HostedStore } from './hostedStore.js';
 import { Invariants } from './invariants.js';
+import { SimulatedClusterClient } from './simulatedClusterClient.js';
 
 export const groupNames = ['main', 'main/2'] as const;
 
@@ -76,6 +82,8 @@ export interface ClusterOptions {
   readonly store?: HostedStore;
   /** Whether to leave out the costly invariants, for a long test that has its own. */
   readonly isUnaudited?: boolean;
+  /** Whether clients and groups use the shipped client, and not the simulator's impatient port. */
+  readonly usesShippedClient?: boolean;
   readonly laws?: readonly GroupsLaw[];
   readonly onCreate?: (server: Instances) => void;
   readonly onStart?: (process: Process) => void;
@@ -281,6 +289,7 @@ export class HostCluster {
   /** The process and the state machine of the group's latest leader. */
   leaderOf(group: string = groupNames[0]): {
     readonly process: number;
+    readonly term: number;
     readonly server: Instances;
   } {
     return this.#leaders.get(group)!;
@@ -419,9 +428,9 @@ export class HostCluster {
     return this.#groups.cutOff(group);
   }
 
-  async restart(process: number, downMs = 5): Promise<void> {
+  async restart(process: number, downMs = 5, kind: 'crash' | 'pause' = 'crash'): Promise<void> {
     const server = process % this.#schedule.servers;
-    const heal = this.#groups.group(this.groupsOf(process)[0]!).begin({ kind: 'crash', server });
+    const heal = this.#groups.group(this.groupsOf(process)[0]!).begin({ kind, server });
     await this.sleep(downMs);
     heal();
     await this.sleep(50);
@@ -493,8 +502,13 @@ export class HostCluster {
     };
     // Activities are promises, which may begin or end in any step of a server.
     const defer: Clock['defer'] = (run) => site.clock.defer(() => this.#deliver(() => true, run));
+    const connect: SiteProcess['connect'] = (addresses) => {
+      if (!this.#options.usesShippedClient) return site.connect(addresses);
+      const group = this.groups.find((it) => this.#addressesOf(it).includes(addresses[0]!))!;
+      return this.#shippedClient(group, site.clock, site.whenRunning);
+    };
     launchKvProcess(
-      { ...site, clock: { ...site.clock, defer } },
+      { ...site, connect, clock: { ...site.clock, defer } },
       this.#schedule,
       this.#context,
       {},
@@ -526,7 +540,26 @@ export class HostCluster {
     });
   }
 
+  #addressesOf(group: string): readonly string[] {
+    return Object.values(serverAddresses(this.#schedule, group));
+  }
+
+  #shippedClient(
+    group: string,
+    clock: Clock,
+    whenRunning: (run: () => void) => void,
+  ): SimulatedClusterClient {
+    const { network } = this.#groups.group(group).surroundings;
+    const [number, addresses] = [1_000 + this.#clientCount++, this.#addressesOf(group)];
+    const dice = new Dice(this.#options.seed + number);
+    return new SimulatedClusterClient({ number, addresses, network, clock, dice, whenRunning });
+  }
+
   #portTo(group: string, isAlive: () => boolean, isMuted = () => false): GroupConnection {
+    if (this.#options.usesShippedClient) {
+      const shipped = this.#shippedClient(group, this.clock, (run) => this.#deliver(isAlive, run));
+      return Object.assign(shipped, { prefersLeader: true });
+    }
     const { clock, network } = this.#groups.group(group).surroundings;
     const [client, { servers }] = [1_000 + this.#clientCount++, this.#schedule];
     const port = new ClientPort({ client, servers, clock, network });

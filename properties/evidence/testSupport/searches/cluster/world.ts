@@ -73,6 +73,8 @@ export interface Workload {
   readonly limits?: LimitOverrides;
   /** The memory of each process for its data, in bytes. */
   readonly dataBytes?: number;
+  /** Whether clients and groups use the shipped client, and not the simulator's impatient port. */
+  readonly usesShippedClient?: true;
   /** Invariants that see each server after every entry. */
   readonly laws?: readonly GroupsLaw[];
   /** Called with each new state machine, before the host wraps it. */

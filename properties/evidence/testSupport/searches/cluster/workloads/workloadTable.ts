@@ -12,6 +12,7 @@ import { chartEditWorkload } from './deploys/chartEdits.js';
 import { deskWorkload } from './deploys/desks.js';
 import { refactoringWorkload } from './deploys/refactorings.js';
 import { erasureWorkload } from './erasure.js';
+import { failoverWorkload } from './failover.js';
 import { handOverWorkload } from './handOvers.js';
 import { idWorkload } from './ids.js';
 import { lastingOverloadWorkload, overloadMs } from './lastingOverload.js';
@@ -58,6 +59,8 @@ export interface WorkloadRow {
   /** The number of groups, and the possible numbers of processes, if they matter. */
   readonly groups?: 1 | 2 | 3;
   readonly servers?: readonly number[];
+  /** Whether each group may have that many processes of its own. */
+  readonly maySplit?: true;
   /** Whether it needs the files or the timing of Raft, instead of the abstract log. */
   readonly needsRaft?: true;
   /** Whether it needs the shipped sizes of entries and batches, instead of tiny ones. */
@@ -215,6 +218,16 @@ const rows = {
   listAppends: themeRow('listAppend'),
   queues: themeRow('queues'),
   pubSub: { ...store, draw: pubSubWorkload },
+  failover: {
+    draw: failoverWorkload,
+    isCalm: true,
+    disturbs: true,
+    aloneBecause: 'it measures waits under a light load',
+    servers: [3, 3, 5],
+    maySplit: true,
+    needsRaft: true,
+    keepsBudgets: true,
+  },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;
