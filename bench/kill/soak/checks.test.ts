@@ -118,9 +118,9 @@ describe('payments', () => {
 
 describe('the timeline', () => {
   it.each([
-    ['all', 5_000, false],
-    ['all', 5_001, true],
-    [['call'], 5_000, false],
+    ['all', 2_000, false],
+    ['all', 2_001, true],
+    [['call'], 2_000, false],
     [['charge', 'call of patient client 1'], 0, true],
   ] as const)(
     'judges a call that outlasts an excuse for %s by %i ms',
@@ -142,7 +142,7 @@ describe('the timeline', () => {
       (line) => void notes.push(line),
       () => nowMs,
     );
-    for (const ms of [2_000, 6_000])
+    for (const ms of [1_500, 6_000])
       await timeline.retry('call', 'a write', async () => {
         await timeline.sampleStates(async () => 'too early');
         nowMs += ms;
@@ -150,7 +150,7 @@ describe('the timeline', () => {
         nowMs++;
       });
     const reported = notes.filter((line) => line.startsWith('stalled'));
-    expect(reported).toEqual(['stalled for 6000 ms: state at 8001']);
+    expect(reported).toEqual(['stalled for 6000 ms: state at 7501']);
   });
 
   it('reports a fault that never took effect', () => {

@@ -31,6 +31,8 @@ import { Timeline } from './timeline.js';
 
 const appendsPerWriter = 10;
 const appendPauseMs = 200;
+/** The limit on unexplained waits that the servers and clients of the previous release keep. */
+const upgradeStallMsMax = 5_000;
 /** In the first round, a fault that has no effect is tried this many times. */
 const attemptsMax = 6;
 /** A run of at least this duration goes on until the trend of its resources can be judged. */
@@ -170,8 +172,12 @@ class Soak {
     const endMs = timeline.nowMs() + durationMs;
     await cluster.until('data', async () => timeline.countOf('appends done') >= 50);
     await site.faultLock.hold(async () => {
+      const { stallMsMax } = timeline;
+      timeline.stallMsMax = upgradeStallMsMax;
       await upgrade(site, installations);
       await application.startClients();
+      await timeline.pendingWaits();
+      timeline.stallMsMax = stallMsMax;
     });
 
     const faults = [...commonFaults(site, application), ...application.faults];

@@ -8,7 +8,7 @@ import { hangMs } from './timeline.js';
 const costlyScript = `local n = 0 for i = 1, 200000 do n = n + i % 7 end
 return redis.call('APPEND', KEYS[1], ARGV[1])`;
 /** Clients leave a silent server after this time, except the patient ones. */
-const responseTimeoutMs = 1_500;
+const responseTimeoutMs = 1_000;
 
 export function storeApplication(site: Site): Application {
   const { cluster } = site;

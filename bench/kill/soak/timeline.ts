@@ -3,7 +3,6 @@ import { sleep } from '../../../cli/polling.js';
 import type { Print } from '../../table.js';
 import { type Gap, gapMs } from '../availabilityGaps.js';
 
-const stallMsMax = 5_000;
 /** A wait of this length may become a stall, so the servers' states are recorded. */
 const slowWaitMs = 1_000;
 const lineLengthMax = 1_000;
@@ -28,6 +27,8 @@ export class Timeline {
   /** How often each fault has taken effect, and each outcome has occurred. */
   readonly counts = new Map<string, number>();
   longestUnexplainedMs = 0;
+  /** A wait is a stall if it takes this much longer than faults explain. */
+  stallMsMax = 2_000;
   readonly note: Print;
   readonly nowMs: () => number;
   /** Ordered by their start. */
@@ -75,11 +76,13 @@ export class Timeline {
   /** Judges a wait that ends now. */
   #judge(kind: WaitKind, subject: string, fromMs: number): void {
     const gap = { fromMs, toMs: this.nowMs() };
-    if (gapMs(gap) <= Math.min(stallMsMax, this.longestUnexplainedMs)) return;
+    if (gapMs(gap) <= Math.min(slowWaitMs, this.longestUnexplainedMs)) return;
     const unexplainedMs = gapMs(gap) - this.#explainedMs(kind, gap);
     this.longestUnexplainedMs = Math.max(this.longestUnexplainedMs, unexplainedMs);
-    if (unexplainedMs <= stallMsMax) return;
+    if (unexplainedMs <= slowWaitMs) return;
     const times = `${Math.round(gapMs(gap))} ms, ${Math.round(unexplainedMs)} of them unexplained`;
+    if (unexplainedMs <= this.stallMsMax)
+      return this.note(`slow: a ${kind} waited for ${times}: ${subject}`);
     this.violate(`stall: a ${kind} waited for ${times}: ${subject}`);
     for (const { atMs, text } of this.#states.splice(0))
       if (atMs >= fromMs) this.note(`stalled for ${Math.round(atMs - fromMs)} ms: ${text}`);
