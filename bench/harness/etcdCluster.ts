@@ -23,6 +23,8 @@ export function etcdVersion(): string | undefined {
 }
 
 export class EtcdCluster extends ProcessCluster {
+  /** The ports that the servers dial. By default they are those on which the peers listen. */
+  advertisedPeerPorts: readonly number[];
   readonly #peerPorts: readonly number[];
   readonly #folder: string;
   readonly #options: EtcdOptions;
@@ -35,6 +37,7 @@ export class EtcdCluster extends ProcessCluster {
   private constructor(folder: string, ports: readonly number[], options: EtcdOptions) {
     super(ports.slice(0, serverCount));
     this.#peerPorts = ports.slice(serverCount);
+    this.advertisedPeerPorts = this.#peerPorts;
     this.#folder = folder;
     this.#options = options;
   }
@@ -43,7 +46,7 @@ export class EtcdCluster extends ProcessCluster {
     const { wrapperCommand = [], extraArgs = [] } = this.#options;
     const clientUrl = urlOf(this.clientPorts[server]!);
     const peerUrl = urlOf(this.#peerPorts[server]!);
-    const peers = this.#peerPorts.map((port, i) => `${serverIdOf(i)}=${urlOf(port)}`);
+    const peers = this.advertisedPeerPorts.map((port, i) => `${serverIdOf(i)}=${urlOf(port)}`);
     const dataPath = join(this.#folder, `etcd${server}`);
     const args = [
       `--name=${serverIdOf(server)}`,
@@ -51,7 +54,7 @@ export class EtcdCluster extends ProcessCluster {
       `--listen-client-urls=${clientUrl}`,
       `--advertise-client-urls=${clientUrl}`,
       `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-advertise-peer-urls=${urlOf(this.advertisedPeerPorts[server]!)}`,
       `--initial-cluster=${peers.join(',')}`,
     ];
     return spawnLogged([...wrapperCommand, 'etcd', ...args, ...extraArgs], `${dataPath}.log`);

@@ -47,6 +47,10 @@ export abstract class ProcessCluster {
     return [...this.#processes.values()].map(({ pid }) => pid!);
   }
 
+  pidOf(server: ServerIndex): number {
+    return this.#processes.get(server)!.pid!;
+  }
+
   /** The servers in the cluster's configuration. */
   get members(): readonly ServerIndex[] {
     return [...this.clientPorts.keys()];
@@ -70,11 +74,11 @@ export abstract class ProcessCluster {
     this.#processes.set(server, this.spawn(server, bootstrap));
   }
 
-  /** Sends SIGKILL, and resolves when the process has exited. */
-  async kill(server: ServerIndex): Promise<void> {
+  /** Sends a signal, and resolves when the process has exited. */
+  async kill(server: ServerIndex, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#processes.get(server);
     this.#processes.delete(server);
-    await child?.kill();
+    await child?.kill(signal);
   }
 
   async killAll(): Promise<void> {

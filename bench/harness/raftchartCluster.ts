@@ -12,6 +12,8 @@ export class RaftchartCluster extends ProcessCluster {
   readonly name = 'killed';
   /** The servers' Raft addresses. Native clients connect to the same addresses. */
   readonly addresses: readonly string[];
+  /** The addresses in `--servers`. They differ from `addresses` if relays are in between. */
+  advertisedAddresses: readonly string[];
   /** Number of Raft groups. Every process hosts a server of each group. */
   readonly groups: number;
   /** The ports of `--http`, by server index. Empty unless {@link enableHttp} was called. */
@@ -46,6 +48,7 @@ export class RaftchartCluster extends ProcessCluster {
     this.#nodeArgs = nodeArgs;
     this.groups = groups;
     this.addresses = layout.raftAddresses;
+    this.advertisedAddresses = this.addresses;
   }
 
   /** Gives `--http` to the servers that start from now on. */
@@ -58,7 +61,10 @@ export class RaftchartCluster extends ProcessCluster {
     const args = [
       'serve',
       ...this.#layout.serverArgs(server, this.#folder),
-      `--servers=${this.#layout.members.join()}`,
+      `--servers=${this.advertisedAddresses.map((it, n) => `${serverIdOf(n)}=${it}`).join()}`,
+      ...(this.advertisedAddresses === this.addresses
+        ? []
+        : [`--listen=${this.addresses[server]}`]),
       `--cluster=${this.name}`,
       ...this.extraArgs,
       ...(this.httpPorts.length > 0 ? [`--http=127.0.0.1:${this.httpPorts[server]}`] : []),
