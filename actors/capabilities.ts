@@ -106,6 +106,8 @@ export const capabilities = {
   strictCalls: 9,
   /** The command `upgrade` has the version of the step semantics in a field of its own. */
   separateRules: 9,
+  /** A leader that stops keeps its running attempts as a worker, and hands over at once. */
+  serverWorkers: 9,
 } as const;
 
 export type Capability = keyof typeof capabilities;

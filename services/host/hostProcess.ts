@@ -346,6 +346,11 @@ export class HostProcess implements KvServer, HasMonitoredSource {
     return groupNamesOf(newestPlan(this.#activeGroups), this.#activeGroups);
   }
 
+  /** The servers of the hosted groups, in the order in which their state machines were created. */
+  protected get groupServers(): readonly GroupServer[] {
+    return this.#groups;
+  }
+
   /** Adds the requests of native clients, to any hosted group, to a timer. */
   protected timeNativeClients(timer: RequestTimer): void {
     for (const group of this.#groups) timer.include(group.clientTimer);

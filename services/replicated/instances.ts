@@ -29,6 +29,7 @@ import type {
 } from '../operations/monitoring/machineOverview.js';
 import type { IncrementalTake, Shardable, ShardPiece } from '../sharding/shardable/shardable.js';
 import type { Shards } from '../sharding/shardable/shardRanges.js';
+import type { ServerWorker } from './leader/activities/serverWorker.js';
 import { WorkerFeed } from './leader/activities/workerFeed.js';
 import { Deployment, type DeploymentHost, hasCodeFor } from './leader/deploys/deployment.js';
 import { serverStatus } from './leader/deploys/describeVersions.js';
@@ -142,6 +143,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #versionUse = new VersionUse();
   #onFailure: (failed: FailedInstance) => void = () => {};
   #isDraining = false;
+  #serverWorker: ServerWorker | undefined;
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
   #leaderTasks: LeaderTasks | undefined;
@@ -306,6 +308,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   #reconcile(): void {
+    this.#serverWorker?.reconcile(this.#context.store);
     this.#workerFeed.reconcile();
     this.#deployment?.reconcile();
     this.#leaderTasks?.reconcile();
@@ -565,10 +568,16 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     };
   }
 
-  /** Starts no further attempt on this server. Returns whether those that it runs have ended. */
-  drain(): boolean {
+  /**
+   * Starts no further attempt on this server, and passes the running ones to `worker` if another
+   * server can take their outcomes. Returns whether no attempt depends on this server's leadership.
+   */
+  drain(worker?: ServerWorker): boolean {
+    const mayPass =
+      supports(this.#context.store.semanticsLevel, 'serverWorkers') && this.#log?.hasPeers();
     this.#isDraining = true;
-    return this.#leaderTasks?.runner.isBusy !== true;
+    this.#serverWorker ??= worker;
+    return this.#leaderTasks?.runner.drain(mayPass ? worker : undefined) ?? true;
   }
 
   // ---- sharding

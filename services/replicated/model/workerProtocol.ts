@@ -18,6 +18,7 @@
  * - A change of leader does not interrupt a worker's attempt.
  * - The attempt of a lost worker passes to another worker, since the work may have killed it. The
  *   leader takes it only after its first loss, and if a deploy has left no worker with its code.
+ *   That does not apply to a stopping server, whose lost attempts are treated like a leader's.
  *
  * Limits: callbacks, observables and plain actions stay on the leader.
  */
@@ -47,6 +48,8 @@ export interface Heartbeat {
   /** The keys of its activities in all its versions. A worker of release 0.5.0 sends none. */
   readonly keys?: readonly string[];
   readonly takesOffers?: true;
+  /** Set by a stopping server, which only finishes its attempts (`serverWorker.ts`). */
+  readonly isServer?: true;
   /** The id of its newest charts. Like the next two fields, it serves only for reports. */
   readonly charts?: string | undefined;
   /** For each machine, a hash of the text of its activities. */
@@ -75,6 +78,8 @@ export interface Assignment {
   readonly isOffer?: true;
   /** Without a worker, the claim is only released. */
   readonly worker?: string;
+  /** Whether the worker is the leader's own. The attempt goes on, and keeps its token. */
+  readonly isServer?: true;
   readonly leaseMs?: number;
   /** The function that the worker must run. It needs feature level 7. */
   readonly key?: string;

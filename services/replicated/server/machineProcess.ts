@@ -6,6 +6,7 @@
  *
  * Parts:
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
+ * - `groupDrain.ts`: lets running activities end while the process stops.
  * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
  * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
  * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
@@ -17,6 +18,7 @@ import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { RequestTimer } from '../../../actors/observing/requestTimer.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../actors/time/retry.js';
+import { defaultSettings } from '../../../machines/state/settings.js';
 import { defaultDrainMs, HostProcess } from '../../host/hostProcess.js';
 import type { HostPlatform } from '../../host/platform.js';
 import type { KvServerOptions } from '../../host/serverOptions.js';
@@ -24,6 +26,7 @@ import type { MonitoredSource } from '../../operations/monitoring/source.js';
 import { type ShardedConnection, shardedConnection } from '../client/shardedConnection.js';
 import type { Instances } from '../instances.js';
 import type { Replicated } from '../replicate.js';
+import { GroupDrain } from './groupDrain.js';
 import { machineService } from './machineService.js';
 
 type GroupClient = AsyncClient<any, any, any, any>;
@@ -33,10 +36,12 @@ export class MachineProcess extends HostProcess {
   readonly connection: ShardedConnection;
   readonly #hosted: readonly Instances[];
   readonly #drainMs: number;
+  readonly #electionTimeoutMs: number;
   readonly #clock: Clock;
   readonly #timer: RequestTimer;
   /** The client of each group, by the group's identity. */
   readonly #clients = new Map<string, GroupClient>();
+  #drains: readonly GroupDrain[] = [];
   #isStopping = false;
 
   constructor(
@@ -53,6 +58,8 @@ export class MachineProcess extends HostProcess {
     super(options, platform, service);
     this.#hosted = hosted;
     this.#drainMs = options.drainMs ?? defaultDrainMs;
+    this.#electionTimeoutMs =
+      options.settings?.electionTimeoutMaxMs ?? defaultSettings.electionTimeoutMaxMs;
     const { clock } = platform;
     this.#clock = clock;
     this.#timer = new RequestTimer(clock);
@@ -65,21 +72,37 @@ export class MachineProcess extends HostProcess {
     this.connection = shardedConnection(groups, clock);
   }
 
-  /** Starts no further activity. Calls `done` when the running ones or `drainMs` have ended. */
+  /**
+   * Starts no further activity, and hands over as early as the running ones allow. Calls `done`
+   * when they or `drainMs` have ended. The process may then still lead, or lead again.
+   */
   drainActivities(done: () => void): void {
-    const deadlineMs = this.#clock.monotonicMs() + this.#drainMs;
-    const poll = (): void => {
-      const isDrained = this.#hosted.map((instances) => instances.drain()).every(Boolean);
-      if (isDrained || this.#clock.monotonicMs() >= deadlineMs) done();
-      else scheduleRetry(this.#clock, 'request', poll);
+    const clock = this.#clock;
+    const deadlineMs = clock.monotonicMs() + this.#drainMs;
+    const drains = this.groupServers.map(
+      (group, index) => new GroupDrain(group, this.#hosted[index]!, clock, this.#electionTimeoutMs),
+    );
+    const pollUntil = (step: (drain: GroupDrain) => boolean, next: () => void): void => {
+      if (this.#isStopping || drains.map(step).every(Boolean)) next();
+      else scheduleRetry(clock, 'request', () => pollUntil(step, next));
     };
-    poll();
+    this.#drains = drains;
+    pollUntil(
+      (drain) => clock.monotonicMs() >= deadlineMs || drain.advance(),
+      () => pollUntil((drain) => drain.finish(), done),
+    );
   }
 
   override stop(done: () => void): void {
     this.#isStopping = true;
     for (const client of this.#clients.values()) void client.stop(stoppedReason);
-    super.stop(done);
+    const stopDrains = (): void => this.#drains.forEach((drain) => drain.stop());
+    stopDrains();
+    super.stop(() => {
+      // An assignment that was in flight may have given a worker further attempts.
+      stopDrains();
+      done();
+    });
   }
 
   override monitoredSource(): MonitoredSource {

@@ -53,6 +53,6 @@ export interface MachineServer extends ActorConnection, AsyncDisposable {
    * Rejects if it stops on an error. Unless that is handled, it ends the process.
    */
   readonly stopped: Promise<void>;
-  /** Gives running activities `drainMs` to end, transfers leadership, and stops. Idempotent. */
+  /** Transfers leadership, gives running activities `drainMs` to end, and stops. Idempotent. */
   stop(): Promise<void>;
 }

@@ -11,6 +11,7 @@ import { capabilities, ownFeatureLevel } from '../../../actors/capabilities.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
+import type { GroupServer } from '../../host/group/groupServer.js';
 import type { GroupHooks } from '../../host/group/groupStateMachine.js';
 import type { GroupService, GroupStore, GroupStoreHost } from '../../host/groupService.js';
 import { decodeHealth, encodeHealthQuery } from '../../host/protocol/groupHealth.js';
@@ -25,6 +26,7 @@ import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
 import { sharded } from '../../sharding/shards/sharded.js';
 import { jsonTransactionCodec } from '../../sharding/transactions/transactionCodec.js';
 import type { Instances } from '../instances.js';
+import type { CommandPort } from '../leader/activities/workerPort.js';
 import { type ChartsInUse, describeMismatch } from '../log/sharding/chartsInUse.js';
 import { shardCount } from '../model/state/shardMapping.js';
 
@@ -176,6 +178,16 @@ function destinationProbe(instances: Instances, host: GroupStoreHost): ProbeDest
       };
       done({ room, obstacleFor, isVolatile: true });
     });
+}
+
+/** Returns a port to a hosted group's leader. It has no session, so commands must be idempotent. */
+export function commandPortOf(group: Pick<GroupServer, 'execute'>): CommandPort {
+  return {
+    execute: (command, done) =>
+      group.execute(jsonCodec.encode(command), (outcome) =>
+        done(outcome.type === 'done' ? resultOf(outcome.value) : undefined),
+      ),
+  };
 }
 
 /** Sends commands to other groups. An error that a group throws, such as a redirect, rejects. */

@@ -477,6 +477,12 @@ const clusterMutants: readonly Mutant[] = [
     'leader/activities/workerFeed',
   ),
   mutant(
+    'drain-precedes-handover',
+    'A leader that stops hands over only once its attempts have ended.',
+    ['Restarts Hold Up No Work'],
+    ['instances.ts', 'drain(mayPass ? worker : undefined)', 'drain(undefined)'],
+  ),
+  mutant(
     'handover-counts-as-loss',
     'A transfer of leadership counts as an interruption of an activity.',
     ['Only Lost Attempts Count'],

@@ -97,6 +97,8 @@ const reportsLengthMax = 1024 * 1024;
 
 export class ActivityRun {
   readonly token: number;
+  /** Replaced if the run outlives the leadership of its server. */
+  propose: RunOptions['propose'];
   readonly #options: RunOptions;
   readonly #pending: InvokedActivity;
   readonly #logic: AnyActorLogic | undefined;
@@ -130,6 +132,7 @@ export class ActivityRun {
     refusal?: Error,
   ) {
     this.#options = options;
+    this.propose = options.propose;
     // The whole instance would keep its state on the heap for as long as the activity runs.
     this.#pending = { ...pending, instance: { address: pending.instance.address } };
     this.#logic = logic;
@@ -203,7 +206,7 @@ export class ActivityRun {
 
   #runAttempt(refusal?: Error): void {
     if (this.#isStopped) return;
-    const { clock, propose, instanceAt = parseAddress } = this.#options;
+    const { clock, instanceAt = parseAddress } = this.#options;
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
@@ -258,7 +261,7 @@ export class ActivityRun {
       // A callback or an observable may outlive many leaders without harming any.
       if (interruptions > 0) {
         this.#cancelTimer = clock.schedule(limits.stableAttemptMs, () =>
-          propose({ kind: 'stable', number, token: this.token }, () => {}),
+          this.propose({ kind: 'stable', number, token: this.token }, () => {}),
         );
       }
       if (isTakenOver()) return;
@@ -418,10 +421,10 @@ export class ActivityRun {
   #proposeNext(): void {
     const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
     if (command === undefined) return;
-    const { clock, findActivity, propose } = this.#options;
+    const { clock, findActivity } = this.#options;
     const countBefore = this.#appliedReportCount;
     this.#isProposing = true;
-    propose(command, () => {
+    this.propose(command, () => {
       if (this.#isStopped) return;
       // Read the store to see whether the command took effect. The activity is not found there
       // while its shard is migrating.

@@ -26,6 +26,7 @@ import type { Packed } from '../../model/packing/pack.js';
 import { type Activity, type Instance, parseAddress } from '../../model/state/instance.js';
 import { rankOf } from '../../model/state/invocationKey.js';
 import type { SettleCommand } from '../../model/systemCommand.js';
+import { type Assignment, workerLimits } from '../../model/workerProtocol.js';
 import type { Interrupter } from '../../sandbox/interrupter.js';
 import { activityDefinitionOf } from '../../step/activity.js';
 import type { Migrations } from '../../step/machineVersions.js';
@@ -35,6 +36,7 @@ import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
 import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
+import type { ServerWorker } from './serverWorker.js';
 import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
 
 export type { ActivityOutcome } from './activityRun.js';
@@ -92,6 +94,9 @@ export class ActivityRunner {
   #servedHash: number | undefined;
   #isClaiming = false;
   #cancelClaimPause: Cancel | undefined;
+  #serverWorker: ServerWorker | undefined;
+  /** The number of the drain's commands in flight, and whether one has been applied. */
+  readonly #drainCommands = { pendingCount: 0, isApplied: false };
   #isStopped = false;
 
   constructor(options: RunnerOptions) {
@@ -280,7 +285,14 @@ export class ActivityRunner {
   }
 
   #followWorker(task: Task, pending: PendingActivity): void {
-    const { token } = pending.activity.claim!;
+    const { token, worker } = pending.activity.claim!;
+    if (task.state === 'running' && worker === this.#serverWorker?.heartbeat.worker) {
+      // The end of the leadership would drop an outcome that waits in the batch.
+      this.#outcomes.flush();
+      this.#serverWorker!.adopt(task.run!);
+      task.onExit = undefined;
+      this.#transition(task, 'passedOn');
+    }
     this.#transition(task, 'workerClaimed');
     if (task.assignment?.token !== token)
       task.assignment = { token, startMs: this.#options.clock.monotonicMs() };
@@ -317,6 +329,8 @@ export class ActivityRunner {
     const { state, assignment } = this.#tasks.get(outcome.number) ?? {};
     const pending = state === 'assigned' && findClaimedActivity(getStore(), outcome);
     if (!pending || assignment!.isReported) return;
+    // A stopping server counts and logs its attempts itself.
+    if (pending.activity.claim!.isServer) return;
     assignment!.isReported = true;
     const { retryInMs, error = outcome.lastError } = outcome;
     const thrown: unknown = Object(error).$error ?? error;
@@ -330,6 +344,47 @@ export class ActivityRunner {
           ? undefined
           : { thrown, message: describeThrown(thrown).message, retryInMs },
     });
+  }
+
+  /**
+   * Passes the running promises to `worker`, if there is one. Call it until it returns true, after
+   * which a transfer of leadership interrupts none.
+   */
+  drain(worker: ServerWorker | undefined): boolean {
+    const [{ leaderContext }, commands] = [this.#options, this.#drainCommands];
+    if (commands.pendingCount > 0) return false;
+    this.#serverWorker ??= worker;
+    const assignments = worker === undefined ? [] : this.#assignmentsTo(worker);
+    // A step in the log may still start an attempt. Even an empty command is a barrier behind it.
+    const needsBarrier =
+      !commands.isApplied && [...this.#lanes.values()].some((lane) => lane.hasReservations);
+    if (assignments.length > 0) leaderContext.propose(worker!.heartbeat);
+    else if (!needsBarrier) return !this.isBusy;
+    do {
+      const batch = assignments.splice(0, workerLimits.assignmentsMax);
+      commands.pendingCount++;
+      leaderContext.propose({ kind: 'assign', assignments: batch }, (isApplied) => {
+        commands.pendingCount--;
+        commands.isApplied ||= isApplied;
+      });
+    } while (assignments.length > 0);
+    return false;
+  }
+
+  #assignmentsTo({ heartbeat: { worker, leaseMs } }: ServerWorker): Assignment[] {
+    const store = this.#options.getStore();
+    return [...this.#lanes.values()]
+      .flatMap(({ isPromise, active }) => (isPromise ? [...active] : []))
+      .filter(
+        ({ state, run }) => state === 'running' && store.isServed(run!.invoked.instance.address),
+      )
+      .map(({ number, run }) => ({
+        number,
+        replaces: run!.token,
+        worker,
+        leaseMs,
+        isServer: true,
+      }));
   }
 
   /** Whether this server runs an attempt that will end by itself. */

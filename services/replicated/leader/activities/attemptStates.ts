@@ -4,6 +4,7 @@
  *
  * On the leader: delayed → queued → claiming → running → ended.
  * On a worker:   delayed → queued → unassigned → assigned → ended.
+ * On a leader that stops:                    running → assigned → ended.
  */
 
 export type AttemptState =
@@ -30,6 +31,7 @@ export type AttemptEvent =
   | 'claimReleased' //  the leader has given it back
   | 'claimLost' //      the proposal of a claim has had no effect
   | 'workerClaimed' //  the log has an offer to a worker, or its claim
+  | 'passedOn' //       the log has assigned the running attempt to this server's own worker
   | 'end'; //           the activity has ended, or the claim of this attempt has
 
 /** What an attempt holds in its lane. */
@@ -72,7 +74,7 @@ export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
     on: { ...followLog, claimReleased: 'delayed', laneChanged: 'queued' },
   },
   /** The leader runs the function, and then proposes its outcome (`activityRun.ts`). */
-  running: { place: 'slot', on: { end: 'ended' } },
+  running: { place: 'slot', on: { passedOn: 'assigned', end: 'ended' } },
   /** The attempt waits for a worker with a free slot. */
   unassigned: {
     place: 'slot',

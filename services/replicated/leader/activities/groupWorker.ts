@@ -4,8 +4,6 @@ import { capabilities } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
-import { withBufferPaths } from '../../model/packing/tagPaths.js';
-import { toStored } from '../../model/state/commandCodec.js';
 import { type Activity, parseAddress } from '../../model/state/instance.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import {
@@ -17,17 +15,10 @@ import {
 } from '../../model/workerProtocol.js';
 import { publicAddressOf, type Releases } from '../../step/machineVersions.js';
 import { ActivityRun, type RunOptions } from './activityRun.js';
-import { OutcomeBatcher } from './outcomeBatcher.js';
-
-interface CommandResult {
-  readonly version?: number;
-  readonly begun?: readonly number[];
-  readonly reports?: number;
-}
+import { type CommandPort, executeAt, proposerAt } from './workerPort.js';
 
 /** The connection to a group. A callback gets undefined if its request has failed. */
-export interface WorkerPort {
-  execute(command: object, done: (result: CommandResult | undefined) => void): void;
+export interface WorkerPort extends CommandPort {
   /** Does not call `done` after it is cancelled. */
   watch(query: ClaimsQuery, done: (changes: ClaimChanges | undefined) => void): Cancel;
 }
@@ -66,16 +57,6 @@ export class GroupWorker {
   constructor(options: GroupWorkerOptions) {
     const { worker, concurrency, leaseMs, releases, clock } = options;
     const [release, activities] = [releases.newest.version, activityNamesOf(releases)];
-    const propose = (command: SystemCommand, done?: (isApplied: boolean) => void): void =>
-      this.#execute(command, (result) => {
-        // The watch of the claims tells the same, but later.
-        if (command.kind === 'report') {
-          const run = this.#attempts.get(command.number)?.run;
-          if (run?.token === command.token) run.confirm(result?.reports ?? 0);
-        }
-        done?.(result !== undefined);
-      });
-    const outcomes = new OutcomeBatcher({ clock, propose });
     this.#options = options;
     const keys = [...options.logicByKey.keys()];
     this.#heartbeat = {
@@ -96,8 +77,7 @@ export class GroupWorker {
       instanceAt: (address) => publicAddressOf(releases.newest, address),
       getSemanticsLevel: () => this.#semanticsLevel,
       findActivity: (number) => this.#attempts.get(number)?.activity,
-      propose: (command, done) =>
-        command.kind === 'settle' ? outcomes.propose(command, done) : propose(command, done),
+      propose: proposerAt(options.port, clock, (number) => this.#attempts.get(number)?.run),
     };
     this.#sendHeartbeats();
   }
@@ -129,7 +109,7 @@ export class GroupWorker {
   }
 
   #execute(command: SystemCommand, done: Parameters<WorkerPort['execute']>[1]): void {
-    this.#options.port.execute(withBufferPaths(toStored(command)), done);
+    executeAt(this.#options.port, command, done);
   }
 
   #abortAll(reason: string): void {

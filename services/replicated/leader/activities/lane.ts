@@ -55,6 +55,10 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank:
     return this.unkeyed.size === 0 && this.active.size + 1 <= this.#totalLimit;
   }
 
+  get hasReservations(): boolean {
+    return this.#reserved.size > 0;
+  }
+
   /** Whether a task has a slot, or may take one without passing an older task of its key. */
   admits(task: Task): boolean {
     if (this.active.has(task)) return true;

@@ -275,6 +275,7 @@ export class WorkerDispatcher {
         .flatMap((pending) => {
           const release = replacementOf(pending.activity);
           if (lease !== undefined || lossesOf(pending.activity) === 0) return release;
+          if (pending.activity.claim!.isServer) return { ...release, wasLost: true };
           if (isSuspect(lossesOf(pending.activity)) || !this.#isSuperseded(pending)) return [];
           return { ...release, wasLost: !release.replacesOffer };
         });

@@ -31,15 +31,17 @@ export class WorkerReport {
 
   constructor(views: InstanceViews, known: ReadonlyMap<string, KnownWorker>, nowMs: number) {
     this.#views = views;
-    this.#known = known;
+    this.#known = new Map([...known].filter(([, { heartbeat }]) => !heartbeat.isServer));
     this.#nowMs = nowMs;
   }
 
-  /** Lists the workers that have a lease or a claim. */
+  /** Lists the workers that have a lease or a claim, except stopping servers. */
   workers(): WorkerSummary[] {
     const { store } = this.#views;
     const { byWorker } = store.activities;
     return [...new Set([...this.#known.keys(), ...byWorker.keys()])].flatMap((id) => {
+      const [first] = byWorker.get(id) ?? [];
+      if (first && findPendingActivity(store, first)!.activity.claim!.isServer) return [];
       const summary = { id, running: byWorker.get(id)?.size ?? 0, isLost: this.#isLost(id) };
       if (summary.isLost && summary.running === 0) return [];
       const heartbeat = this.#known.get(id)?.heartbeat;
@@ -77,7 +79,7 @@ export class WorkerReport {
   waitOf(pending: PendingActivity): ActivityWait | undefined {
     const { instance, activity } = pending;
     const { claim, checkpoint, source, notBeforeMs = 0 } = activity;
-    if (notBeforeMs > this.#nowMs) return undefined;
+    if (notBeforeMs > this.#nowMs || claim?.isServer) return undefined;
     if (claim !== undefined && (claim.worker === undefined || !this.#isLost(claim.worker)))
       return claim.isOffer && 'acceptance';
     const { layout, release } = instance;

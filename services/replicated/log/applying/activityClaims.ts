@@ -117,6 +117,11 @@ export function assignActivity(
     const count = wasLost && { interruptions: (activity.interruptions ?? 0) + 1 };
     return void replaceActivity(store, pending, { ...withoutClaim(activity, instance), ...count });
   }
+  if (assignment.isServer && supports(store.semanticsLevel, 'serverWorkers')) {
+    if (activity.claim === undefined || leaseMs === undefined) return;
+    const claim = { ...activity.claim, worker, leaseMs, isServer: true } as const;
+    return void replaceActivity(store, pending, { ...activity, claim });
+  }
   // A deploy may have come between the leader's choice and this entry.
   if (key && key !== keyOfActivity(store, pending)) return;
   const claimed = withClaim(store, pending, entry, wasLost === true);

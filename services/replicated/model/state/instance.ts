@@ -52,6 +52,8 @@ export interface Activity {
     readonly token: number;
     readonly reports?: number;
     readonly worker?: string;
+    /** Set if the worker is a stopping server, which began the attempt as the leader. */
+    readonly isServer?: true;
     /** Set until the worker accepts the claim. `attempt` does not include an offer. */
     readonly isOffer?: true;
     /** The length of the worker's lease, for a leader that has seen none of its heartbeats. */

@@ -10,6 +10,7 @@ import type { ClusterSchedule } from './clusterRun.js';
 import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
 import { creditSituations } from './workloads/credits.js';
+import { restartEndings } from './workloads/restarts.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs } from './world.js';
 
@@ -51,6 +52,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
       ['lock: a lease expired', 'queue: an item was requeued', 'cron: a tick was claimed'],
     ],
     ['failover', ['a leader failed', 'a follower failed']],
+    ['restarts', restartEndings.map((it) => `a drain ends by ${it}`)],
     ['timers', ['timers after idle hours']],
     ['queues', ['a history was strictly serializable', 'every key was read after the faults']],
     ['strings', ['strings after idle hours', 'a write was rejected for lack of memory']],

@@ -428,6 +428,14 @@ export class HostCluster {
     return this.#groups.cutOff(group);
   }
 
+  /** Does what SIGTERM does before the process exits. Never resolves if the process crashes. */
+  drain(process: number): Promise<void> {
+    const host = this.#hosts[process]!;
+    return new Promise((resolve) =>
+      host.drainActivities(() => host.transfer(undefined, () => this.clock.defer(resolve))),
+    );
+  }
+
   async restart(process: number, downMs = 5, kind: 'crash' | 'pause' = 'crash'): Promise<void> {
     const server = process % this.#schedule.servers;
     const heal = this.#groups.group(this.groupsOf(process)[0]!).begin({ kind, server });

@@ -27,6 +27,7 @@ import { streamWorkload, tenantWorkload } from './progress.js';
 import { recipeEventWorkload } from './recipeEvents.js';
 import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
+import { restartWorkload } from './restarts.js';
 import { pubSubWorkload, themeWorkload } from './store.js';
 import { timeoutWorkload } from './timeouts.js';
 import { timerWorkload } from './timers.js';
@@ -228,6 +229,7 @@ const rows = {
     needsRaft: true,
     keepsBudgets: true,
   },
+  restarts: { draw: restartWorkload, ...scripted, servers: [3], needsRaft: true },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;
