@@ -69,6 +69,14 @@ export type InstanceWarning =
       readonly reason: DropReason;
       readonly count: number;
     }
+  /** The oldest of the activities that wait to start has been due for `ms`. */
+  | {
+      readonly type: 'activityWaiting';
+      readonly machine: string;
+      readonly key: string;
+      readonly activity: string;
+      readonly ms: number;
+    }
   /** Timers wait to fire, and the earliest was due `ms` ago. */
   | { readonly type: 'timersLate'; readonly ms: number }
   /** `count` messages between instances wait for delivery, the oldest for `ms`. */

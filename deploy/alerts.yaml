@@ -254,8 +254,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Activities of {{ $labels.group }} wait for a worker"
-          runbook: docs/2-guides/operations/troubleshooting.md#no-worker-takes-an-activity
+          summary: "Activities of {{ $labels.group }} wait to start"
+          runbook: docs/2-guides/operations/troubleshooting.md#activities-wait
       - alert: RaftchartTimersLate
         expr: min by (job, namespace, group) (raftchart_timer_lag_seconds) > 30
         for: 5m

@@ -497,7 +497,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const runningCount = this.#leaderTasks?.runner.runningCount ?? 0;
     const statistics = this.#diagnostics.statistics(this.#context.store, nowMs, runningCount);
     const ids = idStatistics(this.#context.store.receipts, this.#options.idKeptMs, nowMs);
-    const activityWaitMs = this.#leaderTasks?.runner.workers.longestWaitMs ?? 0;
+    const activityWaitMs = this.#leaderTasks?.runner.longestWait?.ms ?? 0;
     return { ...statistics, ids, activityWaitMs, interruptedSteps: this.#interruptions.count };
   }
 

@@ -3,7 +3,9 @@ import type { ActivityWait } from './actorAdmin.js';
 
 /** Each text continues "waits for". */
 export const waitTexts: Readonly<Record<ActivityWait, string>> = {
-  turn: "its turn on the leader, within the activity's concurrency and the memory limit",
+  turn:
+    "its turn on the leader, within the activity's concurrency and the memory limit; " +
+    'if running attempts hang, give them a timeoutMs',
   worker: 'a worker; start one, or see why those that run are silent',
   code: "a worker that has this activity in the active version; start one with the leader's code",
   slot: 'a free slot on a worker; add workers, or give activities that hang a timeoutMs',

@@ -216,6 +216,10 @@ function logLineOf(event: RaftEvent): string | undefined {
     }
     case 'workerDiffers':
       return oneLine(`worker ${event.worker} ${event.reason}`, 2_000);
+    case 'activityWaiting': {
+      const name = oneLine(`activity ${event.activity} of ${event.machine}/${event.key}`, 500);
+      return `${name} has waited ${event.ms} ms to start; "raftchart actors show" says for what`;
+    }
     case 'timersLate':
       return `timers of instances fire ${event.ms} ms late; more are due than the group can run`;
     case 'messagesWaiting': {

@@ -31,7 +31,7 @@ export interface InstanceStatistics {
   readonly activities: Readonly<Record<'running' | 'waiting', number>>;
   readonly attempts: Readonly<Record<'succeeded' | 'retried' | 'failed', number>>;
   readonly attemptDurations: HistogramData;
-  /** On a leader: the longest time for which an activity has been waiting for a worker. */
+  /** On a leader: the longest time for which an activity has been waiting to start. */
   readonly activityWaitMs?: number;
   /** How often this server, as the leader, has made accepted work wait for memory. */
   readonly memoryWaits?: number;

@@ -231,7 +231,7 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
   ],
   [
     'activity_wait_seconds',
-    'How long the oldest activity that no worker has taken has waited under this leader, or 0.',
+    'How long the oldest waiting activity has been due under this leader, or 0.',
     (s) => s.instances && (s.instances.activityWaitMs ?? 0) / 1_000,
   ],
   ['activity_duration_seconds', 'The time of an attempt.', (s) => s.instances?.attemptDurations],

@@ -10,6 +10,7 @@ import {
   chartsWith,
   emptyStore,
   heartbeatOf,
+  putActivity,
   scriptedLeader,
 } from '../testSupport/stores.fixture.js';
 import { Diagnostics } from './diagnostics.js';
@@ -35,6 +36,7 @@ function lead(rules = newestSemantics) {
     deployment: { lacksCode: false, lead: () => () => {} },
     semanticsLevelMax: newestSemantics,
     idKeptMs: 1_000,
+    isDraining: () => false,
     getMemory: () => undefined,
   } as never);
   return { ...leader, tasks, replica, store, route, onWarning, level, memoryGuard };
@@ -87,6 +89,17 @@ it('a leader warns once of each outdated worker, and remembers a limited number'
   for (const id of 'ababca') tasks.onHeartbeat(heartbeatOf(id, { keys: [] }));
   tasks.onHeartbeat(heartbeatOf('current'));
   expect(onWarning.mock.calls.map(([{ worker }]) => worker).join('')).toBe('abca');
+});
+
+it('a leader warns of an activity that waits, at growing intervals and without any entry', () => {
+  const { tasks, store, clock, onWarning } = lead();
+  putActivity(store, 1, { notBeforeMs: 5_000 });
+  tasks.reconcile();
+  clock.advance(125_000);
+  const warning = { type: 'activityWaiting', machine: 'm', key: '1', activity: 'work' };
+  expect(onWarning.mock.calls).toEqual([30_000, 60_000, 120_000].map((ms) => [{ ...warning, ms }]));
+  tasks.stop();
+  expect(clock.timers).toBe(0);
 });
 
 it('a step without actions defers no work', () => {

@@ -1,13 +1,17 @@
 /** What a server does for its instances while it leads: side effects, messages and upgrades. */
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
+import type { Cancel } from '../../../actors/time/clock.js';
+import { findPendingActivity } from '../log/applying/activityClaims.js';
 import type { Replica } from '../log/replica.js';
 import { adoptNewestSemantics } from '../model/semanticsVersions.js';
 import { IdExpiry, type IdExpiryOptions } from '../model/state/ids/idExpiry.js';
+import { parseAddress } from '../model/state/instance.js';
 import type { Delivery, Draft, LeaderAction } from '../model/stepResult.js';
 import type { SystemCommand } from '../model/systemCommand.js';
 import { type Heartbeat, workerLimits } from '../model/workerProtocol.js';
 import type { Interrupter } from '../sandbox/interrupter.js';
 import { runDetached } from '../sandbox/nodeActivityScope.js';
+import { logicNameOf } from '../step/activity.js';
 import { publicAddressOf } from '../step/machineVersions.js';
 import { ActivityRunner } from './activities/activityRunner.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
@@ -38,6 +42,10 @@ export interface LeaderOptions
   readonly onActionError: ActionErrorListener | undefined;
 }
 
+/** An activity that waits this long is reported, in ms. The shipped alert has the same limit. */
+const activityWaitWarningMs = 30_000;
+const waitWarningIntervalMsMax = 600_000;
+
 export class LeaderTasks {
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly runner: ActivityRunner;
@@ -49,6 +57,7 @@ export class LeaderTasks {
   readonly #comparedWorkers = new Map<string, string>();
   readonly #stopAdopting: () => void;
   readonly #stopDeploying: () => void;
+  #cancelWaitCheck: Cancel | undefined;
 
   constructor(leaderContext: LeaderContext<SystemCommand>, options: LeaderOptions) {
     const { replica, diagnostics, deployment, route } = options;
@@ -74,6 +83,7 @@ export class LeaderTasks {
       knownWorkers: options.workerFeed.workers,
       replacesWorkers: releases.isDevelopment || views.isSimulated,
       memoryGuard: options.memoryGuard,
+      onDue: () => this.#scheduleWaitCheck(),
       isDraining: options.isDraining,
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
       getCode: () => releases.codeFor(views.store.machinesVersion),
@@ -107,6 +117,7 @@ export class LeaderTasks {
     });
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
+    this.#scheduleWaitCheck();
   }
 
   /** Call it whenever the state may have changed. */
@@ -117,6 +128,27 @@ export class LeaderTasks {
     this.#idExpiry.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
+    this.#scheduleWaitCheck();
+  }
+
+  /** This needs a timer, because a group whose activities all hang applies no entries. */
+  #scheduleWaitCheck(delayMs = activityWaitWarningMs): void {
+    const { replica, diagnostics } = this.#options;
+    if (this.#cancelWaitCheck !== undefined || this.runner.longestWait === undefined) return;
+    this.#cancelWaitCheck = this.leaderContext.clock.schedule(delayMs, () => {
+      const { number = 0, ms = 0 } = this.runner.longestWait ?? {};
+      const pending = findPendingActivity(replica.context.store, number);
+      this.#cancelWaitCheck = undefined;
+      if (pending === undefined || ms < activityWaitWarningMs) return this.#scheduleWaitCheck();
+      diagnostics.onWarning({
+        type: 'activityWaiting',
+        ...parseAddress(pending.instance.address),
+        activity: logicNameOf(pending.activity.source),
+        ms: Math.round(ms),
+      });
+      // A large backlog may be intended, so the warnings become rarer.
+      this.#scheduleWaitCheck(Math.min(ms, waitWarningIntervalMsMax));
+    });
   }
 
   onHeartbeat(heartbeat: Heartbeat): void {
@@ -145,6 +177,7 @@ export class LeaderTasks {
   }
 
   stop(): void {
+    this.#cancelWaitCheck?.();
     this.#stopAdopting();
     this.#stopDeploying();
     this.runner.stop();

@@ -133,7 +133,7 @@ it('the wait for a worker is measured until an attempt begins', () => {
   const waitsMs = [{ isOffer: true }, {}].map((fields) => {
     claim(1, { worker: 'w', ...fields });
     runner.reconcile();
-    return runner.workers.longestWaitMs;
+    return runner.workers.longestWait?.ms ?? 0;
   });
   expect(waitsMs).toEqual([100, 0]);
 });
@@ -192,6 +192,19 @@ function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object =
 
 const own = { claim: { term: 1, token: 7 } };
 const remote = { claim: { ...own.claim, worker: 'w' } };
+
+it('the longest wait includes the queue on the leader, but not the delay of a retry', () => {
+  const { set, running, clock, runner } = lead({ concurrency: 1 });
+  set(1, own);
+  set(2, { notBeforeMs: 50 });
+  set(3);
+  clock.advance(80);
+  expect(runner.longestWait).toEqual({ number: 3, ms: 80 });
+  set(3, null);
+  expect(runner.longestWait).toEqual({ number: 2, ms: 30 });
+  set(1, null);
+  expect([running(), runner.longestWait]).toEqual([[2], undefined]);
+});
 
 it('a retry waits for its time without a slot, also through a switch of the code', () => {
   const { set, running, clock, server } = lead({ concurrency: 2 });

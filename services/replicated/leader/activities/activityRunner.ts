@@ -37,7 +37,7 @@ import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
 import type { ServerWorker } from './serverWorker.js';
-import { type DispatcherOptions, WorkerDispatcher } from './workerDispatcher.js';
+import { type DispatcherOptions, type LongestWait, WorkerDispatcher } from './workerDispatcher.js';
 
 export type { ActivityOutcome } from './activityRun.js';
 
@@ -52,6 +52,8 @@ export interface RunnerOptions
   readonly replacesWorkers: boolean;
   /** Whether this server is about to stop, and so starts no further attempt itself. */
   readonly isDraining: () => boolean;
+  /** Called when the delay of an attempt has ended, which no log entry shows. */
+  readonly onDue?: () => void;
   readonly memoryGuard?: FinisherGuard;
   /** Returns the version of the machines from which `logicOf` takes the logic. */
   readonly getCode?: () => Migrations;
@@ -87,6 +89,8 @@ export class ActivityRunner {
   readonly #outcomes: OutcomeBatcher;
   readonly #lanes = new Map<string | AnyActorLogic, Lane<Task>>();
   readonly #tasks = new Map<number, Task>();
+  /** Since when each task has been waiting, in monotonic ms and oldest first. */
+  readonly #waitingSinceMs = new Map<Task, number>();
   readonly #throttle: MemoryThrottle<Task>;
   /** The lanes that pause before they compute further keys. */
   readonly #keyPauses = new Map<Lane<Task>, Cancel>();
@@ -156,13 +160,16 @@ export class ActivityRunner {
 
   /** Takes a transition of `attemptStates`. Returns false if the task's state ignores the event. */
   #transition(task: Task, event: AttemptEvent): boolean {
-    const { on, isRemote } = attemptStates[task.state];
+    const { on, isRemote, isWaiting } = attemptStates[task.state];
     const target = on[event];
     if (target === undefined) return false;
     task.state = target;
     task.onExit?.();
     task.onExit = undefined;
     if (isRemote && !attemptStates[target].isRemote) this.workers.remove(task.number);
+    if (isWaiting && !attemptStates[target].isWaiting) this.#waitingSinceMs.delete(task);
+    if (!isWaiting && attemptStates[target].isWaiting)
+      this.#waitingSinceMs.set(task, this.#options.clock.monotonicMs());
     if (target === 'ended') {
       this.#tasks.delete(task.number);
       task.lane.remove(task);
@@ -195,6 +202,7 @@ export class ActivityRunner {
     task.onExit = this.#options.leaderContext.clock.schedule(delayMs, () => {
       this.#transition(task, 'due');
       this.#proposeClaims();
+      this.#options.onDue?.();
     });
   }
 
@@ -444,6 +452,15 @@ export class ActivityRunner {
     return Math.max(0, activeCount - this.workers.waitingCount);
   }
 
+  /** The activity that has been due for longest under this leader, wherever it waits. */
+  get longestWait(): LongestWait | undefined {
+    const [own] = this.#waitingSinceMs;
+    const remote = this.workers.longestWait;
+    if (own === undefined) return remote;
+    const ms = this.#options.clock.monotonicMs() - own[1];
+    return remote !== undefined && remote.ms > ms ? remote : { number: own[0].number, ms };
+  }
+
   /** Aborts all running activities. Called when this server loses leadership. */
   stop(): void {
     this.#isStopped = true;
@@ -458,6 +475,7 @@ export class ActivityRunner {
     for (const cancel of this.#keyPauses.values()) cancel();
     this.#cancelClaimPause?.();
     this.#tasks.clear();
+    this.#waitingSinceMs.clear();
     this.#lanes.clear();
   }
 

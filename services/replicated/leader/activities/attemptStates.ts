@@ -41,6 +41,8 @@ interface StateConfig {
   readonly place: LanePlace;
   /** Set while `workerDispatcher.ts` knows the attempt. */
   readonly isRemote?: true;
+  /** Set while the attempt is due, and no process has it. */
+  readonly isWaiting?: true;
   readonly on: Readonly<Partial<Record<AttemptEvent, AttemptState>>>;
 }
 
@@ -57,6 +59,7 @@ export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
   delayed: { place: 'none', on: { ...followLog, due: 'queued' } },
   queued: {
     place: 'queue',
+    isWaiting: true,
     on: {
       ...followLog,
       turnOnLeader: 'claiming',
@@ -65,9 +68,13 @@ export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
     },
   },
   /** Nothing can be claimed in a moving shard, but the move may be cancelled. */
-  moving: { place: 'none', on: { ...followLog, shardsChanged: 'queued' } },
+  moving: { place: 'none', isWaiting: true, on: { ...followLog, shardsChanged: 'queued' } },
   /** The leader has proposed its claim. */
-  claiming: { place: 'slot', on: { ...followLog, claimLost: 'queued', laneChanged: 'queued' } },
+  claiming: {
+    place: 'slot',
+    isWaiting: true,
+    on: { ...followLog, claimLost: 'queued', laneChanged: 'queued' },
+  },
   /** The leader gives an outdated claim back, which does not count as an interruption. */
   releasing: {
     place: 'slot',
@@ -79,6 +86,7 @@ export const attemptStates: Readonly<Record<AttemptState, StateConfig>> = {
   unassigned: {
     place: 'slot',
     isRemote: true,
+    isWaiting: true,
     on: { ...followLog, turnLost: 'queued', laneChanged: 'queued' },
   },
   /** A worker has the claim. If that worker is lost, the claim passes to another. */

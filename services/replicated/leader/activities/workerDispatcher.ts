@@ -50,6 +50,12 @@ export interface DispatcherHost {
   giveWayToOlder?(pending: PendingActivity): PendingActivity;
 }
 
+export interface LongestWait {
+  /** The number of the activity. */
+  readonly number: number;
+  readonly ms: number;
+}
+
 interface Candidate {
   readonly heartbeat: Heartbeat;
   readonly slots: WorkerSlots;
@@ -142,10 +148,11 @@ export class WorkerDispatcher {
     return this.#waitingSinceMs.size;
   }
 
-  /** The longest time for which an activity has been waiting for a worker under this leader. */
-  get longestWaitMs(): number {
-    const [sinceMs] = this.#waitingSinceMs.values();
-    return sinceMs === undefined ? 0 : this.#options.leaderContext.clock.monotonicMs() - sinceMs;
+  /** The activity that has been waiting longest for a worker under this leader. */
+  get longestWait(): LongestWait | undefined {
+    const [first] = this.#waitingSinceMs;
+    const { clock } = this.#options.leaderContext;
+    return first && { number: first[0], ms: clock.monotonicMs() - first[1] };
   }
 
   stop(): void {
