@@ -198,6 +198,7 @@ function playSender(dice: Dice, store: InstanceStore): void {
       messages.some((it: Message) => it.link),
     );
     const received = isApplied && take(messages.filter((it: Message) => !isRefused(it)));
+    if (!isApplied && dice.oneIn(2)) return void remote.end(false, new Error('no response'));
     remote.end(isApplied, received && messages.some(isRefused) ? { received } : undefined);
   };
   const send = (): void => {

@@ -147,3 +147,23 @@ it('the shards of a failed command are tried alone, until they take a message', 
   add('m/c');
   expect(inFlight()).toEqual([[3, 4]]);
 });
+
+it('a group that does not respond gets one command at a time, with untried shards first', () => {
+  const { remote, add, clock, inFlight } = lead('bc', 0, () => 'west');
+  add('m/d');
+  remote.end(false, new Error('no response'));
+  clock.advance(100);
+  expect(inFlight()).toEqual([[3, 1, 2]]);
+});
+
+it('shards that were tried alone share a command again if their group does not respond', () => {
+  const { remote, clock, inFlight } = lead('bcd', 0, () => 'west');
+  remote.end(false);
+  clock.settle();
+  for (const count of [3, 1, 1]) {
+    expect(inFlight()).toHaveLength(count);
+    for (let n = 0; n < count; n++) remote.end(false, new Error('no response'));
+    clock.advance(100);
+  }
+  expect(inFlight()[0]).toHaveLength(3);
+});

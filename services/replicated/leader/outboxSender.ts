@@ -3,9 +3,13 @@
  *
  * Each command takes a turn at its receiver, so only one is in flight for each group: a `flush` for
  * this one, and for each other one a `deliver` with the batches of several shards. A shard whose
- * batch has failed or was refused gets commands of its own until it takes a message, so that it
+ * batch has thrown or was refused gets commands of its own until it takes a message, so that it
  * delays no other shard. The shards whose owners are unknown, as in a new group, share one command
  * in flight too. Otherwise all their commands would arrive together once the plan is known.
+ *
+ * A missing response says nothing about a shard, so those shards share a command again. The
+ * receiver may only be slow, and a retry for each shard would fill its log faster than it applies
+ * entries (a retry storm).
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
@@ -22,7 +26,10 @@ import {
 import type { SystemCommand } from '../model/systemCommand.js';
 import { isExtended } from '../step/messages/links.js';
 
-/** Executes a command at least once, in `group` or else in the group that owns its shard. */
+/**
+ * Executes a command at least once, in `group` or else in the group that owns its shard. A command
+ * that is not applied has a result only if its group has not responded.
+ */
 export type RouteCommand<C = SystemCommand> = (
   command: C,
   done: (isApplied: boolean, result?: unknown) => void,
@@ -55,6 +62,8 @@ export class OutboxSender {
   readonly #lengthLimits = new Map<string, number>();
   /** The shards that get commands of their own, and how often in a row each has refused one. */
   readonly #refusals = new Map<number, number>();
+  /** The shards whose latest command got no response. They go last, as others may have moved. */
+  readonly #unanswered = new Set<number>();
   readonly #getFlushPauseMs: () => number;
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
@@ -96,7 +105,8 @@ export class OutboxSender {
   #sendWaiting(): void {
     const { outbox, serves } = this.#getStore();
     const deliveries = new Map<string, Delivery>();
-    for (const to of outbox.destinations()) {
+    const others = outbox.destinations().filter((to) => !this.#unanswered.has(to));
+    for (const to of [...others, ...this.#unanswered]) {
       if (serves(to) ? this.#isFlushing : this.#busyShards.has(to)) continue;
       const groupOf = serves(to) || this.#refusals.has(to) ? undefined : this.#groupOf;
       const group = groupOf?.(to);
@@ -104,6 +114,7 @@ export class OutboxSender {
       if (isUnknown && this.#discoveringShard !== undefined) continue;
       if (group !== undefined && !this.#hasRoom(group, deliveries.get(group))) continue;
       const messages = outbox.batchFor(to, serves);
+      this.#unanswered.delete(to);
       if (messages.length === 0) continue;
       if (isUnknown) this.#discoveringShard = to;
       if (serves(to)) this.#flush();
@@ -144,7 +155,8 @@ export class OutboxSender {
     const shards = [...batches.keys()];
     this.#busyGroups.add(group);
     for (const to of shards) this.#busyShards.add(to);
-    this.#send([...batches.values()].flat(), group, (received = [], isPartial) => {
+    this.#send([...batches.values()].flat(), group, (received = [], isPartial, isUnanswered) => {
+      if (isUnanswered) return this.#retryTogether(group, shards);
       const accepting = new Set(received.map(([, to]) => to));
       const reachedCount = shards.findLastIndex((to) => accepting.has(to)) + 1 || shards.length;
       // Batches beyond the end of the receiver's turn would only fill its log.
@@ -165,16 +177,28 @@ export class OutboxSender {
     });
   }
 
+  #retryTogether(group: string, shards: readonly number[]): void {
+    this.#continueAfter(false, () => {
+      this.#busyGroups.delete(group);
+      for (const to of shards) {
+        this.#busyShards.delete(to);
+        this.#unanswered.add(to);
+      }
+    });
+  }
+
   #sendToShard(to: number, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
-    this.#send(messages, undefined, (received, isPartial) => {
+    this.#send(messages, undefined, (received, isPartial, isUnanswered) => {
       if (to === this.#discoveringShard) this.#discoveringShard = undefined;
       if (received?.length) {
         this.#refusals.delete(to);
         return this.#confirm([...(isPartial ? this.#rotationOf(to, messages) : []), ...received]);
       }
       const refusals = this.#refusals.get(to) ?? 0;
-      this.#refusals.set(to, received === undefined ? 0 : refusals + 1);
+      // A shard without a known owner stays alone, or it would hold up the other such shards.
+      if (isUnanswered && this.#groupOf?.(to) !== undefined) this.#refusals.delete(to);
+      else this.#refusals.set(to, received === undefined ? 0 : refusals + 1);
       const release = () =>
         this.#getStore().outbox.channelCountFor(to) > 1
           ? this.#confirm(rotationOf(messages, this.#leaderContext.clock.wallMs()))
@@ -193,7 +217,11 @@ export class OutboxSender {
   #send(
     messages: readonly NumberedMessage[],
     group: string | undefined,
-    done: (received: readonly Watermark[] | undefined, isPartial: boolean) => void,
+    done: (
+      received: readonly Watermark[] | undefined,
+      isPartial: boolean,
+      isUnanswered?: boolean,
+    ) => void,
   ): void {
     const { machinesVersion, charts } = this.#getStore();
     const command = {
@@ -206,7 +234,7 @@ export class OutboxSender {
     const onResult = (isApplied: boolean, result?: unknown): void => {
       const { received } = Object(result) as PartialDelivery;
       if (isApplied) done(received ?? watermarksOf(messages), received !== undefined);
-      else done(undefined, true);
+      else done(undefined, true, result !== undefined);
     };
     this.#route?.(command, onResult, group);
   }

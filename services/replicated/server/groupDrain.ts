@@ -23,7 +23,7 @@ export class GroupDrain {
   readonly #clock: Clock;
   readonly #worker: ServerWorker;
   #transfer: 'due' | 'pending' | 'over' = 'due';
-  /** Until when the worker's last heartbeat is awaited, in monotonic ms. Unset before it is sent. */
+  /** Until when the worker's last heartbeat is awaited, once it is sent, in monotonic ms. */
   #leaveDeadlineMs: number | undefined;
 
   constructor(group: GroupServer, instances: Instances, clock: Clock, electionTimeoutMs: number) {

@@ -8,6 +8,7 @@ import { toBytesStateMachine } from '../../../actors/applying/bytesStateMachine.
 import type { Slicing, Steps } from '../../../actors/applying/slicing.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { capabilities, ownFeatureLevel } from '../../../actors/capabilities.js';
+import { RaftError } from '../../../actors/raftError.js';
 import type { ServerId } from '../../../machines/state/entry.js';
 import { adminFrontEnd } from '../../host/adminFrontEnd.js';
 import { errorTextOf } from '../../host/connections/commandOutcome.js';
@@ -196,7 +197,10 @@ function jsonNeighbours({ neighbours, platform }: GroupStoreHost) {
     execute: (group: string, command: unknown): Promise<unknown> =>
       platform.createPromise((resolve, reject) => {
         neighbours.connectionTo(group).execute(jsonCodec.encode(command), (outcome) => {
-          if (outcome.type !== 'done') reject(new Error(`group ${group}: ${outcome.reason}`));
+          if (outcome.type !== 'done')
+            reject(
+              new RaftError('RAFT_TIMEOUT', outcome.type, `group ${group}: ${outcome.reason}`),
+            );
           else if (isError(outcome.value)) reject(new Error(errorTextOf(outcome.value)));
           else {
             const result: unknown = resultOf(outcome.value);

@@ -118,7 +118,8 @@ export interface Shardable<C, R, Q = never, A = never>
    * owns the command's shards. `done` gets false if the outcome is unknown or this group is the
    * owner, and otherwise true and the result. Called before each `lead`. A machine with this method
    * must not define `refusal`. `groupOf` returns the probable owner of a shard. Given that `group`,
-   * `route` tries only there, and follows no redirect.
+   * `route` tries only there, and follows no redirect. If a group does not respond, `done` gets
+   * false and the error `RAFT_TIMEOUT`.
    */
   whenRouting?(
     route: (

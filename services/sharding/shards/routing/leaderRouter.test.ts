@@ -1,12 +1,18 @@
 import { expect, it, vi } from 'vitest';
+import { RaftError } from '../../../../actors/raftError.js';
 import { ManualClock } from '../../../../properties/evidence/testSupport/manualClock.js';
 import { unplanned } from '../shardConfiguration.js';
 import { leaderRouter } from './leaderRouter.js';
 
-it('a command whose connection throws does not count as applied', () => {
+const timeout = new RaftError('RAFT_TIMEOUT', 'unknown', 'no response');
+
+it.each([
+  [new Error('no connection'), [false]],
+  [timeout, [false, timeout]],
+])('a command whose connection throws %s does not count as applied', (error, result) => {
   const [clock, done] = [new ManualClock(), vi.fn()];
   const execute = vi.fn(() => {
-    throw new Error('no connection');
+    throw error;
   });
   leaderRouter({
     group: 'a',
@@ -17,7 +23,7 @@ it('a command whose connection throws does not count as applied', () => {
     redirectTargetOf: () => 'b',
   })('command', done);
   clock.advance(2_000);
-  expect([execute.mock.calls, done.mock.calls]).toEqual([[['b', 'command']], [[false]]]);
+  expect([execute.mock.calls, done.mock.calls]).toEqual([[['b', 'command']], [result]]);
 });
 
 it.each([

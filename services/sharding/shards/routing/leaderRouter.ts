@@ -63,8 +63,11 @@ export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C
   const route = (...[message, onEnd, target]: Parameters<LeaderRouter<C>>): void => {
     const accessed = machine.shardsOf(message);
     const shards = accessed === 'all' || accessed.length === 0 ? [0] : accessed;
-    const done = (outcome: Settled): void =>
-      'error' in outcome ? onEnd(false) : onEnd(true, outcome.value);
+    const done = (outcome: Settled): void => {
+      if (!('error' in outcome)) onEnd(true, outcome.value);
+      else if (Object(outcome.error).code === 'RAFT_TIMEOUT') onEnd(false, outcome.error);
+      else onEnd(false);
+    };
     if (target === undefined) router.route({ kind: 'execute', message, shards, done });
     else execute(target, message, shards, done);
   };
