@@ -95,6 +95,8 @@ async function measure(
   if (role === 'leader') await sleep(newLeaderMs);
   const leader = serverIndexOf((await cluster.waitUntilCaughtUp()).id);
   const victim = role === 'follower' ? cluster.otherMembers(leader)[0]! : leader;
+  // Clients would leave a follower that the leader still lists as silent from the previous fault.
+  if (role === 'follower') await sleep(warmUpMs);
   const successes = columns.map((): number[] => []);
   const clients = await system.connect(victim, (column) =>
     successes[columns.indexOf(column)]!.push(performance.now()),
