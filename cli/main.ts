@@ -12,14 +12,22 @@ const exitCodes = { failed: 1, badUsage: 2 } as const;
 
 /** Exits after a command, because a user's module may have started timers or sockets. */
 async function exitAfter(command: Promise<void>): Promise<void> {
+  // The filters of MapReduce replace `process.stdout` once they are loaded.
+  const { stdout, stderr } = process;
   await command.catch(reportError);
   // The empty writes let a pipe take the last lines first.
-  process.stdout.write('', () => process.stderr.write('', () => process.exit()));
+  stdout.write('', () => stderr.write('', () => process.exit()));
 }
 
-const runWorker: Actions['runWorker'] = (file, flags) => exitAfter(actions.runWorker(file, flags));
-const serve: Actions['serve'] = (options) =>
-  options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options));
+/** The commands that load a user's module into this process. */
+const exitingActions: Partial<Actions> = {
+  checkActors: (file, options) => exitAfter(actions.checkActors(file, options)),
+  runFilter: (type, options) => exitAfter(actions.runFilter(type, options)),
+  runJob: (files, options) => exitAfter(actions.runJob(files, options)),
+  runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags)),
+  serve: (options) =>
+    options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options)),
+};
 
 /** Reads the version from package.json, relative to this module's build in dist/cli. */
 function readVersion(): string {
@@ -69,7 +77,7 @@ function main(): void {
       reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
-  const raftchart = program(readVersion(), { ...actions, serve, runWorker });
+  const raftchart = program(readVersion(), { ...actions, ...exitingActions });
   const commandFinished = raftchart.parseAsync().catch(reportError);
   void commandFinished.finally(() => {
     isFinished = true;

@@ -1,0 +1,43 @@
+import path from 'node:path';
+import process from 'node:process';
+import { expect, it, onTestFinished } from 'vitest';
+import { createMachine } from 'xstate';
+import { createCluster } from '../actors/cluster.js';
+import { backupToFile } from '../services/operations/backup/nodeBackupFile.js';
+import { replicate } from '../services/replicated/replicate.js';
+import { mainPath } from './testSupport/commandRun.fixture.js';
+import { outputOf } from './testSupport/processes.fixture.js';
+import { projectWith } from './testSupport/project.fixture.js';
+
+const openHandle = 'setInterval(() => {}, 60_000);';
+
+it('`actors check` prints a long report and exits, although its module holds a timer', async () => {
+  const project = projectWith({
+    'm.mjs': `import { createMachine } from 'xstate'; ${openHandle}
+      const context = Object.fromEntries(Array.from({ length: 4000 }, (_, n) => [n, 0]));
+      export const order = createMachine({ context });`,
+  });
+  const machines = replicate({ order: createMachine({}) });
+  const cluster = await createCluster({ servers: 1, stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  await machines.actor(cluster, 'order', 'a').start();
+  await backupToFile(cluster, path.join(project.folder, 'backup'));
+  const check = (file: string) =>
+    project.run('actors', 'check', 'm.mjs', '--json', '--backup', file);
+  expect(JSON.parse(await outputOf(check('backup'))).consequences).toHaveLength(4_000);
+  expect(await outputOf(check('m.mjs'), 2)).toContain('not a raftchart backup');
+});
+
+it('MapReduce exits, although its app holds a timer', async () => {
+  const project = projectWith({
+    'in.txt': 'tea\n',
+    'app.mjs': `${openHandle}
+      export default () => ({ map: () => [['a', '1']], reduce: () => '2' });`,
+  });
+  const run = (line: string) =>
+    outputOf(project.runLine(`"${process.execPath}" "${mainPath}" mapreduce ${line}`, {}));
+  expect(await run('map --app ./app.mjs < in.txt')).toBe('a\t1\n');
+  expect(await run('run --app ./app.mjs --workers 1 --out out in.txt && cat out/*')).toMatch(
+    /^a\s2$/mu,
+  );
+});
