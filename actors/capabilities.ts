@@ -108,6 +108,8 @@ export const capabilities = {
   separateRules: 9,
   /** A leader that stops keeps its running attempts as a worker, and hands over at once. */
   serverWorkers: 9,
+  /** A deploy enters the states that it adds, and compares timers by their transitions. */
+  enteredStates: 9,
 } as const;
 
 export type Capability = keyof typeof capabilities;

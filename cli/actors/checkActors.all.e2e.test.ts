@@ -60,6 +60,7 @@ it('lists the instances of a backup or a cluster that could not follow a module'
       stdout: `+ 1 of order will start the timer after 500 in packing ("b")
 ? 2 of order will lack context.fee ("a", "b")
 a deploy adds no fields: read them with a default, or add them in \`migrate\`
+the states of these instances will fit a plain rollback
 2 instances can follow version 1
 `,
     });

@@ -25,12 +25,23 @@ const signs = {
   reschedule: '~',
   send: '+',
   lack: '?',
+  enter: '+',
+  skip: '?',
+  lose: '-',
+  block: '!',
 };
 
 function consequenceText({ machine, kind, subject, count, keys }: DeployConsequence): string {
   const examples = keys.map((key) => JSON.stringify(key)).concat(count > keys.length ? '…' : []);
   const action = `${kind} ${subject}${kind === 'fire' ? ' at once' : ''}`;
   return `${signs[kind]} ${count} of ${machine} will ${action} (${examples.join(', ')})`;
+}
+
+function rollbackText(consequences: readonly DeployConsequence[], isSameVersion: boolean): string {
+  const remedy = 'to go back, deploy the old charts with a higher `version` and `migrate`';
+  return isSameVersion && !consequences.some(({ kind }) => kind === 'block')
+    ? 'the states of these instances will fit a plain rollback'
+    : `a plain rollback will not fit; ${remedy}`;
 }
 
 function shorten(lines: readonly string[]): string[] {
@@ -64,6 +75,8 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     ? `version ${version}`
     : `from version ${version} to ${machines.version}`;
   const total = countText(instanceCount, 'instance');
+  if (unfit.length === 0 && (consequences.length > 0 || !isSameVersion))
+    lines.push(rollbackText(consequences, isSameVersion));
   if (unfit.length === 0 && shortage === undefined) lines.push(`${total} can follow ${target}`);
   else if (unfit.length > 0 && isSameVersion)
     lines.push('to convert them, raise `version` and add `migrate`');

@@ -796,6 +796,18 @@ export function selectTransitions(
   return snapshot.machine.getTransitionData(snapshot, event);
 }
 
+/** Returns a copy of a snapshot in which this one event object selects only `transition`. */
+export function withSelectedTransition(
+  snapshot: AnyMachineSnapshot,
+  event: EventObject,
+  transition: AnyTransitionDefinition,
+): AnyMachineSnapshot {
+  const machine: AnyStateMachine = Object.create(snapshot.machine);
+  machine.getTransitionData = (current, offered) =>
+    offered === event ? [transition] : snapshot.machine.getTransitionData(current, offered);
+  return { ...snapshot, machine };
+}
+
 export function withActiveStatesOf(
   template: AnyMachineSnapshot,
   { status, context, output, error, children, historyValue: history }: AnyMachineSnapshot,

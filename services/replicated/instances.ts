@@ -191,6 +191,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#digests = new DigestChecks({ getStore: this.#getStore, hasSeals, wallMs });
     const replica = (this.#replica = new Replica(this.#options, this.#digests));
     const context = (this.#context = replica.context);
+    context.wallMs = wallMs;
     context.getRoom = () => roomFor(context.store, this.memory, wallMs());
     context.observer = this.#createObserver();
     if (history !== false) context.history = new HistoryRecorder(context, history);

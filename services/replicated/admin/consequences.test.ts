@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createMachine } from 'xstate';
+import { assign, createMachine, spawnChild } from 'xstate';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';
@@ -96,4 +96,58 @@ it('names the new fields of a child', async () => {
 
 it('accepts a context function that rejects every input', async () => {
   expect((await plan(priced, chart({}, { context: () => JSON.parse('{') }))).lines).toEqual([]);
+});
+
+const entry = assign({ fee: 1 });
+const nested = { initial: 'a', states: { a: { entry } } };
+
+it.each([
+  [
+    {},
+    nested,
+    [
+      '5 move from open to open.a',
+      '5 enter open.a with assign(fee)',
+      '5 block a plain rollback with a new state',
+    ],
+  ],
+  [
+    { entry },
+    { entry: [entry, spawnChild('bill')] },
+    ['5 skip spawnChild(bill) on entry into open'],
+  ],
+  [
+    {},
+    { entry: sendToInstance('m', 'a', { type: 'note' }) },
+    ['5 skip sendToInstance(m, note) on entry into open'],
+  ],
+  [
+    { after: { 10: {} } },
+    { after: { 20: {} } },
+    [
+      '1 reschedule the timer after 20 in open',
+      '4 skip the timer after 20, which counts as finished, in open',
+    ],
+  ],
+  [{ ...nested, states: { ...nested.states, b: nested } }, nested, ['5 lose the state open.b']],
+])('lists what is entered, skipped and removed (%#)', async (old, next, expected) => {
+  expect((await plan(chart(old), chart(next))).lines).toEqual(expected);
+});
+
+it('lists the entry actions that a migrated instance skips', async () => {
+  const migrate = (old: any) => ({ ...old, context: { tax: 0 } });
+  const { lines } = await plan(chart({}), chart(nested), { version: 2, migrate });
+  expect(lines).toContain('5 skip assign(fee) on entry into open.a');
+});
+
+it('judges the timers of an idle group by the present time', async () => {
+  const { group, machines } = await plan(chart({ after }), chart({ after: { 6000: 'late' } }));
+  await group.clock.pass(2_000);
+  const { consequences } = await findUnfitInstances(machines, actorAdmin(group.connection));
+  expect(consequences![0]).toMatchObject({ kind: 'fire', count: 4 });
+});
+
+it('names no field that a context spreads from its input', async () => {
+  const context = ({ input }: any) => ({ ...input, fee: 0 });
+  expect((await plan(priced, chart({}, { context }))).lines).toEqual(['5 lack context.fee']);
 });

@@ -7,9 +7,9 @@
  * option `input`, or else a stand-in. If it throws on both, no missing field is named.
  */
 import type { AnyStateMachine } from 'xstate';
-import { isInline, parseBuiltInEvent } from '../../../machines/xstate/xstateInternals.js';
+import { parseBuiltInEvent } from '../../../machines/xstate/xstateInternals.js';
 import { fieldsOf } from '../model/packing/pack.js';
-import { type PackedActor, type PackedState, parseState } from '../model/packing/packedState.js';
+import { type PackedState, parseState } from '../model/packing/packedState.js';
 import { parseAddress } from '../model/state/instance.js';
 import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
@@ -18,14 +18,42 @@ import { childLogic, type HostedLogic } from '../step/evaluation/hostedLogic.js'
 import { type MachineRelease, publicAddressOf } from '../step/machineVersions.js';
 import { isMessageEvent } from '../step/messages/encodeMessage.js';
 import { withinTimeLimit } from '../step/timeLimit.js';
+import { type ChartComparison, chartFindingsOf, nameOf } from './chartFindings.js';
 
-const kinds = ['move', 'start', 'cancel', 'fire', 'reschedule', 'send', 'lack'] as const;
+const kinds = [
+  'move',
+  'enter',
+  'start',
+  'cancel',
+  'fire',
+  'reschedule',
+  'send',
+  'skip',
+  'lose',
+  'lack',
+  'block',
+] as const;
 
 /** One thing that a deploy would do to some instances of a machine. */
 export interface DeployConsequence {
   readonly machine: string;
-  /** `move` changes the state, `fire` makes a timer due at once, and `lack` names a field. */
-  readonly kind: 'move' | 'start' | 'cancel' | 'fire' | 'reschedule' | 'send' | 'lack';
+  /**
+   * `move` changes the state, `enter` runs entry actions, and `fire` makes a timer due at once.
+   * `skip` names actions or work that will not run, `lose` a removed state, and `lack` a field.
+   * `block` says that the instances would not fit a plain rollback.
+   */
+  readonly kind:
+    | 'move'
+    | 'start'
+    | 'cancel'
+    | 'fire'
+    | 'reschedule'
+    | 'send'
+    | 'lack'
+    | 'enter'
+    | 'skip'
+    | 'lose'
+    | 'block';
   /** The states, actor, timer, message or context field, as text for a reader. */
   readonly subject: string;
   /** The number of instances. */
@@ -46,10 +74,19 @@ export class Consequences {
   }
 
   /** `adapted` is undefined for an instance that the deploy leaves as it is. */
-  add(stored: DraftBase, adapted: ComputedDraft | undefined, nowMs: number): void {
+  add(
+    stored: DraftBase,
+    adapted: ComputedDraft | undefined,
+    comparison: ChartComparison,
+    nowMs: number,
+  ): void {
     const { machine, key } = publicAddressOf(this.#release, stored.address);
     const findings = [
       ...(adapted ? changesOf(stored, adapted, nowMs) : []),
+      ...chartFindingsOf(
+        comparison,
+        stored.release === this.#release.version ? adapted?.state : undefined,
+      ),
       ...this.#lackedFields(stored.address, adapted?.state ?? parseState(stored.text)),
     ];
     const labelOf = ([kind, text]: Finding): string => `${machine} ${kinds.indexOf(kind)} ${text}`;
@@ -86,7 +123,7 @@ export class Consequences {
     if (typeof context !== 'function') return context;
     if (this.#initialContexts.has(machine)) return this.#initialContexts.get(machine);
     let initial: unknown;
-    for (const input of [getInput, () => anything]) {
+    for (const input of [() => withHiddenFields(getInput()), () => anything]) {
       const create = (): unknown => context({ input: input(), self: anything, spawn: anything });
       try {
         initial ??= withinTimeLimit(systemInterrupter(), this.#release.stepTimeoutMs, create);
@@ -107,9 +144,20 @@ const anything: object = new Proxy(() => anything, {
   },
 });
 
+const isRecord = (it: unknown): boolean => !!it && Object.getPrototypeOf(it) === Object.prototype;
+
+/** An instance may have had another input, so a spread of this one must yield no fields. */
+function withHiddenFields(input: unknown): unknown {
+  if (!isRecord(input)) return input;
+  const fields = Object.entries(input!).map(([name, it]) => [
+    name,
+    { value: withHiddenFields(it) },
+  ]);
+  return Object.defineProperties({}, Object.fromEntries(fields));
+}
+
 function* lackedPaths(initial: any, packed: unknown, path: string): Iterable<string> {
   const stored: any = fieldsOf(packed);
-  const isRecord = (it: unknown): boolean => !!it && Object.getPrototypeOf(it) === Object.prototype;
   if (!isRecord(initial) || !isRecord(stored) || '$undefined' in stored) return;
   for (const [name, value] of Object.entries(initial)) {
     if (Object.hasOwn(stored, name)) yield* lackedPaths(value, stored[name], `${path}.${name}`);
@@ -156,8 +204,6 @@ function workOf(instance: DraftBase, state: PackedState): Map<string, Work> {
   }
   return work;
 }
-
-const nameOf = ({ id, src }: PackedActor): string => `the actor ${isInline(src) ? id : src}`;
 
 /** Lists the innermost active states. The order of the regions does not count. */
 function stateText(value: unknown = {}, prefix = ''): string {

@@ -39,6 +39,9 @@ it('lists each instance that could not follow, with the reason', async () => {
   expect(await findUnfitInstances(machines, backup(cluster))).toEqual({
     version: 1,
     instanceCount: 3,
+    consequences: [
+      { machine: 'order', kind: 'lose', subject: 'the state packing', count: 1, keys: ['a'] },
+    ],
     unfit: [
       { machine: 'order', key: 'b', state: 'packing', reason: 'the new chart lacks this state' },
       {

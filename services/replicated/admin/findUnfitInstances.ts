@@ -3,6 +3,7 @@
 import type { StateValue } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
+import { systemClock } from '../../../actors/time/clock.js';
 import { isInline } from '../../../machines/xstate/xstateInternals.js';
 import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
 import { BackupDecoder } from '../../operations/backup/backupFormat.js';
@@ -13,10 +14,17 @@ import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
 import { parseState } from '../model/packing/packedState.js';
 import { activityKeysOf } from '../model/state/codeIdentity.js';
 import type { InstanceStore, StoreCounters } from '../model/state/instanceStore.js';
-import { type PackedCharts, recordedAt, StoredCharts } from '../model/state/storedCharts.js';
+import {
+  type ChartActions,
+  type PackedCharts,
+  recordedAt,
+  type StoredChart,
+  StoredCharts,
+} from '../model/state/storedCharts.js';
 import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { logicNameOf } from '../step/activity.js';
+import type { ActorChange } from '../step/adapting/adaptInstance.js';
 import {
   conversionsOf,
   type ParkedEvent,
@@ -107,11 +115,14 @@ export async function findUnfitInstances(
         const isFirst = !addresses.has(address);
         addresses.add(address);
         const parked = page.parked?.[address] as readonly ParkedEvent[] | undefined;
+        let changes: readonly ActorChange[] = [];
+        const onAdapted = (all: typeof changes): void => void (changes = all);
         const adapted = withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, () =>
-          adaptCopy(instance, parked, group, { releases, release }, options),
+          adaptCopy(instance, parked, group, { releases, release, onAdapted }, options),
         );
         const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
-        if (isFirst) plan.add(instance, isKept ? undefined : adapted, at);
+        const comparison = { changes, oldChart: chartOf(instance, page) };
+        if (isFirst) plan.add(instance, isKept ? undefined : adapted, comparison, at);
         return growthOf(instance, adapted);
       });
     }
@@ -133,10 +144,19 @@ export async function findUnfitInstances(
 type Page = Omit<InstanceDump, 'lines' | 'cursor' | 'charts'> &
   Pick<StoreCounters, 'charts'> & { readonly instances: Iterable<StoredInstance> };
 
+/** The log does not record an edit of actions alone, so those of the running code come first. */
+function chartOf(instance: StoredInstance, { charts, actions }: Page): StoredChart | undefined {
+  const chart = charts?.chartOf(instance);
+  const running = chart && charts!.hasActiveLayout(instance) && actions?.[chart.name];
+  return running ? { ...chart, actions: running as ChartActions } : chart;
+}
+
 async function* readCluster(admin: ActorAdmin): AsyncIterable<Page> {
   for (let dump = await admin.dump({}); ; dump = await admin.dump({ cursor: dump.cursor })) {
     const charts = dump.charts ? new StoredCharts(dump.charts as PackedCharts) : undefined;
-    yield { ...dump, charts, instances: dump.lines.map(parseInstanceLine) };
+    // The log time of an idle group stands still.
+    const atMs = Math.max(dump.atMs, dump.nowMs ?? systemClock().wallMs());
+    yield { ...dump, atMs, charts, instances: dump.lines.map(parseInstanceLine) };
     if (dump.cursor === undefined) return;
   }
 }

@@ -30,9 +30,13 @@ export class Replica {
     const context = (this.context = new EntryContext(options));
     const code = new MachineCode(context);
     this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
-    this.#level8 = { code, entries: new Entries(createParts(level8Semantics, context)) };
+    const earlierCode = new Level7Code(context);
+    this.#level8 = {
+      code: earlierCode,
+      entries: new Entries(createParts(level8Semantics, context)),
+    };
     const level7Entries = new Entries(createParts(level7Semantics, context));
-    this.#level7 = { code: new Level7Code(context), entries: level7Entries };
+    this.#level7 = { code: earlierCode, entries: level7Entries };
     this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
     this.chooseSemantics();
   }

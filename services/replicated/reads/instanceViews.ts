@@ -39,6 +39,8 @@ function withReason(state: PackedState, { reason }: Instance): PackedState {
 export class InstanceViews {
   /** Returns what a migration may add to the memory of the instances, if that is limited. */
   getRoom: () => MemorySize | undefined = () => undefined;
+  /** Returns the server's present time in ms. No result of an entry may depend on it. */
+  wallMs: () => number = () => this.logTimeMs;
   code: MachineCode = new MachineCode(this);
   readonly watchers = new Watchers();
   readonly releases: Releases;

@@ -1,11 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { assign, createMachine, raise, spawnChild } from 'xstate';
+import { assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { chartsInUse } from '../../log/sharding/chartsInUse.js';
 import { recordedAt, StoredCharts } from '../../model/state/storedCharts.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
+import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 
@@ -24,7 +25,7 @@ async function start(open: object) {
   const parts = {
     actors: { bill, invoice: bill, hang, fail },
     actions: { fee: note('fee'), mail: note('mail') },
-    delays: { late: 10 },
+    delays: { late: 10, byLog: ({ context }: any) => 1_000 * context.log.length },
   };
   const machinesOf = (state: object, options = {}): Replicated<any> => {
     const states = { open: state, over: { on: { back: 'open' } } };
@@ -200,6 +201,26 @@ describe('finished work', () => {
     ]);
   });
 
+  const message = (type: string) => ({ actions: sendToInstance('m', 'k', { type }) });
+
+  it.each([
+    [mail, fee, 'mailfee'],
+    [message('mail'), message('fee'), 'mailfee'],
+  ])('does not cover a timer with other actions (%#)', async (old, next, expected) => {
+    const on = { mail, fee };
+    const { deploy, log } = await start({ on, after: { 10: old } });
+    expect(await deploy({ on, after: { 20: next } })).toContain('in a deploy of its own');
+    await deploy({ on });
+    await deploy({ on, after: { 20: next } });
+    expect(log()).toBe(expected);
+  });
+
+  it('is recognized on a chart of 0.7.0, also if the delays change their order', async () => {
+    const { group, deploy, log } = await start({ after: { 10: fee, 900: mail } });
+    group.store.charts = StoredCharts.first(recordedAt(8, group.store.charts!.packed.active), true);
+    expect([await deploy({ after: { 20: mail, 30: fee } }), log()]).toEqual(['open', 'feemail']);
+  });
+
   it('can take the delay of a sibling only in a deploy of its own', async () => {
     const { deploy, log, group } = await start({ after: { 10: fee, 900: mail } });
     expect(await deploy({ after: { 900: fee, 1800: mail } })).toContain(
@@ -373,5 +394,107 @@ describe('adapting is a step', () => {
     expect(chartsInUse(group.store)).toEqual(inUse);
     expect(await deploy({ ...old, invoke: { src: 'bill', onDone: 'over' } })).toContain('past');
     expect([await deploy({ ...old, on: { go: 'over' } }), log()]).toEqual([{ open: 'ok' }, 'fee']);
+  });
+});
+
+describe('a state that becomes active', () => {
+  const nested = (inner: object) => ({ initial: 'inner', states: { inner } });
+  const inner = { open: 'inner' };
+  const broken = assign(() => JSON.parse('{'));
+  const parentOf = (child: object) => ({
+    invoke: { id: 'c', src: createMachine({ context: { log: '' }, ...child }), onError: 'over' },
+  });
+
+  it('is entered before its work starts, and its parent is not', async () => {
+    const { group, deploy, log } = await start({ entry: note('a') });
+    const invoke = { src: 'hang', input: ({ context }: any) => context.log };
+    const next = nested({ entry: note('c'), invoke, after: { byLog: fee } });
+    await deploy({ ...next, entry: note('a'), initial: { target: 'inner', actions: note('b') } });
+    expect(group.store.get('m/k')!.activities).toMatchObject([{ input: 'abc' }]);
+    await group.clock.pass(2_500);
+    expect(log()).toBe('abc');
+    await group.clock.pass(1_000);
+    expect(log()).toBe('abcfee');
+  });
+
+  it('sends its message once, although the checks enter it too', async () => {
+    const { deploy, log } = await start({});
+    await deploy(nested({ entry: sendToInstance('m', 'k', { type: 'fee' }), on: { fee } }));
+    expect(log()).toBe('fee');
+  });
+
+  it('continues the work that has moved into it', async () => {
+    const work = { invoke: { src: 'bill' }, after: { 10: fee } };
+    const { deploy, log, keys } = await start(work);
+    await deploy(nested({ ...work, entry: 'mail' }));
+    expect([log(), keys.size]).toEqual(['feemail', 1]);
+  });
+
+  it.each([
+    [9, { entry: 'fee' }],
+    [8, { entry: 'fee', invoke: { src: 'hang' } }],
+    [8, { entry: 'fee', after: { 9000: {} } }],
+    [8, { entry: ['fee', spawnChild('hang', { id: 'job' })] }],
+  ])('does not repeat the entry of its parent in a chart of level %i (%#)', async (level, old) => {
+    const { group, deploy, log } = await start(old);
+    group.store.charts = StoredCharts.first(
+      recordedAt(level, group.store.charts!.packed.active),
+      true,
+    );
+    expect(await deploy(nested(old))).toContain('may have run');
+    expect([await deploy(nested(old), (it) => ({ ...it, value: inner })), log()]).toEqual([
+      inner,
+      'fee',
+    ]);
+  });
+
+  it('completes its parent if it is final', async () => {
+    const { deploy, log } = await start({});
+    await deploy({ ...nested({ ...final, entry: 'mail' }), onDone: fee });
+    expect(log()).toBe('mailfee');
+  });
+
+  it('in a child is entered before it gets an event', async () => {
+    const { group, deploy } = await start(parentOf({}));
+    const child = nested({ entry: note('a'), on: { go: { actions: note('b') } } });
+    await deploy({ ...parentOf(child), ...nested({ entry: sendTo('c', { type: 'go' }) }) });
+    expect(group.stateOf('k').actors[0].state.context.log).toBe('ab');
+  });
+
+  it('cannot end a child by throwing', async () => {
+    const { deploy } = await start(parentOf({}));
+    expect(await deploy(parentOf(nested({ entry: broken })))).toContain('inner throws');
+  });
+
+  it.each([
+    ['reads event.text', assign(({ event }: any) => ({ log: event.text }))],
+    ['m.open.inner throws', broken],
+  ])('is refused with "%s", until `migrate` sets it', async (reason, entry) => {
+    const { deploy } = await start({});
+    expect(await deploy(nested({ entry }))).toContain(reason);
+    expect(await deploy(nested({ entry }), (old) => ({ ...old, value: inner }))).toEqual(inner);
+  });
+
+  it.each([
+    [{ value: inner }, ''],
+    [{ context: { log: 'own' } }, 'own'],
+    [{}, 'fee'],
+  ])('after a `migrate` that sets %j has the log "%s"', async (fields, expected) => {
+    const { deploy, log } = await start({});
+    expect(await deploy(nested({ entry: 'fee' }), (old) => ({ ...old, ...fields }))).toEqual(inner);
+    expect(log()).toBe(expected);
+  });
+
+  it.each(['paused', 'failed'])('in a %s instance may only start what can wait', async (kind) => {
+    const { admin, deploy, wait, log } = await start(
+      kind === 'failed' ? { invoke: { src: 'fail' } } : {},
+    );
+    if (kind === 'paused') await wait(admin.pause(order));
+    for (const entry of [sendToInstance('m', 'k', { type: 'fee' }), raise({ type: 'fee' })])
+      expect(await deploy(nested({ entry, on: { fee } }))).toContain('first resume or retry');
+    await deploy(nested({ entry: 'mail', after: { 10: fee } }));
+    expect(log()).toBe('mail');
+    await wait(kind === 'paused' ? admin.resume(order) : admin.retry(order));
+    expect(log()).toBe('mailfee');
   });
 });

@@ -30,6 +30,7 @@ import type { InstanceViews } from '../../reads/instanceViews.js';
 import { outlineOf } from '../../reads/listing/describeMachines.js';
 import { clipEvent, summaryAt } from '../../reads/listing/instanceSummary.js';
 import { parkedEventsOf } from '../../step/adapting/droppedConversions.js';
+import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { publicNameOf } from '../../step/machineVersions.js';
 import type { WorkerReport } from '../activities/workerReport.js';
 import type { Diagnostics } from '../diagnostics.js';
@@ -110,7 +111,14 @@ export function inspect(
   return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
 }
 
-function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: number): InstanceDump {
+function runningActionsOf({ store, releases }: InstanceViews): Pick<InstanceDump, 'actions'> {
+  const { id, charts } = chartSetOf(releases.codeFor(store.machinesVersion));
+  if (id !== store.charts?.packed.active.id) return {};
+  return { actions: Object.fromEntries(charts.map(({ name, actions }) => [name, actions])) };
+}
+
+function dump(source: InstanceViews, firstPage: number): InstanceDump {
+  const { store, logTimeMs: atMs, getRoom } = source;
   const lines: string[] = [];
   const parked: Record<string, unknown> = {};
   let page: number | undefined = firstPage;
@@ -136,6 +144,8 @@ function dump({ store, logTimeMs: atMs, getRoom }: InstanceViews, firstPage: num
     rules,
     lastNumber,
     atMs,
+    nowMs: source.wallMs(),
+    ...runningActionsOf(source),
     ...(room && { room }),
     ...(Object.keys(parked).length > 0 && { parked }),
     ...charts,

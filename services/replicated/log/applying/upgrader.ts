@@ -20,7 +20,11 @@ import {
   StoredCharts,
 } from '../../model/state/storedCharts.js';
 import type { ComputedDraft, Draft } from '../../model/stepResult.js';
-import { hostedMachineOf, upgradeDraft } from '../../step/adapting/adaptInstance.js';
+import {
+  hostedMachineOf,
+  type ReleaseChange,
+  upgradeDraft,
+} from '../../step/adapting/adaptInstance.js';
 import {
   assertKeepsConversions,
   type ParkedEvent,
@@ -288,13 +292,17 @@ export function adaptCopy(
   instance: StoredInstance,
   parked: readonly ParkedEvent[] | undefined,
   group: Pick<InstanceStore, 'upgradedFrom' | 'machinesVersion' | 'charts'>,
-  { releases, release }: { readonly releases: Releases; readonly release: MachineRelease },
+  {
+    releases,
+    release,
+    onAdapted,
+  }: Omit<ReleaseChange, 'previous'> & { readonly releases: Releases },
   options: DraftOptions,
 ): ComputedDraft | undefined {
   if (isLeftBehind(instance, release)) return undefined;
   assertKeepsConversions(instance, group.charts, release, parked);
   const previous = previousReleaseOf(instance, group, releases);
-  const draft = upgradeDraft({ previous, release }, instance, options);
+  const draft = upgradeDraft({ previous, release, onAdapted }, instance, options);
   if (instance.pause === undefined) return draft;
   // The copy also takes the transitions that would wait for the end of the pause.
   return upgradeDraft({ previous, release }, { ...instance, pause: undefined }, options);

@@ -1,20 +1,42 @@
-/**
- * How an upgrade matches states and work below feature level 6. Every server runs such an upgrade,
- * also in a replay, so its results must never change. Where names do not decide, positions do.
- */
+/** How an upgrade matches states and work at earlier feature levels. */
 
 import type { AnyStateNode } from 'xstate';
 import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import { defaultInvokeId, isInline } from '../../../../machines/xstate/xstateInternals.js';
-import { unpaired } from '../../step/adapting/matchStates.js';
+import { reach } from '../../model/state/storedCharts.js';
+import { areRelated, pairUnique, unpaired } from '../../step/adapting/matchStates.js';
 import {
+  assertTimersDistinct,
   type Delayed,
   type Invoked,
   type Matcher,
+  matchByNames,
+  pairChangedDelays,
   replacedChildError,
 } from '../../step/adapting/matchWork.js';
 import { alwaysExits } from '../../step/adapting/reactions.js';
 
+/** At feature levels 6 to 8, changed delays keep their order, whatever their transitions are. */
+export const level8Matcher: Matcher = {
+  ...matchByNames,
+  timers(olds, news, states) {
+    const pairs = new Map<Delayed, Delayed>();
+    const pairBy = (rule: Rule<Delayed>): boolean => pairUnique(olds, news, rule, pairs);
+    const stays: Rule<Delayed> = (old, next) => states.get(next.node) === old.node;
+    pairBy((old, next) => stays(old, next) && old.delay === next.delay);
+    pairBy((old, next) => stays(old, next) && old.delayMs === (next.delayMs ?? -1));
+    for (const reachMax of [reach.stays, reach.exits])
+      pairChangedDelays({ olds, news, states, pairs }, (it) => it.reach <= reachMax);
+    pairBy((old, next) => areRelated(old.node, next.node, states) && old.delay === next.delay);
+    assertTimersDistinct({ olds, news, states, pairs });
+    return pairs;
+  },
+};
+
+/**
+ * Below feature level 6, every server runs an upgrade, also in a replay, so its results must never
+ * change. Where names do not decide, positions do.
+ */
 export const legacyMatcher: Matcher = {
   states(olds, nodes) {
     const matches = new Map<AnyStateNode, AnyStateNode>();

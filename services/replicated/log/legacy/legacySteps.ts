@@ -1,4 +1,4 @@
-/** The steps of entries below feature level 6, which every server evaluates. */
+/** The steps of earlier feature levels. Below level 6, every server evaluates them. */
 
 import type { EventObject } from 'xstate';
 import { supports } from '../../../../actors/capabilities.js';
@@ -19,7 +19,7 @@ import {
 import { migrationsFrom, prepareMigration, withPlaceholders } from '../../step/machineVersions.js';
 import { needsActorSystem } from '../../step/validation/validateMachine.js';
 import { DeterminismCheck, stepKindOf } from './determinismCheck.js';
-import { legacyMatcher } from './legacyMatcher.js';
+import { legacyMatcher, level8Matcher } from './legacyMatcher.js';
 import {
   areTrapsEnabled,
   enterLocalTime,
@@ -29,9 +29,16 @@ import {
 } from './nondeterminismGuards.js';
 import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
 
+/** The steps at feature level 8, where a deploy runs no entry actions. */
+export const level8Steps: UpgradeSemantics = {
+  ...currentSteps,
+  entersStates: false,
+  loggedMatcher: level8Matcher,
+};
+
 /** The steps at feature levels 6 and 7, where the first claim makes the idempotency key. */
 export const level7Steps: StepSemantics = {
-  ...currentSteps,
+  ...level8Steps,
   recordsWork: false,
   identify: (_, number) => ({ number }),
 };

@@ -53,6 +53,12 @@ export type Reactions = Readonly<
   Record<string, Readonly<Record<string, readonly [reach: number, code?: string]>>>
 >;
 
+/** By the key of a machine, as in `reactions`: its labels; see `adapting/actionLabels.ts`. */
+export type ChartActions = Readonly<Record<string, ActionLabels>>;
+
+/** By state, and by `entry` or the type of a built-in event: the labels of the actions. */
+export type ActionLabels = Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
+
 export interface StoredChart {
   /** The name under which the instances are stored, and the name in the code. */
   readonly name: string;
@@ -63,6 +69,8 @@ export interface StoredChart {
   readonly handlers?: Readonly<Record<string, string>>;
   /** See `adapting/reactions.ts`. The key is empty for the root, and `/src` for a child. */
   readonly reactions?: Readonly<Record<string, Reactions>>;
+  /** Absent below feature level 9. */
+  readonly actions?: ChartActions;
   /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
   readonly conversions?: Readonly<Record<string, number>>;
 }
@@ -108,8 +116,9 @@ export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
 
 /** Returns the charts as a group records them under this version of the semantics. */
 export function recordedAt(semanticsLevel: number, set: ChartSet): ChartSet {
-  if (supports(semanticsLevel, 'reactions')) return set;
-  const charts = set.charts.map((chart) => {
+  if (supports(semanticsLevel, 'enteredStates')) return set;
+  const charts = set.charts.map(({ actions: _actions, ...chart }) => {
+    if (supports(semanticsLevel, 'reactions')) return chart;
     const { reactions: _, ...rest } = chart;
     return { ...rest, layout: baseLayoutOf(chart.layout) };
   });

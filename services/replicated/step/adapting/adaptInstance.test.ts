@@ -19,9 +19,11 @@ import { StoredCharts } from '../../model/state/storedCharts.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { buildMachine, chartFamily, eventTypes } from '../../testSupport/randomCharts.fixture.js';
 import { activity } from '../activity.js';
+import { noActor } from '../failure.js';
 import type { Migrate } from '../machineVersions.js';
 import { type PayloadMigrations, Releases } from '../machineVersions.js';
 import { instance as linkTo } from '../messages/instanceLogic.js';
+import { upgradeEvent } from '../stepRunner.js';
 import { upgradeDraft } from './adaptInstance.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
@@ -636,9 +638,11 @@ describe('a deploy', () => {
   ])('finds inline logic by %s', (_, before, next, expected) => {
     const instance = running(open(before));
     const run = () =>
-      deploy(instance, open(next)).activities.map(({ source }) =>
-        instance.release.machines.get('m')!.activityLogic(source),
-      );
+      deploy(
+        instance,
+        open(next),
+        'states' in next ? moveTo({ open: 's' }) : undefined,
+      ).activities.map(({ source }) => instance.release.machines.get('m')!.activityLogic(source));
     if (typeof expected === 'string') expect(run).toThrow(expected);
     else expect(run()).toEqual(expected);
   });
@@ -916,5 +920,23 @@ describe('states of one name', () => {
   it('are ambiguous if one region goes, and the other is renamed', () => {
     const [instance, next] = [running(regions(flat)), regions({ r2: flat.right })];
     expect(() => deploy(instance, next, moveTo({ r2: 'open' }))).toThrow('`id`');
+  });
+});
+
+it('below feature level 9, a deploy enters no state, and pairs timers by their order', () => {
+  const instance = running(chart({ open: { after: { 10: {} } } }), 8);
+  const actions = assign({ fee: 1 });
+  const open = { after: { 9000: { actions } }, initial: 'a', states: { a: { entry: actions } } };
+  const { state, timers } = deploy(instance, chart({ open }));
+  expect([state.value, state.context, timers]).toEqual([{ open: 'a' }, {}, []]);
+});
+
+it('an entry may act in an instance that only an earlier deploy has failed', () => {
+  const instance = running(chart({ open: {} }));
+  const failure = { refusedBy: 2, event: upgradeEvent, to: noActor, timers: [], activities: [] };
+  Object.assign(instance.stored, { failure });
+  const states = { a: { entry: raise({ type: 'go' }), on: { go: 'b' } }, b: {} };
+  expect(deploy(instance, chart({ open: { initial: 'a', states } })).state.value).toEqual({
+    open: 'b',
   });
 });

@@ -7,6 +7,8 @@
  * 2. Finished work is not done again while its state is active (`evaluation/finishedWork.ts`).
  * 3. Adapting is a step, which takes the enabled `always` and `onDone` transitions. An instance
  *    that would then wait for something past does not fit (`reactions.ts`).
+ * 4. A state that becomes active is entered (`evaluation/stateEntry.ts`), unless `migrate` has
+ *    changed the value or the context of its actor.
  *
  * A paused or failed instance takes those transitions after its repair, and does not fit if it
  * would skip a new child machine or instance. A child whose id a later spawn has taken appears to
@@ -17,6 +19,7 @@ import type { AnyStateNode, EventObject } from 'xstate';
 import {
   activeStateNodes,
   afterEventType,
+  builtInActionTypes,
   defaultInvokeId,
   doneStateEventType,
   implementationsOf,
@@ -51,6 +54,7 @@ import {
 } from '../evaluation/hostedLogic.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
+import { entryActionsOf, entryRemedy, hasEntryActions } from '../evaluation/stateEntry.js';
 import {
   type ActorUpgrade,
   compute,
@@ -64,9 +68,10 @@ import { endActor, type MachineRelease } from '../machineVersions.js';
 import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
 import { cancellationsBetween } from '../messages/links.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
+import { actionLabelsOf, labelsWithout } from './actionLabels.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
-import { adaptHistory, areRelated, type StateMatches, unpaired } from './matchStates.js';
+import { adaptHistory, areRelated, isNamedIn, type StateMatches, unpaired } from './matchStates.js';
 import {
   childRemedy,
   type Delayed,
@@ -82,6 +87,8 @@ export interface ReleaseChange {
   /** The old version of the machines, which started the instance's timers and invocations. */
   readonly previous: MachineRelease;
   readonly release: MachineRelease;
+  /** Receives what was decided for each machine actor, the root first. */
+  readonly onAdapted?: ((changes: readonly ActorChange[]) => void) | undefined;
 }
 
 /** Returns the machine of an instance in a new version. Throws if that version has removed it. */
@@ -144,7 +151,19 @@ interface ActorVersion {
   readonly nodes: readonly AnyStateNode[];
 }
 
-interface ActorChange extends ActorUpgrade {
+/** The transitions of a state for one event. */
+type Handler = readonly [node: AnyStateNode, type: string];
+
+/** A timer, invocation or `onDone` of the new chart that counts as finished. */
+interface PastWork {
+  readonly name: string;
+  readonly handler: Handler;
+  /** Set if the old chart has the work under the same name. */
+  readonly oldHandler?: Handler | undefined;
+}
+
+export interface ActorChange extends ActorUpgrade {
+  readonly past: PastWork[];
   readonly before: ActorVersion;
   readonly after: ActorVersion;
   readonly matches: StateMatches;
@@ -182,8 +201,8 @@ class InstanceUpgrade {
     this.#options = options;
     this.#key = key;
     this.#timers = timers;
-    const { matcher }: UpgradeSemantics = options.semantics;
-    this.#matcher = (!this.#isLogged && matcher) || matchByNames;
+    const { matcher, loggedMatcher = matchByNames }: UpgradeSemantics = options.semantics;
+    this.#matcher = (!this.#isLogged && matcher) || loggedMatcher;
     // An attempt or a failed event can be older than its instance.
     if (this.#isLogged && from < change.release.version && convertsPayloads(change.release, 0))
       this.#payloads = new PayloadConverter(change.release, address, options.stepContext);
@@ -233,15 +252,27 @@ class InstanceUpgrade {
       const run = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);
       return inSandbox(options.stepContext, salt, run, options.semantics.enterSandbox);
     };
-    const time = this.#isLogged ? ((base.failure ?? base.pause) ? 'trial' : 'now') : 'never';
+    const time = this.#transitionTime();
     let result = step(time);
     // The check of a deploy stores no draft, so it must meet an invalid message here.
     if (this.#isLogged)
       for (const sent of result.emitted.filter(isMessageEvent))
         encodeMessage(base.address, sent, release);
     if (time === 'trial') result = step('later');
+    this.#change.onAdapted?.(this.#changes);
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
+  }
+
+  #transitionTime(): TransitionTime {
+    if (!this.#isLogged) return 'never';
+    const { failure, pause } = this.#base;
+    // If only an earlier deploy has failed the instance, this one resumes it, so its entry may act.
+    const isResumed =
+      failure?.refusedBy === this.#change.release.version &&
+      Object(failure.event).type === upgradeEvent.type &&
+      this.#changes.some(({ entered }) => entered.length > 0);
+    return pause || (failure && !isResumed) ? 'trial' : 'now';
   }
 
   #finalDraft({ machine }: HostedChart): ComputedDraft {
@@ -363,11 +394,20 @@ class InstanceUpgrade {
     const nodes = activeStateNodes(template);
     const recordOf = ({ id }: AnyStateNode) =>
       new Map(oldState.finishedWork?.filter((it) => it[0] === id).map((it) => [it[1], it[2]]));
+    const matches = this.#matcher.states(oldNodes, nodes);
+    const added = nodes.filter((it) => !matches.has(it) && !isNamedIn(state.value, it));
+    const enters =
+      this.#options.semantics.entersStates &&
+      added.some(hasEntryActions) &&
+      !isMigrated(oldState, state);
     const change: ActorChange = {
       number,
       before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
       after: { chart, state, nodes },
-      matches: this.#matcher.states(oldNodes, nodes),
+      matches,
+      entered: enters ? added : [],
+      delays: [],
+      past: [],
       finished: new Map(oldNodes.map((node) => [node, recordOf(node)])),
       invocations: [],
       completed: [],
@@ -377,6 +417,7 @@ class InstanceUpgrade {
     this.#adaptAfterTimers(change);
     this.#assertEventsHandled(change);
     const childIds = this.#adaptInvocations(change);
+    if (enters) assertEntryIsNew(change);
     if (this.#isLogged) this.#findCompleted(change);
     const finishedWork = nodes.flatMap((node) =>
       [...(finishedIn(change, node) ?? [])].map(([name, was = 0]) => [node.id, name, was] as const),
@@ -410,6 +451,8 @@ class InstanceUpgrade {
       const was = reaction ? reaction.reach || (finishedIn(change, node)!.get('onDone') ?? 0) : -1;
       if (was === reach.stays) finishedIn(change, node)!.set('onDone', was);
       const isNew = reactionTo(after.chart, node, type).reach > Math.min(was, reach.mayMove);
+      if (!isNew && oldType)
+        change.past.push({ name: 'onDone', handler: [node, type], oldHandler: [old, oldType] });
       if (!isNew || !after.nodes.some((it) => transitionsByEvent(it).has(type))) continue;
       const gone = old ? [] : unpaired(before.nodes, [], matches)[0];
       if (gone.some((it) => isComplete(it, before.nodes) && areRelated(it, node, matches)))
@@ -458,26 +501,37 @@ class InstanceUpgrade {
       // Without a record, a timer that would have ended its state cannot have been taken.
       return Math.min(next.reach, old.reach) < reach.exits;
     });
+    // The entry into a state starts its new timers, whose delays may depend on its entry actions.
+    for (const it of news)
+      if (change.entered.includes(it.node) && !pairs.has(it)) change.delays.push(it);
     const timers = news
-      .filter((it) => !fired.includes(it))
+      .filter((it) => !fired.includes(it) && !change.delays.includes(it))
       .map((next) => {
         const old = pairs.get(next);
         return this.#timerOf(change, next, old, entryOf(old?.node ?? matches.get(next.node)));
       });
     updateRecord(change, olds, pairs, ({ timer }) => timer === undefined);
     for (const next of fired) {
-      this.#checkPast(change, next, typeOf(next), pairs.get(next)?.reach);
+      const old = pairs.get(next);
+      change.past.push({
+        name: `the timer ${next.name}`,
+        handler: [next.node, typeOf(next)],
+        oldHandler: old?.delay === next.delay ? [old.node, typeOf(old)] : undefined,
+      });
+      this.#checkPast(change, next, typeOf(next), old?.reach);
       finishedIn(change, next.node)?.set(next.name, next.reach);
     }
     this.#timers = this.#timers.filter((timer) => !isAfterTimer(timer)).concat(timers);
   }
 
   #delaysIn(version: ActorVersion, number: number): Delayed[] {
+    const labels = actionLabelsOf(version.chart.original);
     return version.nodes.flatMap((node) =>
       [...new Set(node.after.map(({ delay }) => delay as Delay))].map((delay) => {
         const reaction = reactionTo(version.chart, node, typeOf({ node, delay }));
         const delayMs = this.#delayMs(delay, number, version, this.#options.stepContext.at);
-        return { node, delay, delayMs, ...reaction, name: timerNameOf(delay) };
+        const actions = labels && String(labels[node.id]?.[typeOf({ node, delay })]);
+        return { node, delay, delayMs, actions, ...reaction, name: timerNameOf(delay) };
       }),
     );
   }
@@ -565,7 +619,10 @@ class InstanceUpgrade {
     const [removed, added] = unpaired(olds, news, pairs);
     for (const next of added) {
       if (!finishedIn(change, next.node)?.has(next.name)) change.invocations.push(next.definition);
-      else this.#checkPast(change, next, `xstate.done.actor.${next.definition.id}`);
+      else {
+        change.past.push(pastInvocationOf(next, 'xstate.done.actor.'));
+        this.#checkPast(change, next, `xstate.done.actor.${next.definition.id}`);
+      }
     }
     updateRecord(change, olds, pairs, ({ child }) => child === undefined || child.hasEnded);
     const renames = new Map<string, string | undefined>();
@@ -583,6 +640,8 @@ class InstanceUpgrade {
       // Without a child, the invocation may as well have been stopped by an action.
       if (child ? child.hasEnded : !was.isAssumed)
         this.#checkPast(change, next, outcome + id, was.reach);
+      if (child === undefined || child.hasEnded)
+        change.past.push(pastInvocationOf(next, outcome, old));
       if (child === undefined) continue;
       const isSynced = Boolean(onSnapshot);
       const isReregistered = child.hasEnded !== true && systemId !== old.definition.systemId;
@@ -623,6 +682,50 @@ function invocationsIn({ chart, nodes }: ActorVersion, isOld: boolean): Invoked[
   });
 }
 
+/** `outcome` is the type of the invocation's last event, without its id. */
+function pastInvocationOf(
+  { node, src, definition: { id } }: Invoked,
+  outcome: string,
+  old?: Invoked,
+): PastWork {
+  const hasSameSrc =
+    old !== undefined && (isInline(src) ? isInline(old.src) : old.definition.src === src);
+  return {
+    name: `the actor ${isInline(src) ? id : src}`,
+    handler: [node, outcome + id],
+    oldHandler: hasSameSrc ? [old.node, outcome + old.definition.id] : undefined,
+  };
+}
+
+/** Throws if entry actions may have moved from an active state to a new one, and so have run. */
+function assertEntryIsNew({ before, after, entered, invocations, delays }: ActorChange): void {
+  const labelsIn = ({ chart }: ActorVersion, nodes: readonly AnyStateNode[]): string[] =>
+    nodes.flatMap(({ id }) => actionLabelsOf(chart.original)?.[id]?.['entry'] ?? []);
+  const staying = after.nodes.filter((it) => !entered.includes(it));
+  const lost = labelsWithout(labelsIn(before, before.nodes), labelsIn(after, staying));
+  const spawnsAgain = ({ type, id }: any): boolean =>
+    type === builtInActionTypes.spawnChild && new Map(after.state.childIds).has(id);
+  // A chart from below feature level 9 has no labels, so only the work that has moved can tell.
+  const hasMovedWork = (node: AnyStateNode): boolean =>
+    node.invoke.some((it) => !invocations.includes(it)) ||
+    node.after.some(({ delay }) => !delays.some((it) => it.node === node && it.delay === delay)) ||
+    entryActionsOf(node).some(spawnsAgain);
+  const hasLostLabel = (node: AnyStateNode): boolean =>
+    labelsIn(after, [node]).some((it) => lost.includes(it));
+  const node = entered
+    .filter(hasEntryActions)
+    .find(actionLabelsOf(before.chart.original) ? hasLostLabel : hasMovedWork);
+  if (node !== undefined)
+    throw new Error(
+      `the entry actions of ${node.id} may have run in another state; ${entryRemedy}`,
+    );
+}
+
+/** Whether `migrate` has changed an actor, and so may have done the work of its entry actions. */
+function isMigrated(old: PackedMachineState, next: PackedMachineState): boolean {
+  return JSON.stringify([old.value, old.context]) !== JSON.stringify([next.value, next.context]);
+}
+
 function finishedIn({ finished, matches }: ActorChange, node: AnyStateNode) {
   return finished.get(matches.get(node));
 }
@@ -644,7 +747,8 @@ function stateFormatOf({ kind }: HostedLogic): string {
   return kind === 'effect' ? 'activity' : kind;
 }
 
-function tryTemplate({ machine }: HostedChart, state: PackedMachineState) {
+/** Returns undefined if the chart lacks a state that is active or in the history. */
+export function tryTemplate({ machine }: HostedChart, state: PackedMachineState) {
   try {
     for (const id of Object.values(state.history ?? {}).flat()) machine.getStateNodeById(id);
     return snapshotTemplateOf(machine, state.value);

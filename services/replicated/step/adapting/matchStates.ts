@@ -83,7 +83,16 @@ export function areRelated(old: AnyStateNode, node: AnyStateNode, matches: State
   return contains(a, b) || contains(b, a);
 }
 
-function stateAt(from: AnyStateNode | undefined, path: readonly string[]) {
+/** Whether a state value names a state, as opposed to leaving it to `initial` or to its parent. */
+export function isNamedIn(value: unknown, { path }: AnyStateNode): boolean {
+  const childOf = (parent: any, key: string): unknown => {
+    if (typeof parent === 'string') return parent === key ? {} : undefined;
+    return parent && Object.hasOwn(parent, key) ? parent[key] : undefined;
+  };
+  return path.reduce(childOf, value) !== undefined;
+}
+
+export function stateAt(from: AnyStateNode | undefined, path: readonly string[]) {
   return path.reduce<AnyStateNode | undefined>((node, key) => node?.states[key], from);
 }
 

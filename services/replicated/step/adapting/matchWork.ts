@@ -1,7 +1,8 @@
 /**
  * Decides which timer or child of a new chart continues which of the old one. Names identify work:
  * its state, and its `id`, `src` or delay. Siblings of one name keep their places. The text of a
- * function never pairs anything, because it varies with the compiler. It can only raise a doubt.
+ * function varies with the compiler, so a difference in it can only raise a doubt. A fired timer
+ * covers one of another name only if their transitions have the same text.
  *
  * Limits:
  * - Unnamed siblings are ambiguous if their number changes, or if the text of one appears in the
@@ -19,7 +20,6 @@ import type { AnyStateNode } from 'xstate';
 import { type Invocation, isInline } from '../../../../machines/xstate/xstateInternals.js';
 import type { PackedActor } from '../../model/packing/packedState.js';
 import type { Timer } from '../../model/state/instance.js';
-import { reach } from '../../model/state/storedCharts.js';
 import type { StepSemantics } from '../evaluation/stepSemantics.js';
 import {
   areRelated,
@@ -52,6 +52,8 @@ export interface Work extends Sibling {
 export interface Delayed extends Work {
   readonly delay: number | string;
   readonly delayMs: number | undefined;
+  /** The labels of its actions, if they are known. Unlike `code`, they tell messages apart. */
+  readonly actions: string | undefined;
   readonly timer?: Timer | undefined;
 }
 
@@ -71,8 +73,13 @@ export interface Matcher {
   ) => Map<Delayed, Delayed>;
 }
 
-/** Earlier semantics bring their own matcher, for an upgrade that every server runs. */
-export type UpgradeSemantics = StepSemantics & { readonly matcher?: Matcher };
+/** Earlier semantics bring their own matchers. */
+export interface UpgradeSemantics extends StepSemantics {
+  /** The matcher for an upgrade that every server runs. */
+  readonly matcher?: Matcher;
+  /** The matcher for an upgrade whose result is logged. */
+  readonly loggedMatcher?: Matcher;
+}
 
 export const matchByNames: Matcher = {
   states: matchStates,
@@ -168,22 +175,58 @@ function pairTimers(olds: readonly Delayed[], news: readonly Delayed[], states: 
   const pairBy = (rule: (old: Delayed, next: Delayed) => boolean): boolean =>
     pairUnique(olds, news, rule, pairs);
   const stays = (old: Delayed, next: Delayed): boolean => states.get(next.node) === old.node;
-  const isNear = (old: Delayed, next: Delayed): boolean => areRelated(old.node, next.node, states);
+  const hasLabels = olds.every(({ actions }) => actions !== undefined);
+  const isSame = (a: Delayed, b: Delayed): boolean =>
+    a.code === b.code && (!hasLabels || a.actions === b.actions);
+  const mayCover = (old: Delayed, next: Delayed): boolean =>
+    old.timer !== undefined || isSame(old, next);
   pairBy((old, next) => stays(old, next) && old.delay === next.delay);
-  pairBy((old, next) => stays(old, next) && old.delayMs === (next.delayMs ?? -1));
-  // The changed delays of a state keep their order: first among its reminders, then among the rest.
-  for (const reachMax of [reach.stays, reach.exits]) {
-    const restOf = (items: Delayed[], node: AnyStateNode): Delayed[] =>
-      items
-        .filter((it) => it.node === node && it.reach <= reachMax)
-        .sort((a, b) => (a.delayMs ?? 0) - (b.delayMs ?? 0));
-    const [removed, added] = unpaired(olds, news, pairs);
-    for (const [node, oldNode] of states) {
-      const [before, after] = [restOf(removed, oldNode), restOf(added, node)];
-      if (before.length === after.length) for (const it of after) pairs.set(it, before.shift()!);
-    }
+  pairBy(
+    (old, next) => stays(old, next) && old.delayMs === (next.delayMs ?? -1) && mayCover(old, next),
+  );
+  for (const next of unpaired(olds, news, pairs)[1])
+    pairChangedDelays({ olds, news, states, pairs }, (it) => isSame(it, next));
+  // A pending timer may change its delay and its transitions at once, unless a fired one is left.
+  const fired = unpaired(olds, news, pairs)[0].filter(({ timer }) => timer === undefined);
+  pairBy((old, next) => stays(old, next) && !fired.some(({ node }) => node === old.node));
+  // If neither state has a counterpart, the timer has kept its name in a renamed state.
+  const isRenamed = (old: Delayed, next: Delayed): boolean =>
+    !states.has(next.node) && ![...states.values()].includes(old.node);
+  pairBy(
+    (old, next) =>
+      old.delay === next.delay &&
+      areRelated(old.node, next.node, states) &&
+      (mayCover(old, next) || isRenamed(old, next)),
+  );
+  assertTimersDistinct({ olds, news, states, pairs });
+  return pairs;
+}
+
+interface TimerPairing {
+  readonly olds: readonly Delayed[];
+  readonly news: readonly Delayed[];
+  readonly states: StateMatches;
+  readonly pairs: Map<Delayed, Delayed>;
+}
+
+/** Pairs the interchangeable timers that are left in each state, if their number has stayed. */
+export function pairChangedDelays(
+  { olds, news, states, pairs }: TimerPairing,
+  isInterchangeable: (timer: Delayed) => boolean,
+): void {
+  const restOf = (items: Delayed[], node: AnyStateNode): Delayed[] =>
+    items
+      .filter((it) => it.node === node && isInterchangeable(it))
+      .sort((a, b) => (a.delayMs ?? 0) - (b.delayMs ?? 0));
+  const [removed, added] = unpaired(olds, news, pairs);
+  for (const [node, oldNode] of states) {
+    const [before, after] = [restOf(removed, oldNode), restOf(added, node)];
+    if (before.length === after.length) for (const it of after) pairs.set(it, before.shift()!);
   }
-  pairBy((old, next) => isNear(old, next) && old.delay === next.delay);
+}
+
+/** Throws if a new timer may be an old one with which it is not paired. */
+export function assertTimersDistinct({ olds, news, states, pairs }: TimerPairing): void {
   for (const old of olds) {
     const heir = news.find((it) => pairs.get(it) === old);
     // The number 0 marks the timer on whose event the instance has failed.
@@ -194,9 +237,11 @@ function pairTimers(olds: readonly Delayed[], news: readonly Delayed[], states: 
       const hasItsText = next.code === old.code && ![heir?.code, other?.code].includes(old.code);
       return hasFired && hasItsText && (other === undefined || other.timer !== undefined);
     };
-    if (!news.some((it) => isNear(old, it) && mayBeOld(it))) continue;
-    const remedy = 'add, remove or change one delay or state in each deploy';
+    if (!news.some((it) => areRelated(old.node, it.node, states) && mayBeOld(it))) continue;
+    const remedy =
+      hasFired && !heir && !news.some((it) => pairs.has(it) && it.code === old.code)
+        ? `it has fired, so keep its delay or its transitions, or ${splitRemedy}`
+        : 'add, remove or change one delay or state in each deploy';
     throw new Error(`${old.name} in ${old.node.id} is ambiguous in the new chart; ${remedy}`);
   }
-  return pairs;
 }

@@ -29,6 +29,7 @@ import {
 import { digestOf, formatDigest, type Instance } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import {
+  type ActionLabels,
   baseLayoutOf,
   type ChartSet,
   type ChartSkeleton,
@@ -40,6 +41,7 @@ import { HostedMachine } from '../evaluation/hostedMachine.js';
 import { type MachineRelease, publicNameOf, type Releases } from '../machineVersions.js';
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { logicKindOf } from '../validation/validateMachine.js';
+import { actionLabelsOf, labelsByMachine } from './actionLabels.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
@@ -72,8 +74,10 @@ export function chartSetOf(release: MachineRelease): ChartSet {
 function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
   const { original } = release.machines.get(chart.name)!.chart;
   const reactions: Record<string, Reactions> = {};
+  const actions: Record<string, ActionLabels> = {};
   const visit = (machine: AnyStateMachine, { actors }: ChartSkeleton, key: string): void => {
     reactions[key] = reactionsOf(machine);
+    actions[key] = actionLabelsOf(machine)!;
     for (const [src, it] of Object.entries(actors))
       if (typeof it === 'object')
         visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
@@ -81,7 +85,7 @@ function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
   visit(original, chart.skeleton, '');
   const reaches = reachesOf(reactions, reach.exits);
   const [layout, handlers] = [`${chart.layout}+${hashOf(reaches)}`, hashHandlers(original.root)];
-  return { ...chart, reactions, layout, handlers, ...conversionsOf(release, chart.name) };
+  return { ...chart, reactions, actions, layout, handlers, ...conversionsOf(release, chart.name) };
 }
 
 /** Returns the logic of all activities that a worker with this code can run. */
@@ -241,6 +245,7 @@ function machineOf(
   // Unchanged machines may differ from the charts of release 0.5.0, so nothing counts as new there.
   const assumed = chart.handlers === undefined ? reach.exits : reach.mayMove;
   reactionsByMachine.set(machine, chart.reactions?.[key] ?? assumed);
+  labelsByMachine.set(machine, chart.actions?.[key]);
   const path = [...ancestors, machine];
   for (const [name, logic] of Object.entries(skeleton.actors)) {
     if (skeleton.links?.includes(name)) actors[name] = linkLogic('placeholder');

@@ -81,6 +81,13 @@ import { effectsRemedy } from '../validation/validateMachine.js';
 import { hasStayedIn, withFiredTimer } from './finishedWork.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
 import {
+  type EntryHost,
+  entryEventType,
+  entryRemedy,
+  StateEntry,
+  startsOnEntry,
+} from './stateEntry.js';
+import {
   type ActorUpgrade,
   compute,
   doneEventOf,
@@ -150,6 +157,8 @@ export class ActorSystem implements SystemHost {
   #isHandled = false;
   /** The transitions of this step. They are collected only if it matters which states they exit. */
   #taken: (readonly [AnyActorRef, AnyTransitionDefinition])[] | undefined;
+  /** Set while an upgrade enters new states. */
+  #entry: StateEntry | undefined;
   #hasCaller = false;
   #reply: ReplyEvent | undefined;
   /** Set from the end of an activity until it has sent its outcome, which is its last act. */
@@ -229,11 +238,15 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  /** Starts the children that an upgrade has added, and takes the transitions that it enables. */
+  /** Starts the states and children that an upgrade adds, and takes the enabled transitions. */
   upgrade(base: StepBase, upgrades: readonly ActorUpgrade[], time: TransitionTime): StepResult {
     const restored = this.#restore(base);
     this.#taken = [];
     const children = upgrades.flatMap((it) => this.#createInvoked(it));
+    this.#enterStates(
+      upgrades.filter(({ entered }) => entered.length > 0),
+      time,
+    );
     if (time !== 'never') for (const it of upgrades) this.#settle(it, time);
     if (time === 'trial') this.#assertCanWait(children.filter((it) => hostedActor.isStopped(it)));
     // As in XState, the children of a state that is left at once never start.
@@ -248,6 +261,32 @@ export class ActorSystem implements SystemHost {
     return result;
   }
 
+  #enterStates(upgrades: readonly ActorUpgrade[], time: TransitionTime): void {
+    if (upgrades.length === 0) return;
+    const members = this.#members;
+    const host: EntryHost = {
+      childOf: (parent, id) =>
+        [...members.values()].findLast((it) => it.parent?.actor === parent && it.actor.id === id)!
+          .actor,
+      reject: (reason) => {
+        if (this.#phase !== 'over') this.#rejectStep(reason);
+      },
+    };
+    this.#entry = new StateEntry(
+      host,
+      upgrades.map((it) => [members.get(it.number)!.actor, it]),
+    );
+    this.#entry.run();
+    this.#entry = undefined;
+    if (this.#stepError !== undefined) throw this.#stepError;
+    // Timers and activities wait while their instance does, but these effects cannot.
+    const effects = [this.#taken!, this.#emitted, this.#effects, this.#activityEvents];
+    if (time !== 'trial' || effects.every(({ length }) => length === 0)) return;
+    const { id } = upgrades[0]!.entered[0]!;
+    const problem = `the entry into ${id} would act while paused or failed`;
+    throw new Error(`${problem}; first resume or retry the instance, or ${entryRemedy}`);
+  }
+
   /** Activities wait while their instance does, but these children would act before it moves on. */
   #assertCanWait(skipped: readonly AnyActorRef[]): void {
     for (const { actor, logic } of this.#members.values())
@@ -255,8 +294,9 @@ export class ActorSystem implements SystemHost {
         throw new Error(`${actor.id} would start while paused or failed; ${moveRemedy}`);
   }
 
-  #createInvoked({ number, invocations }: ActorUpgrade): AnyActorRef[] {
-    const { actor: parent, logic } = this.#members.get(number)!;
+  #createInvoked(upgrade: ActorUpgrade): AnyActorRef[] {
+    const { actor: parent, logic } = this.#members.get(upgrade.number)!;
+    const invocations = upgrade.invocations.filter((it) => !startsOnEntry(upgrade, it));
     return invocations.map(({ id, src, systemId, onSnapshot, input: mapper }) => {
       const snapshot = parent.getSnapshot() as AnyMachineSnapshot;
       const input = compute(`the input of the new invocation ${id}`, mapper, snapshot, parent);
@@ -461,6 +501,7 @@ export class ActorSystem implements SystemHost {
     event: EventObject,
     taken: readonly AnyTransitionDefinition[],
   ): void {
+    if (this.#entry !== undefined && taken[0]?.eventType === entryEventType) return;
     reportTransitions(taken);
     if (this.#taken !== undefined) for (const it of taken) this.#taken.push([actor, it]);
     if (actor !== this.#receiver) return;
@@ -470,8 +511,9 @@ export class ActorSystem implements SystemHost {
     this.#receiver = undefined;
   }
 
-  relay(target: AnyActorRef, event: EventObject): void {
+  relay(addressee: AnyActorRef, event: EventObject): void {
     if (this.#phase === 'restoring' || this.#stepError !== undefined) return;
+    const target = this.#entry?.prepareReceiver(addressee) ?? addressee;
     const to = this.#memberOf(target)?.number;
     if (this.#phase === 'over') {
       const packed = pack(event, 'event', this.#references.extension);
@@ -510,7 +552,9 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  schedule(timer: ScheduledEvent): void {
+  schedule(scheduled: ScheduledEvent): void {
+    const target = this.#entry?.prepareReceiver(scheduled.target);
+    const timer = target === undefined ? scheduled : { ...scheduled, target };
     if (this.#memberOf(timer.target) === undefined)
       this.#rejectStep(foreignTargetMessage(timer.event));
     else this.#timers.push(timer);

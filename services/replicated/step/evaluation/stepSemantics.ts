@@ -35,6 +35,8 @@ export interface StepSemantics {
   readonly migrateForStep: typeof migrateState;
   /** Whether a state keeps the record of `finishedWork.ts`. */
   readonly recordsWork: boolean;
+  /** Whether a deploy runs the entry actions of the states that it makes active. */
+  readonly entersStates: boolean;
   /** The length from which a state is cached between steps. */
   readonly cachedLengthMin: number;
   /** An action may mutate its event, and a step that is interrupted or discarded runs again. */
@@ -55,6 +57,7 @@ export const currentSteps: StepSemantics = {
   migrate: migrateState,
   migrateForStep: migrateState,
   recordsWork: true,
+  entersStates: true,
   cachedLengthMin: largeStateLengthMin,
   copy: copyPacked,
   assertStorable(state) {

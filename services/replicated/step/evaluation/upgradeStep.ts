@@ -16,6 +16,11 @@ import {
 /** What an upgrade leaves to do for one machine actor, once its timers and children are renamed. */
 export interface ActorUpgrade {
   readonly number: number;
+  /** The states to enter, in document order; see `stateEntry.ts`. */
+  readonly entered: readonly AnyStateNode[];
+  /** The timers to start in those states. */
+  readonly delays: { readonly node: AnyStateNode; readonly delay: number | string }[];
+  /** The invocations to start, in any state. */
   readonly invocations: Invocation[];
   /** The states whose `onDone` is due, innermost first. */
   readonly completed: AnyStateNode[];
@@ -40,8 +45,12 @@ export const unavailableEvent = new Proxy({} as EventObject, {
 
 /** XState offers this event to no transition, not even a wildcard, but takes eventless ones. */
 export function eventlessTrigger(onDataRead: (field: string) => void): EventObject {
+  return eventWithoutData('xstate.init', onDataRead);
+}
+
+export function eventWithoutData(type: string, onDataRead: (field: string) => void): EventObject {
   return new Proxy(
-    { type: 'xstate.init' },
+    { type },
     {
       get: (event, field) =>
         field in event || typeof field === 'symbol' ? Reflect.get(event, field) : onDataRead(field),

@@ -51,6 +51,7 @@ import { playSandbox } from '../../../../../services/replicated/sandbox/sandbox.
 import { playSingleEdits } from '../../../../../services/replicated/step/adapting/adaptInstance.fuzz.js';
 import { playPayloadChains } from '../../../../../services/replicated/step/adapting/convertPayloads.fuzz.js';
 import { playEditChains } from '../../../../../services/replicated/step/adapting/editChains.fuzz.js';
+import { playEditEffects } from '../../../../../services/replicated/step/adapting/editEffects.fuzz.js';
 import { playCharts } from '../../../../../services/replicated/step/evaluation/actorSystem.fuzz.js';
 import { playLargeStates } from '../../../../../services/replicated/step/evaluation/largeStates.fuzz.js';
 import { playUnsafeCharts } from '../../../../../services/replicated/step/validation/validateMachine.fuzz.js';
@@ -87,6 +88,7 @@ export const allFuzzers: Readonly<Record<string, Fuzzer>> = {
   deployment: playRollingDeploys,
   diskWrites: playDiskWrites,
   editChains: playEditChains,
+  editEffects: playEditEffects,
   eraseInstances: playErasureRounds,
   instanceStore: oneOf([playTables, playLists]),
   instances: playEntries,
