@@ -32,7 +32,7 @@ it('MapReduce exits, although its app holds a timer', async () => {
   const project = projectWith({
     'in.txt': 'tea\n',
     'app.mjs': `${openHandle}
-      export default () => ({ map: () => [['a', '1']], reduce: () => '2' });`,
+      export default () => ({ map: () => [['a', 1]], reduce: () => '2' });`,
   });
   const run = (line: string) =>
     outputOf(project.runLine(`"${process.execPath}" "${mainPath}" mapreduce ${line}`, {}));
