@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { NumberedMessage, Watermark } from '../model/state/outbox.js';
-import { createMessage } from '../model/state/outbox.js';
+import { createMessage, watermarksOf } from '../model/state/outbox.js';
 import { shardOfAddress } from '../model/state/shardMapping.js';
 import { emptyStore, scriptedLeader } from '../testSupport/stores.fixture.js';
 import { type GroupOf, OutboxSender } from './outboxSender.js';
@@ -156,14 +156,45 @@ it('a group that does not respond gets one command at a time, with untried shard
   expect(inFlight()).toEqual([[3, 1, 2]]);
 });
 
-it('shards that were tried alone share a command again if their group does not respond', () => {
-  const { remote, clock, inFlight } = lead('bcd', 0, () => 'west');
+it('the duplicates of a delivery that timed out do not make other shards count as refusing', () => {
+  const { remote, add, commit, clock, inFlight } = lead('b', 0, () => 'west');
+  for (const to of 'cdefg') add(`m/${to}`);
+  remote.end(false, new Error('no response'));
+  clock.advance(100);
+  expect(inFlight()).toEqual([[2, 3, 4, 5, 6, 1]]);
+  // The turn ends after one message, and the first delivery was applied despite its timeout.
+  const { messages } = remote.pending[0];
+  remote.end(true, { received: watermarksOf([messages[0], messages[5]]) });
+  expect([commit(), inFlight()]).toEqual([[2, 1], [[3, 4, 5, 6]]]);
+});
+
+it.each([
+  ['fail', false, undefined],
+  ['time out', false, new Error('no response')],
+  ['are refused', true, { received: [] }],
+])('shards whose commands %s take turns, and delay no other', (_, isApplied, result) => {
+  const { remote, add, clock, inFlight } = lead('bcdefg', 0, () => 'west');
   remote.end(false);
   clock.settle();
-  for (const count of [3, 1, 1]) {
-    expect(inFlight()).toHaveLength(count);
-    for (let n = 0; n < count; n++) remote.end(false, new Error('no response'));
+  for (let n = 0; n < 12; n++) {
+    expect(inFlight()).toEqual([0, 1, 2].map((offset) => [1 + ((n + offset) % 6)]));
+    remote.end(isApplied, result);
+    clock.advance(2_000);
+  }
+  add('m/h');
+  expect(inFlight()).toEqual([[1], [2], [3], [7]]);
+});
+
+it('shards without a known owner take turns, and share a command once it is known', () => {
+  let owner: string | undefined;
+  const { remote, clock, inFlight } = lead('bcd', 0, () => owner);
+  for (const number of [1, 2, 3]) {
+    expect(inFlight()).toEqual([[number]]);
+    remote.end(false);
     clock.advance(100);
   }
-  expect(inFlight()[0]).toHaveLength(3);
+  owner = 'west';
+  remote.end(false);
+  clock.settle();
+  expect(inFlight()).toEqual([[2, 3]]);
 });

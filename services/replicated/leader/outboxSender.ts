@@ -1,15 +1,14 @@
 /**
  * Sends the messages in the outbox (`state/outbox.ts`) to their receivers. Runs on the leader.
  *
- * Each command takes a turn at its receiver, so only one is in flight for each group: a `flush` for
- * this one, and for each other one a `deliver` with the batches of several shards. A shard whose
- * batch has thrown or was refused gets commands of its own until it takes a message, so that it
- * delays no other shard. The shards whose owners are unknown, as in a new group, share one command
- * in flight too. Otherwise all their commands would arrive together once the plan is known.
+ * Each command takes a turn at its receiver, so the commands in flight are bounded. Otherwise
+ * retries could fill a slow receiver's log faster than it applies entries (a retry storm).
  *
- * A missing response says nothing about a shard, so those shards share a command again. The
- * receiver may only be slow, and a retry for each shard would fill its log faster than it applies
- * entries (a retry storm).
+ * - This group gets one `flush`, and each other group one `deliver` that several shards share.
+ * - A shard whose batch has thrown or was refused gets commands of its own until it takes a
+ *   message, so that it does not delay the shared command. Each group gets `soloCommandsMax` of
+ *   these. They follow no redirect, so a moving shard occupies a place for only one round trip.
+ * - All shards whose owners are unknown, as in a new group, take turns with one command.
  */
 
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
@@ -50,6 +49,9 @@ interface Delivery {
   length: number;
 }
 
+/** The maximum number of commands for single shards that are in flight to one group. */
+const soloCommandsMax = 3;
+
 export class OutboxSender {
   readonly #leaderContext: LeaderContext<SystemCommand>;
   readonly #getStore: () => InstanceStore;
@@ -62,14 +64,14 @@ export class OutboxSender {
   readonly #lengthLimits = new Map<string, number>();
   /** The shards that get commands of their own, and how often in a row each has refused one. */
   readonly #refusals = new Map<number, number>();
-  /** The shards whose latest command got no response. They go last, as others may have moved. */
-  readonly #unanswered = new Set<number>();
+  /** The number of commands for single shards in flight, by their group if it is known. */
+  readonly #soloCounts = new Map<string | undefined, number>();
+  /** The shards whose latest command failed, oldest first. They go last, for fairness. */
+  readonly #retryQueue = new Set<number>();
   readonly #getFlushPauseMs: () => number;
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
   #isFlushing = false;
-  /** The shard of the command that waits until its owner is known. */
-  #discoveringShard: number | undefined;
   #isScheduled = false;
   #isStopped = false;
 
@@ -90,7 +92,7 @@ export class OutboxSender {
 
   /** Schedules the sending of the messages in the outbox. Called after each applied log entry. */
   reconcile(): void {
-    if (this.#isScheduled || this.#getStore().outbox.length === 0) return;
+    if (this.#isStopped || this.#isScheduled || this.#getStore().outbox.length === 0) return;
     this.#isScheduled = true;
     this.#leaderContext.clock.defer(() => {
       this.#isScheduled = false;
@@ -105,20 +107,20 @@ export class OutboxSender {
   #sendWaiting(): void {
     const { outbox, serves } = this.#getStore();
     const deliveries = new Map<string, Delivery>();
-    const others = outbox.destinations().filter((to) => !this.#unanswered.has(to));
-    for (const to of [...others, ...this.#unanswered]) {
+    const others = outbox.destinations().filter((to) => !this.#retryQueue.has(to));
+    for (const to of [...others, ...this.#retryQueue]) {
       if (serves(to) ? this.#isFlushing : this.#busyShards.has(to)) continue;
-      const groupOf = serves(to) || this.#refusals.has(to) ? undefined : this.#groupOf;
-      const group = groupOf?.(to);
-      const isUnknown = groupOf !== undefined && group === undefined;
-      if (isUnknown && this.#discoveringShard !== undefined) continue;
-      if (group !== undefined && !this.#hasRoom(group, deliveries.get(group))) continue;
+      const group = serves(to) ? undefined : this.#groupOf?.(to);
+      const isSolo = group === undefined || this.#refusals.has(to);
+      const hasRoom = isSolo
+        ? this.#hasSoloRoom(group)
+        : this.#hasRoom(group, deliveries.get(group));
+      if (!hasRoom && !serves(to)) continue;
       const messages = outbox.batchFor(to, serves);
-      this.#unanswered.delete(to);
+      this.#retryQueue.delete(to);
       if (messages.length === 0) continue;
-      if (isUnknown) this.#discoveringShard = to;
       if (serves(to)) this.#flush();
-      else if (group === undefined) this.#sendToShard(to, messages);
+      else if (isSolo) this.#sendToShard(to, group, messages);
       else {
         const delivery = deliveries.get(group) ?? { batches: new Map(), length: 0 };
         deliveries.set(group, delivery);
@@ -132,6 +134,12 @@ export class OutboxSender {
   #hasRoom(group: string, delivery: Delivery | undefined): boolean {
     if (delivery === undefined) return !this.#busyGroups.has(group);
     return delivery.length < this.#lengthLimitOf(group);
+  }
+
+  #hasSoloRoom(group: string | undefined): boolean {
+    // Without `groupOf`, a limit would let one unavailable group hold up all others.
+    if (this.#groupOf === undefined) return true;
+    return (this.#soloCounts.get(group) ?? 0) < (group === undefined ? 1 : soloCommandsMax);
   }
 
   #lengthLimitOf(group: string): number {
@@ -158,7 +166,11 @@ export class OutboxSender {
     this.#send([...batches.values()].flat(), group, (received = [], isPartial, isUnanswered) => {
       if (isUnanswered) return this.#retryTogether(group, shards);
       const accepting = new Set(received.map(([, to]) => to));
-      const reachedCount = shards.findLastIndex((to) => accepting.has(to)) + 1 || shards.length;
+      // Only the shards before the first accepting one have certainly had their turn. A later one
+      // proves nothing, because the receiver reports duplicates even after its turn has ended.
+      const refusedCount =
+        accepting.size === 0 ? shards.length : shards.findIndex((to) => accepting.has(to));
+      const reachedCount = refusedCount + accepting.size;
       // Batches beyond the end of the receiver's turn would only fill its log.
       const lengthMin = reachedCount < shards.length ? 0 : this.#lengthLimitOf(group);
       this.#lengthLimits.set(
@@ -167,7 +179,10 @@ export class OutboxSender {
       );
       const waiting = [...batches].flatMap(([to, messages], position) => {
         if (accepting.has(to)) return isPartial ? this.#rotationOf(to, messages) : [];
-        if (position < reachedCount) this.#refusals.set(to, 0);
+        if (position < refusedCount) {
+          this.#refusals.set(to, 0);
+          this.#retryQueue.add(to);
+        }
         this.#busyShards.delete(to);
         return [];
       });
@@ -177,28 +192,30 @@ export class OutboxSender {
     });
   }
 
+  /** A missing response says nothing about a shard, so the shards share a command again. */
   #retryTogether(group: string, shards: readonly number[]): void {
     this.#continueAfter(false, () => {
       this.#busyGroups.delete(group);
       for (const to of shards) {
         this.#busyShards.delete(to);
-        this.#unanswered.add(to);
+        this.#retryQueue.add(to);
       }
     });
   }
 
-  #sendToShard(to: number, messages: readonly NumberedMessage[]): void {
+  #sendToShard(to: number, group: string | undefined, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
-    this.#send(messages, undefined, (received, isPartial, isUnanswered) => {
-      if (to === this.#discoveringShard) this.#discoveringShard = undefined;
+    this.#soloCounts.set(group, (this.#soloCounts.get(group) ?? 0) + 1);
+    this.#send(messages, group, (received, isPartial) => {
+      this.#soloCounts.set(group, this.#soloCounts.get(group)! - 1);
+      this.reconcile();
       if (received?.length) {
         this.#refusals.delete(to);
         return this.#confirm([...(isPartial ? this.#rotationOf(to, messages) : []), ...received]);
       }
       const refusals = this.#refusals.get(to) ?? 0;
-      // A shard without a known owner stays alone, or it would hold up the other such shards.
-      if (isUnanswered && this.#groupOf?.(to) !== undefined) this.#refusals.delete(to);
-      else this.#refusals.set(to, received === undefined ? 0 : refusals + 1);
+      if (received !== undefined) this.#refusals.set(to, refusals + 1);
+      this.#retryQueue.add(to);
       const release = () =>
         this.#getStore().outbox.channelCountFor(to) > 1
           ? this.#confirm(rotationOf(messages, this.#leaderContext.clock.wallMs()))

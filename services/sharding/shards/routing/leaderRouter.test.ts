@@ -49,3 +49,21 @@ it.each([
   }
   expect([targets, done.mock.calls]).toEqual([route.split(''), [[false], [false]]]);
 });
+
+it('a command for a given group follows no redirect, but the router learns the new owner', () => {
+  const done = vi.fn();
+  const send = leaderRouter({
+    group: 'a',
+    machine: { shardsOf: () => [7] },
+    neighbours: {
+      execute: () => {
+        throw new Error('MOVED 7 c');
+      },
+    },
+    clock: new ManualClock(),
+    status: () => ({ owned: [], open: [], plan: unplanned, fronts: {} }),
+    redirectTargetOf: () => 'b',
+  });
+  send('command', done, 'b');
+  expect([done.mock.calls, send.groupOf(7)]).toEqual([[[false]], 'c']);
+});

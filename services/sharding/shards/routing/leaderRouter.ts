@@ -1,6 +1,6 @@
 /** The router with which a group's leader sends its state machine's commands to other groups. */
 import type { Clock } from '../../../../actors/time/clock.js';
-import { parseRedirect, type Shardable } from '../../shardable/shardable.js';
+import { parseRedirect, type Shardable, type ShardObjection } from '../../shardable/shardable.js';
 import type { ShardNeighbours } from '../planning/planExchange.js';
 import type { ShardStatus } from '../shardStatus.js';
 import type { Settled } from './routedCall.js';
@@ -24,6 +24,10 @@ export interface LeaderRouter<C> {
 }
 
 const timeoutMs = 1_000;
+
+function redirectOf(outcome: Settled): ShardObjection | undefined {
+  return 'error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined;
+}
 
 /** Returns a function that executes a command in the other group that owns its shards. */
 export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C> {
@@ -56,7 +60,7 @@ export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C
     routingTable,
     clock,
     timeoutMs,
-    redirectOf: (outcome) => ('error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined),
+    redirectOf,
     send: (to, { message, shards }, done) =>
       execute(targetOf(to, shards[0]!), message, shards, done),
   });
@@ -68,8 +72,13 @@ export function leaderRouter<C>(options: LeaderRouterOptions<C>): LeaderRouter<C
       else if (Object(outcome.error).code === 'RAFT_TIMEOUT') onEnd(false, outcome.error);
       else onEnd(false);
     };
-    if (target === undefined) router.route({ kind: 'execute', message, shards, done });
-    else execute(target, message, shards, done);
+    if (target === undefined) return router.route({ kind: 'execute', message, shards, done });
+    execute(target, message, shards, (outcome) => {
+      // The caller retries, and `groupOf` must then return the new owner.
+      const redirect = redirectOf(outcome);
+      if (redirect !== undefined) routingTable.learnRedirect(redirect);
+      done(outcome);
+    });
   };
   route.groupOf = (shard: number): string | undefined => {
     const owner = routingTable.groupOf(shard);
