@@ -41,3 +41,13 @@ it('MapReduce exits, although its app holds a timer', async () => {
     /^a\s2$/mu,
   );
 });
+
+it('MapReduce lets the pending writes of its app finish', async () => {
+  const project = projectWith({
+    'app.mjs': `import { writeFileSync } from 'node:fs';
+      const map = () => (setTimeout(() => writeFileSync('side.txt', 'kept'), 200), []);
+      export default () => ({ map, reduce: () => '' });`,
+  });
+  const map = `"${process.execPath}" "${mainPath}" mapreduce map --app ./app.mjs`;
+  expect(await outputOf(project.runLine(`echo tea | ${map} && cat side.txt`, {}))).toBe('kept');
+});

@@ -10,13 +10,17 @@ import { program } from './program.js';
 
 const exitCodes = { failed: 1, badUsage: 2 } as const;
 
+/** How long a user's module may take to finish its pending writes after a command. */
+const drainMs = 3_000;
+
 /** Exits after a command, because a user's module may have started timers or sockets. */
-async function exitAfter(command: Promise<void>): Promise<void> {
+async function exitAfter(command: Promise<void>, graceMs = drainMs): Promise<void> {
   // The filters of MapReduce replace `process.stdout` once they are loaded.
   const { stdout, stderr } = process;
   await command.catch(reportError);
   // The empty writes let a pipe take the last lines first.
-  stdout.write('', () => stderr.write('', () => process.exit()));
+  const exit = (): unknown => stdout.write('', () => stderr.write('', () => process.exit()));
+  setTimeout(exit, graceMs).unref();
 }
 
 /** The commands that load a user's module into this process. */
@@ -24,9 +28,10 @@ const exitingActions: Partial<Actions> = {
   checkActors: (file, options) => exitAfter(actions.checkActors(file, options)),
   runFilter: (type, options) => exitAfter(actions.runFilter(type, options)),
   runJob: (files, options) => exitAfter(actions.runJob(files, options)),
-  runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags)),
+  // These have waited for their activities, and one that they have given up must not continue.
+  runWorker: (file, flags) => exitAfter(actions.runWorker(file, flags), 0),
   serve: (options) =>
-    options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options)),
+    options.machines === undefined ? actions.serve(options) : exitAfter(actions.serve(options), 0),
 };
 
 /** Reads the version from package.json, relative to this module's build in dist/cli. */
