@@ -247,7 +247,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       activate: (activation, { stampMs }) => {
         const { store, watchers } = this.#context;
         const { machinesVersion, version } = store;
-        deployment.beforeActivation(stampMs);
+        deployment.beforeActivation(activation, stampMs);
         real.upgrader.activate(activation);
         if (machinesVersion !== 0 && machinesVersion !== activation.release)
           watchers.recent.reset(version);

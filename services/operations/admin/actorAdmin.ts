@@ -262,8 +262,6 @@ export interface InstanceDump {
   readonly rules: number;
   /** @internal The structure of the charts that the instances follow. */
   readonly charts?: unknown;
-  /** @internal By machine, the actions of the leader's code, if that has the active charts. */
-  readonly actions?: Readonly<Record<string, unknown>>;
   /** @internal The leader's present time. Servers before 0.8.0 do not report it. */
   readonly nowMs?: number;
   /** @internal By address, the types and versions of the events that wait for failed instances. */

@@ -7,7 +7,7 @@ import { statesIn } from '../../../machines/xstate/stateNodes.js';
 import { isInline } from '../../../machines/xstate/xstateInternals.js';
 import type { PackedActor, PackedState } from '../model/packing/packedState.js';
 import type { ActionLabels, ChartSkeleton, StoredChart } from '../model/state/storedCharts.js';
-import { actionLabelsOf, labelsWithout } from '../step/adapting/actionLabels.js';
+import { actionLabelsOf, labelsWithout, nameInLabel } from '../step/adapting/actionLabels.js';
 import { type ActorChange, tryTemplate } from '../step/adapting/adaptInstance.js';
 import { stateAt } from '../step/adapting/matchStates.js';
 
@@ -73,9 +73,8 @@ function* actionFindingsOf(
     [old, oldTrigger]: readonly [AnyStateNode | undefined, string],
   ): string => {
     if (old !== undefined && oldLabels === undefined) return '';
-    return labelsWithout(labels[node.id]?.[trigger], old && oldLabels![old.id]?.[oldTrigger]).join(
-      ', ',
-    );
+    const oldNames = old && oldLabels![old.id]?.[oldTrigger]?.map(nameInLabel);
+    return labelsWithout(labels[node.id]?.[trigger]?.map(nameInLabel), oldNames).join(', ');
   };
   for (const node of after.nodes) {
     const actions = newActionsOf([node, 'entry'], [matches.get(node), 'entry']);

@@ -135,7 +135,7 @@ it.each([
 });
 
 it('lists the entry actions that a migrated instance skips', async () => {
-  const migrate = (old: any) => ({ ...old, context: { tax: 0 } });
+  const migrate = (old: any) => ({ ...old, context: { fee: 2 } });
   const { lines } = await plan(chart({}), chart(nested), { version: 2, migrate });
   expect(lines).toContain('5 skip assign(fee) on entry into open.a');
 });

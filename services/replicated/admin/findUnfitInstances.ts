@@ -14,13 +14,7 @@ import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
 import { parseState } from '../model/packing/packedState.js';
 import { activityKeysOf } from '../model/state/codeIdentity.js';
 import type { InstanceStore, StoreCounters } from '../model/state/instanceStore.js';
-import {
-  type ChartActions,
-  type PackedCharts,
-  recordedAt,
-  type StoredChart,
-  StoredCharts,
-} from '../model/state/storedCharts.js';
+import { type PackedCharts, recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import { definitionOf, type Replicated } from '../replicate.js';
 import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
 import { logicNameOf } from '../step/activity.js';
@@ -121,7 +115,7 @@ export async function findUnfitInstances(
           adaptCopy(instance, parked, group, { releases, release, onAdapted }, options),
         );
         const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
-        const comparison = { changes, oldChart: chartOf(instance, page) };
+        const comparison = { changes, oldChart: page.charts?.chartOf(instance) };
         if (isFirst) plan.add(instance, isKept ? undefined : adapted, comparison, at);
         return growthOf(instance, adapted);
       });
@@ -143,13 +137,6 @@ export async function findUnfitInstances(
 /** Some instances of one group, with the state of that group. */
 type Page = Omit<InstanceDump, 'lines' | 'cursor' | 'charts'> &
   Pick<StoreCounters, 'charts'> & { readonly instances: Iterable<StoredInstance> };
-
-/** The log does not record an edit of actions alone, so those of the running code come first. */
-function chartOf(instance: StoredInstance, { charts, actions }: Page): StoredChart | undefined {
-  const chart = charts?.chartOf(instance);
-  const running = chart && charts!.hasActiveLayout(instance) && actions?.[chart.name];
-  return running ? { ...chart, actions: running as ChartActions } : chart;
-}
 
 async function* readCluster(admin: ActorAdmin): AsyncIterable<Page> {
   for (let dump = await admin.dump({}); ; dump = await admin.dump({ cursor: dump.cursor })) {

@@ -10,7 +10,7 @@ import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import { InstantGroup } from '../../testSupport/instantGroup.fixture.js';
 
-const note = (text: string) => assign(({ context }: any) => ({ log: context.log + text }));
+const note = (text: string) => assign(({ context }: any) => ({ log: [...context.log, text] }));
 const [fee, mail] = ['fee', 'mail'].map((type) => ({ actions: type }));
 const hang = activity(() => new Promise(() => {}));
 const final = { type: 'final' };
@@ -18,19 +18,22 @@ const moveOn = (old: any) => ({ ...old, value: 'over' });
 const order = { machine: 'm', key: 'k' };
 
 /** Runs one instance for 100 ms in the state `open`. Each deploy restarts from a snapshot. */
-async function start(open: object) {
+async function start(open: object, settings: object = {}) {
   const keys = new Set<string>();
   const bill = activity(async ({ id }) => void keys.add(id));
   const fail = activity(() => Promise.reject(new Error('down')));
   const parts = {
     actors: { bill, invoice: bill, hang, fail },
-    actions: { fee: note('fee'), mail: note('mail') },
+    actions: { fee: note('fee'), mail: note('mail'), a: note('a') },
     delays: { late: 10, byLog: ({ context }: any) => 1_000 * context.log.length },
   };
   const machinesOf = (state: object, options = {}): Replicated<any> => {
     const states = { open: state, over: { on: { back: 'open' } } };
-    const config = { id: 'm', context: { log: '' }, initial: 'open', states, output: 'out' };
-    return replicate({ m: createMachine(config as never, parts as never) }, options);
+    const config = { id: 'm', context: { log: [] }, initial: 'open', states, output: 'out' };
+    return replicate(
+      { m: createMachine(config as never, parts as never) },
+      { ...settings, ...options },
+    );
   };
   const first = machinesOf(open);
   const group = new InstantGroup(first);
@@ -51,7 +54,15 @@ async function start(open: object) {
     return group.stateOf('k').value;
   };
   const retry = () => wait(first.actor(group.connection, 'm', 'k').retry());
-  return { group, admin, keys, deploy, wait, retry, log: () => group.stateOf('k').context.log };
+  return {
+    group,
+    admin,
+    keys,
+    deploy,
+    wait,
+    retry,
+    log: () => group.stateOf('k').context.log.join(''),
+  };
 }
 
 describe('names identify work', () => {
@@ -215,9 +226,17 @@ describe('finished work', () => {
     expect(log()).toBe(expected);
   });
 
-  it('is recognized on a chart of 0.7.0, also if the delays change their order', async () => {
-    const { group, deploy, log } = await start({ after: { 10: fee, 900: mail } });
-    group.store.charts = StoredCharts.first(recordedAt(8, group.store.charts!.packed.active), true);
+  it('is recognized in another notation, and after an edit of its actions', async () => {
+    const { deploy, log } = await start({ after: { 10: fee } });
+    await deploy({ after: { 10: mail } });
+    expect([await deploy({ after: { 20: [{ actions: ['mail'] }] } }), log()]).toEqual([
+      'open',
+      'fee',
+    ]);
+  });
+
+  it('is recognized if the delays change their order', async () => {
+    const { deploy, log } = await start({ after: { 10: fee, 900: mail } });
     expect([await deploy({ after: { 20: mail, 30: fee } }), log()]).toEqual(['open', 'feemail']);
   });
 
@@ -306,7 +325,7 @@ describe('adapting is a step', () => {
 
   it('in which an `always` can make up for a transition that comes too late', async () => {
     const { deploy, log } = await start({ after: { 10: fee } });
-    const always = { target: 'over', guard: ({ context }: any) => context.log === 'fee' };
+    const always = { target: 'over', guard: ({ context }: any) => context.log[0] === 'fee' };
     const after = { 10: { ...fee, target: 'over' } };
     expect([await deploy({ after, always }), log()]).toEqual(['over', 'fee']);
   });
@@ -402,14 +421,14 @@ describe('a state that becomes active', () => {
   const inner = { open: 'inner' };
   const broken = assign(() => JSON.parse('{'));
   const parentOf = (child: object) => ({
-    invoke: { id: 'c', src: createMachine({ context: { log: '' }, ...child }), onError: 'over' },
+    invoke: { id: 'c', src: createMachine({ context: { log: [] }, ...child }), onError: 'over' },
   });
 
   it('is entered before its work starts, and its parent is not', async () => {
-    const { group, deploy, log } = await start({ entry: note('a') });
-    const invoke = { src: 'hang', input: ({ context }: any) => context.log };
+    const { group, deploy, log } = await start({ entry: 'a' });
+    const invoke = { src: 'hang', input: ({ context }: any) => context.log.join('') };
     const next = nested({ entry: note('c'), invoke, after: { byLog: fee } });
-    await deploy({ ...next, entry: note('a'), initial: { target: 'inner', actions: note('b') } });
+    await deploy({ ...next, entry: 'a', initial: { target: 'inner', actions: note('b') } });
     expect(group.store.get('m/k')!.activities).toMatchObject([{ input: 'abc' }]);
     await group.clock.pass(2_500);
     expect(log()).toBe('abc');
@@ -430,22 +449,85 @@ describe('a state that becomes active', () => {
     expect([log(), keys.size]).toEqual(['feemail', 1]);
   });
 
+  const dropLabels = ({ store }: InstantGroup): void => {
+    store.charts = StoredCharts.first(recordedAt(8, store.charts!.packed.active), true);
+  };
+
+  it('follows the rules of level 8 if the stored chart has no labels', async () => {
+    const { group, deploy, log } = await start({ after: { 10: fee } });
+    dropLabels(group);
+    const next = { ...nested({ entry: 'mail' }), after: { 20: mail } };
+    expect([await deploy(next), log()]).toEqual([inner, 'fee']);
+  });
+
+  it('is entered once an idle leader has recorded the labels, which changes no instance', async () => {
+    const { group, deploy, log } = await start({});
+    const { version } = group.store;
+    dropLabels(group);
+    await deploy({});
+    expect(group.store.version).toBe(version);
+    expect([await deploy(nested({ entry: 'mail' })), log()]).toEqual([inner, 'mail']);
+  });
+
   it.each([
-    [9, { entry: 'fee' }],
-    [8, { entry: 'fee', invoke: { src: 'hang' } }],
-    [8, { entry: 'fee', after: { 9000: {} } }],
-    [8, { entry: ['fee', spawnChild('hang', { id: 'job' })] }],
-  ])('does not repeat the entry of its parent in a chart of level %i (%#)', async (level, old) => {
-    const { group, deploy, log } = await start(old);
-    group.store.charts = StoredCharts.first(
-      recordedAt(level, group.store.charts!.packed.active),
-      true,
+    { entry: note('fee') },
+    { entry: 'fee', invoke: { src: 'hang' } },
+    { entry: ['fee', spawnChild('hang', { id: 'job' })] },
+  ])('does not repeat the entry that its parent has lost (%#)', async (old) => {
+    const { deploy, log } = await start(old);
+    expect([await deploy(nested(old)), log()]).toEqual([inner, 'fee']);
+  });
+
+  it.each([{ always: { target: 'b', ...fee } }, { always: 'b', exit: 'fee' }])(
+    'does not repeat the action of the transition %j',
+    async (a) => {
+      const { deploy, log } = await start({ initial: 'a', states: { a, b: {} } });
+      const next = { initial: 'a', states: { a: { always: 'b' }, b: nested({ entry: 'fee' }) } };
+      expect([await deploy(next), log()]).toEqual([{ open: { b: 'inner' } }, 'fee']);
+    },
+  );
+
+  it.each([
+    [{ entry: note('fee') }, nested({ entry: 'fee' })],
+    [{ entry: 'fee' }, nested({ entry: ['fee', 'mail'] })],
+    [{ after: { 10: fee } }, nested({ entry: 'fee' })],
+    [{ entry: note('fee') }, { entry: note('mail'), ...nested({ entry: note('fee') }) }],
+  ])('is refused if its actions may have run (%#)', async (old, next) => {
+    const { deploy, log } = await start(old);
+    expect(await deploy(next)).toContain('may have run');
+    expect([await deploy(next, (it) => ({ ...it, value: inner })), log()]).toEqual([inner, 'fee']);
+  });
+
+  it.each([
+    [1, 0, false],
+    [[0], [], false],
+    [{ a: 1 }, { a: 2 }, false],
+    [new Set([1]), new Set(), false],
+    [new Map([[1, 1]]), new Map([[1, 2]]), false],
+    [new Date(1), new Date(2), false],
+    [0, 1, true],
+    [[], null, true],
+    [{ a: [1] }, { a: [1, 2], b: 1 }, true],
+  ])('may replace %o by %o: %s', async (old, next, fits) => {
+    const entry = assign({ n: () => old });
+    const { deploy } = await start({ entry });
+    expect(await deploy({ entry, ...nested({ entry: assign({ n: () => next }) }) })).toEqual(
+      fits ? inner : expect.stringContaining('replace the data in context.n'),
     );
-    expect(await deploy(nested(old))).toContain('may have run');
-    expect([await deploy(nested(old), (it) => ({ ...it, value: inner })), log()]).toEqual([
-      inner,
-      'fee',
-    ]);
+  });
+
+  it('runs plain actions once while paused, and reports one that reads the event', async () => {
+    const [lines, onActionError] = [[] as string[], vi.fn()];
+    const { admin, deploy, wait } = await start({}, { effects: 'leader', onActionError });
+    await wait(admin.pause(order));
+    const entry = [
+      ({ event }: any) => lines.push(JSON.stringify(event)),
+      ({ event }: any) => lines.push(event.user),
+    ];
+    await deploy(nested({ entry }));
+    await wait(admin.resume(order));
+    expect(lines).toEqual(['{"type":"xstate.enter"}']);
+    expect(onActionError.mock.calls[0]![0].message).toContain('reads event.user');
   });
 
   it('completes its parent if it is final', async () => {
@@ -458,7 +540,7 @@ describe('a state that becomes active', () => {
     const { group, deploy } = await start(parentOf({}));
     const child = nested({ entry: note('a'), on: { go: { actions: note('b') } } });
     await deploy({ ...parentOf(child), ...nested({ entry: sendTo('c', { type: 'go' }) }) });
-    expect(group.stateOf('k').actors[0].state.context.log).toBe('ab');
+    expect(group.stateOf('k').actors[0].state.context.log).toEqual(['a', 'b']);
   });
 
   it('cannot end a child by throwing', async () => {
@@ -477,7 +559,8 @@ describe('a state that becomes active', () => {
 
   it.each([
     [{ value: inner }, ''],
-    [{ context: { log: 'own' } }, 'own'],
+    [{ context: { log: ['own'] } }, 'own'],
+    [{ context: { log: [], tax: 1 } }, 'fee'],
     [{}, 'fee'],
   ])('after a `migrate` that sets %j has the log "%s"', async (fields, expected) => {
     const { deploy, log } = await start({});

@@ -472,7 +472,7 @@ describe('a server with other charts', () => {
   ])('stays ready if they were replaced %i ms after its start: %s', (atMs, isReady) => {
     const { deployment, activate, statusAfter } = startServer();
     activate('new');
-    deployment.beforeActivation(atMs);
+    deployment.beforeActivation({}, atMs);
     activate('old');
     expect(statusAfter(0).notReady === undefined).toBe(isReady);
   });

@@ -15,6 +15,9 @@
  * loop polls the members. With `autoUpgrade`, it runs the same check once all have the new version,
  * and proposes the switch. Otherwise a client does both (`requestUpgrade.ts`).
  *
+ * An edit of actions alone is no deploy. The leader only records their labels, with which the next
+ * deploy compares its own (`actionLabels.ts`).
+ *
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
 
@@ -96,6 +99,8 @@ export class Deployment {
   #isSuperseded = false;
   #isCheckScheduled = false;
   #search: Search | undefined;
+  /** The stored charts that have been found to have the labels of this server's actions. */
+  #labelledCharts: InstanceStore['charts'];
   #leader: LeaderContext<SystemCommand> | undefined;
   /** Whether this server leads, and has a version with `before`. */
   #isStaging = false;
@@ -175,7 +180,12 @@ export class Deployment {
   }
 
   /** Call it before other charts become active, with the log time of that entry. */
-  beforeActivation(logTimeMs: number): void {
+  beforeActivation({ relabels }: Pick<Activation, 'relabels'>, logTimeMs: number): void {
+    if (relabels) {
+      // Whether the instances fit depends on the labels.
+      this.#check = undefined;
+      return;
+    }
     const hasCode = hasCodeFor(this.#host.getStore(), this.#host.releases);
     this.#isSuperseded ||= hasCode && logTimeMs >= this.#startedMs;
   }
@@ -186,6 +196,7 @@ export class Deployment {
       if (!this.#isUpgradeDue) this.#check = this.#obstacle = undefined;
       if (!this.#isStaging) this.#search = undefined;
       this.#hasWarned = false;
+      if (this.#leader !== undefined && this.#relabelling()) this.#planAfter(0);
       return;
     }
     // That the instances of an old snapshot fit says nothing about those at the time of the deploy.
@@ -213,7 +224,7 @@ export class Deployment {
   plan(): Activation | 'wait' | undefined {
     const { log, releases, assumedCharts } = this.#host;
     const store = this.#host.getStore();
-    if (hasCodeFor(store, releases)) return undefined;
+    if (hasCodeFor(store, releases)) return this.#relabelling();
     const set = recordedAt(
       store.semanticsLevel,
       chartSetOf(releases.codeFor(store.machinesVersion)),
@@ -251,6 +262,19 @@ export class Deployment {
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
     if (fits && !hasPassed) return 'wait';
     return hasPassed && isSafe ? activation : undefined;
+  }
+
+  /** Returns the activation that records the labels of this server's actions, if one is needed. */
+  #relabelling(): Activation | undefined {
+    const { releases } = this.#host;
+    const store = this.#host.getStore();
+    const { charts, machinesVersion: release, semanticsLevel } = store;
+    if (charts === this.#labelledCharts || !supports(semanticsLevel, 'enteredStates'))
+      return undefined;
+    if (release === 0 || !hasCodeFor(store, releases)) return undefined;
+    const set = charts!.relabelledBy(chartSetOf(releases.codeFor(release)));
+    if (set === undefined) this.#labelledCharts = charts;
+    return set && { set, release, adapts: false, relabels: true };
   }
 
   /** The machines to which this server would switch the log. */
@@ -322,10 +346,11 @@ export class Deployment {
   #planAfter(delayMs: number): void {
     this.#cancelTimer ??= this.#host.log.clock.schedule(delayMs, () => {
       this.#cancelTimer = undefined;
-      if (!this.lacksCode && !this.#isStaging) return;
+      if (!this.lacksCode && !this.#isStaging && !this.#relabelling()) return;
       // A leader with the active code holds no entries, so its time to hold them has not begun.
-      if (!this.lacksCode) this.#pollMembers().sinceMs = this.#host.log.clock.monotonicMs();
-      const plan = this.lacksCode && this.plan();
+      if (!this.lacksCode && this.#isStaging)
+        this.#pollMembers().sinceMs = this.#host.log.clock.monotonicMs();
+      const plan = this.lacksCode ? this.plan() : this.#relabelling();
       // This entry needs a seal, so that an idle group switches too.
       if (typeof plan === 'object') this.#leader?.propose({ kind: 'flush' });
       const planAgain = (): void => {

@@ -30,7 +30,6 @@ import type { InstanceViews } from '../../reads/instanceViews.js';
 import { outlineOf } from '../../reads/listing/describeMachines.js';
 import { clipEvent, summaryAt } from '../../reads/listing/instanceSummary.js';
 import { parkedEventsOf } from '../../step/adapting/droppedConversions.js';
-import { chartSetOf } from '../../step/adapting/skeleton.js';
 import { publicNameOf } from '../../step/machineVersions.js';
 import type { WorkerReport } from '../activities/workerReport.js';
 import type { Diagnostics } from '../diagnostics.js';
@@ -111,12 +110,6 @@ export function inspect(
   return { inspected: { entries: parseHistory(store.histories.get(instance.address)) } };
 }
 
-function runningActionsOf({ store, releases }: InstanceViews): Pick<InstanceDump, 'actions'> {
-  const { id, charts } = chartSetOf(releases.codeFor(store.machinesVersion));
-  if (id !== store.charts?.packed.active.id) return {};
-  return { actions: Object.fromEntries(charts.map(({ name, actions }) => [name, actions])) };
-}
-
 function dump(source: InstanceViews, firstPage: number): InstanceDump {
   const { store, logTimeMs: atMs, getRoom } = source;
   const lines: string[] = [];
@@ -145,7 +138,6 @@ function dump(source: InstanceViews, firstPage: number): InstanceDump {
     lastNumber,
     atMs,
     nowMs: source.wallMs(),
-    ...runningActionsOf(source),
     ...(room && { room }),
     ...(Object.keys(parked).length > 0 && { parked }),
     ...charts,

@@ -44,7 +44,7 @@ export class Sealer {
     // An entry that has a decision waits until it is next, even if that seal does not cover it.
     if (this.#seals.decisions.on(index)?.length !== 0 || !this.#hasStepsAhead(index)) return;
     const [entry, calls] = [log.entryAt(index)!, callsAt(log, index)];
-    if (this.#slowSteps.arePossible(entry)) return;
+    if (this.#slowSteps.arePossible(entry) || host.plan() !== undefined) return;
     const key = entryKeyOf(host.getStore(), entry, calls);
     const record = this.evaluator.recordOf(index, key) ?? createRecord(entry, calls, key);
     if (!record.isComplete) this.evaluator.evaluate(record);

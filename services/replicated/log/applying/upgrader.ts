@@ -8,6 +8,7 @@
  */
 
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import type { MemorySize } from '../../../operations/memory/processMemory.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
@@ -49,6 +50,7 @@ import {
   upgradeEvent,
 } from '../../step/stepRunner.js';
 import { MigrationTimeout } from '../../step/timeLimit.js';
+import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
 /** How many instances one log entry upgrades. Rounded up to whole pages. */
 const instancesPerBatch = 256;
@@ -169,8 +171,12 @@ export class Upgrader {
   }
 
   /** Switches the log to other charts. */
-  activate({ set, release, adapts }: Activation): void {
+  activate({ set, release, adapts, relabels }: Activation): void {
     const store = this.host.getStore();
+    if (relabels) {
+      store.charts = new StoredCharts({ ...store.charts!.packed, active: set });
+      return;
+    }
     const isInUse = store.upgradedFrom === 0 && [0, set.version].includes(store.machinesVersion);
     store.charts = store.charts?.with(set) ?? StoredCharts.first(set, isInUse);
     if (adapts) store.upgradedFrom ||= store.machinesVersion;
@@ -241,7 +247,8 @@ export class Upgrader {
       const upgrade = (): Draft => {
         if (instance.release < release.version) assertKeepsConversions(instance, charts, release);
         const previous = previousReleaseOf(instance, store, releases);
-        return upgradeDraft({ previous, release }, instance, this.host.draftOptions());
+        const options = optionsFor(instance, charts, this.host.draftOptions());
+        return upgradeDraft({ previous, release }, instance, options);
       };
       this.host.store(this.#runStep(instance, upgrade, instance, isSweep));
       const { refusedBy, event } = instance.failure ?? {};
@@ -287,6 +294,19 @@ function isLeftBehind({ address, text }: StoredInstance, catalog: Catalog): bool
   return !catalog.machines.has(parseAddress(address).machine) && parseState(text).status === 'done';
 }
 
+/**
+ * An instance whose stored chart has no action labels is adapted as at feature level 8. So a check
+ * stays valid if the level rises before the instance is adapted.
+ */
+function optionsFor(
+  instance: StoredInstance,
+  charts: StoredCharts | undefined,
+  options: DraftOptions,
+): DraftOptions {
+  if (!options.semantics.entersStates || charts?.chartOf(instance)?.actions) return options;
+  return { ...options, semantics: stepSemanticsOf(capabilities.enteredStates - 1) };
+}
+
 /** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */
 export function adaptCopy(
   instance: StoredInstance,
@@ -297,11 +317,12 @@ export function adaptCopy(
     release,
     onAdapted,
   }: Omit<ReleaseChange, 'previous'> & { readonly releases: Releases },
-  options: DraftOptions,
+  groupOptions: DraftOptions,
 ): ComputedDraft | undefined {
   if (isLeftBehind(instance, release)) return undefined;
   assertKeepsConversions(instance, group.charts, release, parked);
   const previous = previousReleaseOf(instance, group, releases);
+  const options = optionsFor(instance, group.charts, groupOptions);
   const draft = upgradeDraft({ previous, release, onAdapted }, instance, options);
   if (instance.pause === undefined) return draft;
   // The copy also takes the transitions that would wait for the end of the pause.

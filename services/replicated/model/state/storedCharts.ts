@@ -54,9 +54,9 @@ export type Reactions = Readonly<
 >;
 
 /** By the key of a machine, as in `reactions`: its labels; see `adapting/actionLabels.ts`. */
-export type ChartActions = Readonly<Record<string, ActionLabels>>;
+type ChartActions = Readonly<Record<string, ActionLabels>>;
 
-/** By state, and by `entry` or the type of a built-in event: the labels of the actions. */
+/** By state, and by what triggers them: the labels of the actions. */
 export type ActionLabels = Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
 
 export interface StoredChart {
@@ -89,6 +89,8 @@ export interface Activation {
   readonly release: number;
   /** Whether some instances must be adapted. */
   readonly adapts: boolean;
+  /** Set if the charts are active already, and only the labels of their actions change. */
+  readonly relabels?: true;
 }
 
 /** What the bookkeeping of a log entry knows about the machines. */
@@ -181,6 +183,17 @@ export class StoredCharts implements Catalog {
     const known = [...this.machines.values(), ...others];
     const charts = active.charts.map((chart) => withConversionsOf(known, chart, active.version));
     return new StoredCharts({ active: { ...active, charts }, defaults, earlier });
+  }
+
+  /** Returns the active charts with the action labels of `own`, unless they have those already. */
+  relabelledBy(own: ChartSet): ChartSet | undefined {
+    const { active } = this.packed;
+    const charts = active.charts.map((chart) => ({
+      ...chart,
+      actions: own.charts.find(({ name }) => name === chart.name)!.actions!,
+    }));
+    const [old, next] = [active.charts, charts].map((all) => all.map(({ actions }) => actions));
+    return JSON.stringify(old) === JSON.stringify(next) ? undefined : { ...active, charts };
   }
 
   layoutOf({ address, layout }: Pick<Instance, 'address' | 'layout'>): string {

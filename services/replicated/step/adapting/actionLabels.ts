@@ -1,11 +1,18 @@
 /**
- * Labels the actions that a stored instance may already have passed: those of `entry`, `initial`,
- * `after`, `onDone` and `onError`. A deploy compares the labels to find new and moved actions.
+ * Labels the actions that a stored instance may already have passed. A deploy compares the labels
+ * to find new and moved actions. Each state has them under these keys:
+ *
+ * - `entry`: its entry actions, and those of the `initial` transition that leads to it.
+ * - `from STATE EVENT`: the actions of the transitions into it, with the exit actions on their way.
+ * - The type of a built-in event: the actions of an `after`, `onDone` or `onError`.
+ * - `on`: the actions of its other targetless transitions.
+ * - `code EVENT`: a hash of the transitions of an `after`, in whichever form they are written.
  *
  * A label has the names that the chart spells out, such as `spawnChild(audit)` or `assign(fee)`.
- * It leaves out the text of functions, which varies with the compiler.
+ * That of an inline action has a second line with a hash of its text, which varies with the
+ * compiler.
  */
-import type { AnyStateMachine } from 'xstate';
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { fieldsOf } from '../../../../machines/xstate/computedEvent.js';
 import { messageType } from '../../../../machines/xstate/replicatedParts.js';
 import { statesIn } from '../../../../machines/xstate/stateNodes.js';
@@ -13,46 +20,103 @@ import {
   type BuiltInFunction,
   isBuiltInAction,
   parseBuiltInEvent,
+  type TransitionDefinition,
   transitionsByEvent,
 } from '../../../../machines/xstate/xstateInternals.js';
 import type { ActionLabels } from '../../model/state/storedCharts.js';
+import { contains } from '../evaluation/finishedWork.js';
 import { entryActionsOf, initialActionsOf } from '../evaluation/stateEntry.js';
+import { hashOfConfig, hashOfLogic } from './inlineLogic.js';
 
 /** A machine from a skeleton has its stored labels, or undefined if none were stored. */
 export const labelsByMachine = new WeakMap<AnyStateMachine, ActionLabels | undefined>();
 
 export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefined {
   if (labelsByMachine.has(machine)) return labelsByMachine.get(machine);
-  const states = statesIn(machine.root).flatMap((node) => {
-    const triggers = new Map([['entry', [...initialActionsOf(node), ...entryActionsOf(node)]]]);
-    for (const [type, list] of transitionsByEvent(node))
-      if (parseBuiltInEvent(type))
-        triggers.set(
-          type,
-          list.flatMap(({ actions }) => actions),
-        );
-    const labelled = [...triggers]
-      .filter(([, actions]) => actions.length > 0)
-      .map(([trigger, actions]) => [trigger, actions.flatMap(labelsOf)]);
-    return labelled.length === 0 ? [] : [[node.id, Object.fromEntries(labelled)]];
-  });
+  const states = new Map<string, Record<string, string[]>>();
+  const add = ({ id }: AnyStateNode, trigger: string, added: readonly string[]): void => {
+    if (added.length === 0) return;
+    if (!states.has(id)) states.set(id, {});
+    (states.get(id)![trigger] ??= []).push(...added);
+  };
+  for (const node of statesIn(machine.root)) {
+    add(node, 'entry', [...initialActionsOf(node), ...entryActionsOf(node)].flatMap(labelsOf));
+    for (const [type, list] of [...transitionsByEvent(node), ['', node.always ?? []] as const]) {
+      const kind = parseBuiltInEvent(type)?.kind;
+      if (kind === 'after') add(node, `code ${type}`, [hashOfTransitions(list)]);
+      for (const { actions, target = [] } of list) {
+        const own = actions.flatMap(labelsOf);
+        if (kind !== undefined || target.length === 0) add(node, kind ? type : 'on', own);
+        for (const to of target) {
+          const exits = statesApart(node, to).flatMap(({ config }) => config.exit ?? []);
+          const passed = [...exits.flatMap(labelsOf), ...own];
+          for (const entered of new Set([to, ...statesApart(to, node)]))
+            add(entered, `from ${node.path.join('.')} ${kind ?? type}`, passed);
+        }
+      }
+    }
+  }
   const labels: ActionLabels = Object.fromEntries(states);
   labelsByMachine.set(machine, labels);
   return labels;
 }
 
-/** An `assign` has a label for each of its fields. */
+/** Returns those of a state and its ancestors that do not contain `other`. */
+function statesApart(node: AnyStateNode, other: AnyStateNode): AnyStateNode[] {
+  return contains(node, other) ? [] : [node, ...statesApart(node.parent!, other)];
+}
+
+/** A target counts by its key, so that the hash outlasts a new parent of the states. */
+function hashOfTransitions(list: readonly TransitionDefinition[]): string {
+  return hashOfConfig(
+    list.map(({ target, guard, reenter, actions }) => [
+      target?.map(({ key }) => key),
+      hashOfConfig(guard),
+      reenter,
+      actions.flatMap(labelsOf),
+    ]),
+  );
+}
+
+/** Whether the actions under this key run when their state becomes active. */
+export const isArrival = (trigger: string): boolean =>
+  trigger === 'entry' || trigger.startsWith('from ');
+
+/** Returns a label without its hash. */
+export const nameInLabel = (label: string): string => label.split(/[\n\t]/u)[0]!;
+
+const plainFunction = 'a function';
+
+/** Closures of one function have the same text, and a minifier can give one to two functions. */
+export function mayBeConfused(a: string, b: string): boolean {
+  return (a === b && a.includes('\n')) || [a, b].every((it) => nameInLabel(it) === plainFunction);
+}
+
+/** An `assign` has a label for each of its fields. A hash of `params` follows after a tab. */
 function labelsOf(action: unknown): string[] {
-  if (typeof action !== 'function') return [String(Object(action).type ?? action)];
-  if (!isBuiltInAction(action)) return ['a function'];
-  const { type, src, to, event, id, sendId, actorRef, assignment } = action as BuiltInFunction;
+  if (typeof action !== 'function') {
+    const { type: name = action, params } = Object(action);
+    return [params === undefined ? String(name) : `${name}\t${hashOfConfig(params)}`];
+  }
+  const inline = (name: string, code: unknown): string => `${name}\n${hashOfConfig(code)}`;
+  if (!isBuiltInAction(action)) return [inline(plainFunction, action)];
+  const { src, ...parts } = action as BuiltInFunction;
+  const { type, to, event, id, sendId, actorRef, assignment } = parts;
   const kind = String(type).replace('xstate.', '');
   if (typeof assignment === 'object')
-    return Object.keys(assignment ?? {}).map((it) => `${kind}(${it})`);
+    return Object.entries(assignment ?? {}).map(([field, it]) => inline(`${kind}(${field})`, it));
   const fields = fieldsOf(event);
-  if (fields?.type === messageType)
-    return [callText('sendToInstance', [fields['machine'], Object(fields['event']).type])];
-  return [callText(kind, [src, to, Object(event).type, id, sendId, actorRef])];
+  const name =
+    fields?.type === messageType
+      ? callText('sendToInstance', [fields['machine'], Object(fields['event']).type])
+      : callText(kind, [src, to, Object(event).type, id, sendId, actorRef]);
+  return [
+    inline(name, {
+      ...parts,
+      ...fields,
+      ...(typeof src === 'object' && { src: hashOfLogic(src as never) }),
+    }),
+  ];
 }
 
 function callText(name: string, args: readonly unknown[]): string {

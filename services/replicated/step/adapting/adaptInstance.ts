@@ -7,8 +7,8 @@
  * 2. Finished work is not done again while its state is active (`evaluation/finishedWork.ts`).
  * 3. Adapting is a step, which takes the enabled `always` and `onDone` transitions. An instance
  *    that would then wait for something past does not fit (`reactions.ts`).
- * 4. A state that becomes active is entered (`evaluation/stateEntry.ts`), unless `migrate` has
- *    changed the value or the context of its actor.
+ * 4. A state that becomes active is entered (`evaluation/stateEntry.ts`), unless its entry
+ *    actions count as done (`addedStates.ts`).
  *
  * A paused or failed instance takes those transitions after its repair, and does not fit if it
  * would skip a new child machine or instance. A child whose id a later spawn has taken appears to
@@ -19,7 +19,6 @@ import type { AnyStateNode, EventObject } from 'xstate';
 import {
   activeStateNodes,
   afterEventType,
-  builtInActionTypes,
   defaultInvokeId,
   doneStateEventType,
   implementationsOf,
@@ -54,7 +53,7 @@ import {
 } from '../evaluation/hostedLogic.js';
 import type { HostedMachine } from '../evaluation/hostedMachine.js';
 import { applyStep, type DraftOptions } from '../evaluation/instanceDraft.js';
-import { entryActionsOf, entryRemedy, hasEntryActions } from '../evaluation/stateEntry.js';
+import { hasEntryActions } from '../evaluation/stateEntry.js';
 import {
   type ActorUpgrade,
   compute,
@@ -68,7 +67,8 @@ import { endActor, type MachineRelease } from '../machineVersions.js';
 import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
 import { cancellationsBetween } from '../messages/links.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
-import { actionLabelsOf, labelsWithout } from './actionLabels.js';
+import { actionLabelsOf } from './actionLabels.js';
+import { type ActorVersion, isEntryDone } from './addedStates.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
 import { adaptHistory, areRelated, isNamedIn, type StateMatches, unpaired } from './matchStates.js';
@@ -142,13 +142,6 @@ export function upgradeDraft(
     },
     reason,
   };
-}
-
-/** The state of one machine actor, under either the old or the new version of its machine. */
-interface ActorVersion {
-  readonly chart: HostedChart;
-  readonly state: PackedMachineState;
-  readonly nodes: readonly AnyStateNode[];
 }
 
 /** The transitions of a state for one event. */
@@ -396,15 +389,19 @@ class InstanceUpgrade {
       new Map(oldState.finishedWork?.filter((it) => it[0] === id).map((it) => [it[1], it[2]]));
     const matches = this.#matcher.states(oldNodes, nodes);
     const added = nodes.filter((it) => !matches.has(it) && !isNamedIn(state.value, it));
-    const enters =
-      this.#options.semantics.entersStates &&
-      added.some(hasEntryActions) &&
-      !isMigrated(oldState, state);
-    const change: ActorChange = {
-      number,
+    const edit = {
       before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
       after: { chart, state, nodes },
       matches,
+    };
+    const { semantics, stepContext } = this.#options;
+    const enters =
+      semantics.entersStates &&
+      added.some(hasEntryActions) &&
+      !inSandbox(stepContext, this.#key, () => isEntryDone(edit, added), semantics.enterSandbox);
+    const change: ActorChange = {
+      number,
+      ...edit,
       entered: enters ? added : [],
       delays: [],
       past: [],
@@ -417,7 +414,6 @@ class InstanceUpgrade {
     this.#adaptAfterTimers(change);
     this.#assertEventsHandled(change);
     const childIds = this.#adaptInvocations(change);
-    if (enters) assertEntryIsNew(change);
     if (this.#isLogged) this.#findCompleted(change);
     const finishedWork = nodes.flatMap((node) =>
       [...(finishedIn(change, node) ?? [])].map(([name, was = 0]) => [node.id, name, was] as const),
@@ -525,13 +521,14 @@ class InstanceUpgrade {
   }
 
   #delaysIn(version: ActorVersion, number: number): Delayed[] {
-    const labels = actionLabelsOf(version.chart.original);
+    const { entersStates } = this.#options.semantics;
+    const labels = entersStates ? actionLabelsOf(version.chart.original) : undefined;
     return version.nodes.flatMap((node) =>
       [...new Set(node.after.map(({ delay }) => delay as Delay))].map((delay) => {
         const reaction = reactionTo(version.chart, node, typeOf({ node, delay }));
         const delayMs = this.#delayMs(delay, number, version, this.#options.stepContext.at);
-        const actions = labels && String(labels[node.id]?.[typeOf({ node, delay })]);
-        return { node, delay, delayMs, actions, ...reaction, name: timerNameOf(delay) };
+        const code = labels?.[node.id]?.[`code ${typeOf({ node, delay })}`]?.[0] ?? reaction.code;
+        return { node, delay, delayMs, ...reaction, code, name: timerNameOf(delay) };
       }),
     );
   }
@@ -695,35 +692,6 @@ function pastInvocationOf(
     handler: [node, outcome + id],
     oldHandler: hasSameSrc ? [old.node, outcome + old.definition.id] : undefined,
   };
-}
-
-/** Throws if entry actions may have moved from an active state to a new one, and so have run. */
-function assertEntryIsNew({ before, after, entered, invocations, delays }: ActorChange): void {
-  const labelsIn = ({ chart }: ActorVersion, nodes: readonly AnyStateNode[]): string[] =>
-    nodes.flatMap(({ id }) => actionLabelsOf(chart.original)?.[id]?.['entry'] ?? []);
-  const staying = after.nodes.filter((it) => !entered.includes(it));
-  const lost = labelsWithout(labelsIn(before, before.nodes), labelsIn(after, staying));
-  const spawnsAgain = ({ type, id }: any): boolean =>
-    type === builtInActionTypes.spawnChild && new Map(after.state.childIds).has(id);
-  // A chart from below feature level 9 has no labels, so only the work that has moved can tell.
-  const hasMovedWork = (node: AnyStateNode): boolean =>
-    node.invoke.some((it) => !invocations.includes(it)) ||
-    node.after.some(({ delay }) => !delays.some((it) => it.node === node && it.delay === delay)) ||
-    entryActionsOf(node).some(spawnsAgain);
-  const hasLostLabel = (node: AnyStateNode): boolean =>
-    labelsIn(after, [node]).some((it) => lost.includes(it));
-  const node = entered
-    .filter(hasEntryActions)
-    .find(actionLabelsOf(before.chart.original) ? hasLostLabel : hasMovedWork);
-  if (node !== undefined)
-    throw new Error(
-      `the entry actions of ${node.id} may have run in another state; ${entryRemedy}`,
-    );
-}
-
-/** Whether `migrate` has changed an actor, and so may have done the work of its entry actions. */
-function isMigrated(old: PackedMachineState, next: PackedMachineState): boolean {
-  return JSON.stringify([old.value, old.context]) !== JSON.stringify([next.value, next.context]);
 }
 
 function finishedIn({ finished, matches }: ActorChange, node: AnyStateNode) {

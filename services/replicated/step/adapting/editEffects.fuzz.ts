@@ -4,7 +4,8 @@
  *
  * Plain XState is the oracle: it runs the new chart from the start, with the same events. The
  * stored instance must finish with the same ledger, but for the tags that the plan says it skips.
- * Only the replacement of a fired timer may be refused. The plan must also predict the rollback.
+ * Only the replacement of a fired timer, or a mix of moved and new entry actions, may be refused.
+ * The plan must also predict the rollback.
  */
 import {
   type AnyStateMachine,
@@ -88,6 +89,10 @@ const edits: Record<string, (parts: Parts, state: State, chart: Chart) => unknow
   addRegion: (parts, _, chart) => chart.push([parts.state(), parts.state()]),
   addSubstate: (parts, state) => (state.substate = parts.state()),
   addSubstates: (parts, state) => (state.substate = { ...parts.state(), substate: parts.state() }),
+  moveEntry: (parts, state) =>
+    (state.substate = { ...parts.state(), hasJob: false, entry: state.entry.splice(-2) }),
+  moveAndAddEntry: (parts, state) =>
+    (state.substate = { ...parts.state(), entry: [...state.entry.splice(-1), parts.action()] }),
   addEntry: (parts, { entry }) => entry.push(parts.action()),
   removeEntry: (_, { entry }) => entry.pop(),
   addExit: (parts, { exit }) => exit.push(parts.action()),
@@ -188,7 +193,8 @@ export async function playEditEffects(dice: Dice): Promise<void> {
   const { unfit, consequences = [] } = await findUnfitInstances(second!, admin);
   if (unfit.length > 0) {
     const hasFired = step === 0 && (old[0]![0]!.timers[0]?.delayMs ?? restMs) < deployMs;
-    return check(edit === 'replaceTimer' && hasFired, `${edit} is refused:`, unfit);
+    const isMixed = edit === 'moveAndAddEntry' && step === 0 && old[0]![0]!.entry.length > 0;
+    return check(isMixed || (edit === 'replaceTimer' && hasFired), `${edit} is refused:`, unfit);
   }
   group.restart(second!);
   await group.clock.pass(100);
@@ -217,7 +223,7 @@ export async function playEditEffects(dice: Dice): Promise<void> {
     `the ledger after ${edit}`,
     (context.ledger as string[]).filter((tag) => !isRemoved(tag)).sort(),
     ledgerUnderXstate(next)
-      .filter((tag) => !isSkipped(tag))
+      .filter((tag) => !isSkipped(tag) || oldText.includes(tag))
       .sort(),
   );
   check(!/Region|Substate/u.test(edit) || !isSkipped(''), `${edit} skips actions:`, consequences);

@@ -52,8 +52,6 @@ export interface Work extends Sibling {
 export interface Delayed extends Work {
   readonly delay: number | string;
   readonly delayMs: number | undefined;
-  /** The labels of its actions, if they are known. Unlike `code`, they tell messages apart. */
-  readonly actions: string | undefined;
   readonly timer?: Timer | undefined;
 }
 
@@ -175,9 +173,7 @@ function pairTimers(olds: readonly Delayed[], news: readonly Delayed[], states: 
   const pairBy = (rule: (old: Delayed, next: Delayed) => boolean): boolean =>
     pairUnique(olds, news, rule, pairs);
   const stays = (old: Delayed, next: Delayed): boolean => states.get(next.node) === old.node;
-  const hasLabels = olds.every(({ actions }) => actions !== undefined);
-  const isSame = (a: Delayed, b: Delayed): boolean =>
-    a.code === b.code && (!hasLabels || a.actions === b.actions);
+  const isSame = (a: Delayed, b: Delayed): boolean => a.code === b.code;
   const mayCover = (old: Delayed, next: Delayed): boolean =>
     old.timer !== undefined || isSame(old, next);
   pairBy((old, next) => stays(old, next) && old.delay === next.delay);
@@ -240,7 +236,7 @@ export function assertTimersDistinct({ olds, news, states, pairs }: TimerPairing
     if (!news.some((it) => areRelated(old.node, it.node, states) && mayBeOld(it))) continue;
     const remedy =
       hasFired && !heir && !news.some((it) => pairs.has(it) && it.code === old.code)
-        ? `it has fired, so keep its delay or its transitions, or ${splitRemedy}`
+        ? `it has fired, so keep its delay or its transitions (name the action first if its text varies), or ${splitRemedy}`
         : 'add, remove or change one delay or state in each deploy';
     throw new Error(`${old.name} in ${old.node.id} is ambiguous in the new chart; ${remedy}`);
   }

@@ -269,7 +269,9 @@ export class ActorSystem implements SystemHost {
         [...members.values()].findLast((it) => it.parent?.actor === parent && it.actor.id === id)!
           .actor,
       reject: (reason) => {
-        if (this.#phase !== 'over') this.#rejectStep(reason);
+        // A plain action runs after its step, so its error goes to `onActionError`.
+        if (this.#phase === 'over') throw new Error(reason);
+        this.#rejectStep(reason);
       },
     };
     this.#entry = new StateEntry(
@@ -279,8 +281,8 @@ export class ActorSystem implements SystemHost {
     this.#entry.run();
     this.#entry = undefined;
     if (this.#stepError !== undefined) throw this.#stepError;
-    // Timers and activities wait while their instance does, but these effects cannot.
-    const effects = [this.#taken!, this.#emitted, this.#effects, this.#activityEvents];
+    // Timers and activities wait while their instance does, but these would move it or others on.
+    const effects = [this.#taken!, this.#emitted, this.#activityEvents];
     if (time !== 'trial' || effects.every(({ length }) => length === 0)) return;
     const { id } = upgrades[0]!.entered[0]!;
     const problem = `the entry into ${id} would act while paused or failed`;

@@ -12,6 +12,7 @@ import {
   type AnyMachineSnapshot,
   type AnyStateNode,
   type AnyTransitionDefinition,
+  enqueueActions,
   raise,
   spawnChild,
 } from 'xstate';
@@ -82,6 +83,8 @@ export class StateEntry {
     if (upgrade === undefined || !hostedActor.isRunning(actor)) return;
     const subject = `the entry into ${upgrade.entered[0]!.id}`;
     const event = eventWithoutData(entryEventType, (field) => {
+      // An action may log the whole event.
+      if (field === 'toJSON') return;
       const problem = `${subject} leads to code that reads event.${field}, but has no event`;
       this.#host.reject(`${problem}; use the context, or ${entryRemedy}`);
     });
@@ -91,7 +94,14 @@ export class StateEntry {
       children[id] = { id };
       this.#standIns.set(children[id], () => this.#host.childOf(actor, id));
     }
-    const transition = transitionOf(activeStateNodes(snapshot)[0]!, upgrade);
+    const stored = Object.entries(snapshot.context ?? {});
+    const checkContext = enqueueActions(({ context }) => {
+      const [field] = stored.find(([name, old]) => !keepsData(old, context[name])) ?? [];
+      if (field === undefined) return;
+      const problem = `${subject} would replace the data in context.${field}`;
+      this.#host.reject(`${problem}; keep a stored value in the action, or ${entryRemedy}`);
+    });
+    const transition = transitionOf(activeStateNodes(snapshot)[0]!, upgrade, checkContext);
     hostedActor.setSnapshot(
       actor,
       withSelectedTransition({ ...snapshot, children }, event, transition),
@@ -105,9 +115,23 @@ export class StateEntry {
   }
 }
 
+/** Whether `next` has all the data of `old`. A falsy value or an empty collection holds none. */
+function keepsData(old: unknown, next: any): boolean {
+  if (!old || old === next) return true;
+  if (typeof old !== 'object') return false;
+  if (old instanceof Date) return old.getTime() === next?.getTime?.();
+  if (old instanceof Set) return [...old].every((it) => next?.has?.(it));
+  if (old instanceof Map)
+    return [...old].every(([key, it]) => next?.has?.(key) && keepsData(it, next.get(key)));
+  // An actor has cyclic references, and only the same actor can stand for it.
+  if (typeof Object(old).send === 'function') return false;
+  return Object.entries(old).every(([key, it]) => key in Object(next) && keepsData(it, next[key]));
+}
+
 function transitionOf(
   source: AnyStateNode,
   { entered, delays, invocations }: ActorUpgrade,
+  lastAction: unknown,
 ): AnyTransitionDefinition {
   const startTimer = ({ node, delay }: ActorUpgrade['delays'][number]): unknown => {
     const type = afterEventType(node.id, delay);
@@ -121,5 +145,6 @@ function transitionOf(
     ...delays.filter((it) => it.node === node).map(startTimer),
     ...node.invoke.filter((it) => invocations.includes(it)).map(startChild),
   ]);
+  actions.push(lastAction);
   return { source, eventType: entryEventType, target: undefined, reenter: false, actions } as never;
 }
