@@ -460,7 +460,7 @@ describe('a state that becomes active', () => {
     expect([await deploy(next), log()]).toEqual([inner, 'fee']);
   });
 
-  it('is entered once an idle leader has recorded the labels, which changes no instance', async () => {
+  it('is entered once an idle leader has recorded the labels', async () => {
     const { group, deploy, log } = await start({});
     const { version } = group.store;
     dropLabels(group);

@@ -37,7 +37,7 @@ export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefin
   const add = ({ id }: AnyStateNode, trigger: string, added: readonly string[]): void => {
     if (added.length === 0) return;
     if (!states.has(id)) states.set(id, {});
-    (states.get(id)![trigger] ??= []).push(...added);
+    for (const label of added) (states.get(id)![trigger] ??= []).push(label);
   };
   for (const node of statesIn(machine.root)) {
     add(node, 'entry', [...initialActionsOf(node), ...entryActionsOf(node)].flatMap(labelsOf));

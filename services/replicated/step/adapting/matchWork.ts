@@ -85,6 +85,7 @@ export const matchByNames: Matcher = {
   timers: pairTimers,
 };
 
+const keepRemedy = 'keep its delay or its transitions (name the action first if its text varies)';
 const splitRemedy = 'remove the old work in a deploy of its own';
 export const childRemedy = 'change or remove the child in `migrate`';
 
@@ -236,7 +237,7 @@ export function assertTimersDistinct({ olds, news, states, pairs }: TimerPairing
     if (!news.some((it) => areRelated(old.node, it.node, states) && mayBeOld(it))) continue;
     const remedy =
       hasFired && !heir && !news.some((it) => pairs.has(it) && it.code === old.code)
-        ? `it has fired, so keep its delay or its transitions (name the action first if its text varies), or ${splitRemedy}`
+        ? `it has fired, so ${keepRemedy}, or ${splitRemedy}`
         : 'add, remove or change one delay or state in each deploy';
     throw new Error(`${old.name} in ${old.node.id} is ambiguous in the new chart; ${remedy}`);
   }

@@ -23,6 +23,7 @@ import {
   type Invocation,
   withSelectedTransition,
 } from '../../../../machines/xstate/xstateInternals.js';
+import { RealDate } from '../../sandbox/virtualDate.js';
 import { type ActorUpgrade, eventWithoutData } from './upgradeStep.js';
 
 /** The type of the event that the entry actions get. */
@@ -119,7 +120,7 @@ export class StateEntry {
 function keepsData(old: unknown, next: any): boolean {
   if (!old || old === next) return true;
   if (typeof old !== 'object') return false;
-  if (old instanceof Date) return old.getTime() === next?.getTime?.();
+  if (old instanceof RealDate) return old.getTime() === next?.getTime?.();
   if (old instanceof Set) return [...old].every((it) => next?.has?.(it));
   if (old instanceof Map)
     return [...old].every(([key, it]) => next?.has?.(key) && keepsData(it, next.get(key)));
