@@ -4,6 +4,7 @@ import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { replicate } from '../../../services/replicated/replicate.js';
 import { activity } from '../../../services/replicated/step/activity.js';
 import { instance } from '../../../services/replicated/step/messages/instanceLogic.js';
+import { sendToInstance } from '../../../services/replicated/step/messages/sendToInstance.js';
 import { assertLaws, LawBroken } from '../../search/assertLaws.js';
 import { assertShardLaws } from '../shards/assertShardLaws.js';
 import { type ActorSearch, assertActorLaws, playActors, searchActors } from './assertActorLaws.js';
@@ -193,10 +194,14 @@ describe('the search of replicated actors', () => {
       },
     });
     const pay = instance('payment', ({ parentKey }) => parentKey);
+    // These use up the call's own messages, so the cancellation waits for the end of the entry.
+    const exit: any = Array.from({ length: 64 }, () =>
+      sendToInstance('desk', 'a', { type: 'note' }),
+    );
     const sale = setup({ actors: { pay } }).createMachine({
       initial: 'paying',
       states: {
-        paying: { invoke: { src: 'pay', onDone: 'paid' }, on: { cancel: 'cancelled' } },
+        paying: { invoke: { src: 'pay', onDone: 'paid' }, on: { cancel: 'cancelled' }, exit },
         paid: {},
         cancelled: {},
       },
@@ -207,7 +212,10 @@ describe('the search of replicated actors', () => {
       { machine: 'payment', key, event: { type: 'confirm' } },
     ]);
     const { found } = searchActors<any>({
-      machines: replicate({ sale, payment }, { create: { sale: false, payment: false } }),
+      machines: replicate(
+        { sale, payment, desk: createMachine({}) },
+        { create: { sale: false, payment: false } },
+      ),
       command: fc.constantFrom<any>(...calls),
       invariants: {
         uncrossed: ({ instances }) => {
