@@ -106,7 +106,7 @@ export const capabilities = {
   strictCalls: 9,
   /** The command `upgrade` has the version of the step semantics in a field of its own. */
   separateRules: 9,
-  /** A leader that stops keeps its running attempts as a worker, and hands over at once. */
+  /** A leader that hands over keeps its running attempts as a worker. */
   serverWorkers: 9,
   /** A deploy enters the states that it adds, and compares timers by their transitions. */
   enteredStates: 9,

@@ -32,7 +32,7 @@
 import type { Unsubscribable } from 'rxjs';
 import { pushAll } from '../machines/basics/arrays.js';
 import type { AppendRequest } from '../machines/rules/following.js';
-import { mayTransfer } from '../machines/rules/transfer.js';
+import { transferTarget } from '../machines/rules/transfer.js';
 import { roleOf, type ServerSnapshot } from '../machines/server.js';
 import { decodeConfiguration, serversOf } from '../machines/state/configuration.js';
 import type { ServerContext, ServerEvent, Snapshot } from '../machines/state/context.js';
@@ -501,20 +501,28 @@ export class ServerActor {
   /** Starts a leadership transfer, or returns why it cannot. `events$` reports the outcome. */
   transferLeadership(to: ServerId | undefined): string | undefined {
     if (!this.isLeader) return `server ${this.id} does not lead`;
-    const { transfer, noOpIndex } = this.#context!.leadership!;
+    const { transfer } = this.#context!.leadership!;
     if (transfer !== undefined) return `server ${this.id} is handing over to ${transfer.to}`;
     if (this.#mailbox.has('TransferLeadership')) return `server ${this.id} is handing over`;
     const atMs = this.#time.clock.monotonicMs();
-    const target = to ?? this.lagThrottle.betterSuccessor(this.#context!, atMs);
-    const event = { type: 'TransferLeadership', to: target, atMs } as const;
     // During a step the event is only queued, so its guard gives the result in advance.
-    if (this.commitIndex >= noOpIndex && mayTransfer(this.#context!, event)) {
+    const successor = this.successorFor(to);
+    if (successor !== undefined) {
+      const event = { type: 'TransferLeadership', to: successor, atMs } as const;
       this.#mailbox.postFirst(event);
       return undefined;
     }
     return to === undefined
       ? `server ${this.id} has no voter to hand over to, or was only just elected`
       : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;
+  }
+
+  /** Returns the server to which this leader would hand over, or undefined if it cannot. */
+  successorFor(to: ServerId | undefined): ServerId | undefined {
+    const [context, atMs] = [this.#context!, this.#time.clock.monotonicMs()];
+    if (this.commitIndex < context.leadership!.noOpIndex) return undefined;
+    const target = to ?? this.lagThrottle.betterSuccessor(context, atMs);
+    return transferTarget(context, { type: 'TransferLeadership', to: target, atMs });
   }
 
   /** Starts a membership change, which survives leader changes. `events$` reports its progress. */

@@ -574,11 +574,27 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
    * server can take their outcomes. Returns whether no attempt depends on this server's leadership.
    */
   drain(worker?: ServerWorker): boolean {
-    const mayPass =
-      supports(this.#context.store.semanticsLevel, 'serverWorkers') && this.#log?.hasPeers();
     this.#isDraining = true;
     this.#serverWorker ??= worker;
-    return this.#leaderTasks?.runner.drain(mayPass ? worker : undefined) ?? true;
+    return this.#leaderTasks?.runner.drain(this.#mayPassAttempts ? worker : undefined) ?? true;
+  }
+
+  /**
+   * Like `drain`, but only until `resumeAttempts` or the end of this leadership. Returns true at
+   * once if the attempts cannot be passed on.
+   */
+  passAttempts(worker: ServerWorker): boolean {
+    this.#serverWorker ??= worker;
+    return !this.#mayPassAttempts || (this.#leaderTasks?.runner.drain(worker) ?? true);
+  }
+
+  resumeAttempts(): void {
+    this.#leaderTasks?.runner.resume();
+  }
+
+  get #mayPassAttempts(): boolean {
+    const { semanticsLevel } = this.#context.store;
+    return supports(semanticsLevel, 'serverWorkers') && this.#log?.hasPeers() === true;
   }
 
   // ---- sharding

@@ -340,9 +340,11 @@ async function runUntilStopped(
       // If the leadership transfer fails, the failure is reported as a notice, and the server stops
       // anyway.
       const handOver = () => server.transfer(undefined, () => server.stop(resolve));
-      if (mode !== 'handOver' || !isLeader) server.stop(resolve);
-      else if (processContext.app === undefined) handOver();
-      else processContext.app.drainActivities(handOver);
+      if (mode !== 'handOver') server.stop(resolve);
+      // A follower may still run the attempts that it began as the leader.
+      else if (processContext.app !== undefined) processContext.app.drainActivities(handOver);
+      else if (isLeader) handOver();
+      else server.stop(resolve);
     };
     processContext.onStopRequest = (mode, reason) => {
       if (ending === undefined || ending.isFolderObsolete === true) ending = { reason };

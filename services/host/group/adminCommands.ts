@@ -11,12 +11,22 @@ export type AdminCallback = (error: Error | undefined) => void;
 /** The state of a command: undefined while it is pending, `'done'`, or its error. */
 type CommandState = undefined | 'done' | Error;
 
+/** What a service does before its leader hands over. */
+export interface TransferPreparation {
+  readonly durationMsMax: number;
+  /** Calls `start` once, and at once if there is nothing to prepare. */
+  run(start: () => void): void;
+}
+
 export class AdminCommands {
+  preparation: TransferPreparation | undefined;
   readonly #actor: ServerActor;
   readonly #clock: Clock;
   readonly #transferTimeoutMs: number;
   #snapshotError: string | undefined;
   #isSnapshotPending = false;
+  /** The target of a transfer that waits for its preparation. */
+  #preparingFor: ServerId | undefined;
 
   constructor(actor: ServerActor, clock: Clock, electionTimeoutMaxMs: number) {
     this.#actor = actor;
@@ -45,6 +55,11 @@ export class AdminCommands {
     return this.#isSnapshotPending;
   }
 
+  /** The target of the transfer that is being prepared or is in progress. */
+  get transferTo(): ServerId | undefined {
+    return this.#actor.status().transferTo ?? this.#preparingFor;
+  }
+
   /** Starts a leadership transfer. Returns an error message if it cannot start. */
   beginTransfer(to: ServerId | undefined): string | undefined {
     const actor = this.#actor;
@@ -53,15 +68,23 @@ export class AdminCommands {
       const leaderHint = leaderId === undefined ? 'and no leader is known' : `${leaderId} does`;
       return `server ${actor.id} does not lead, ${leaderHint}`;
     }
-    const { transferTo } = actor.status();
+    const { transferTo, preparation } = this;
     if (transferTo !== undefined && (to === undefined || to === transferTo)) return undefined;
     if (transferTo !== undefined) {
       return `server ${actor.id} is handing leadership over to ${transferTo} already`;
     }
-    return actor.transferLeadership(to);
+    this.#preparingFor = preparation && actor.successorFor(to);
+    if (this.#preparingFor === undefined) return actor.transferLeadership(to);
+    let startError: string | undefined;
+    preparation!.run(() => {
+      const successor = this.#preparingFor;
+      this.#preparingFor = undefined;
+      startError = actor.transferLeadership(successor);
+    });
+    return startError;
   }
 
-  /** Calls `done` once another leader is known. Times out after two election timeouts. */
+  /** Calls `done` once another leader is known. The transfer itself gets two election timeouts. */
   transfer(to: ServerId | undefined, done: AdminCallback): void {
     const { id } = this.#actor;
     const finish = this.watchForResult(done, (event): CommandState => {
@@ -77,7 +100,8 @@ export class AdminCommands {
     });
     const startError = this.beginTransfer(to);
     if (startError !== undefined) return finish(new Error(startError));
-    finish.failAfter(this.#transferTimeoutMs, 'no other server leads yet');
+    const preparationMs = this.#preparingFor === undefined ? 0 : this.preparation!.durationMsMax;
+    finish.failAfter(preparationMs + this.#transferTimeoutMs, 'no other server leads yet');
   }
 
   /**

@@ -313,7 +313,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     return {
       ...status,
       leaderId: status.leaderId ?? null,
-      transferTo: status.transferTo ?? null,
+      transferTo: this.adminCommands.transferTo ?? null,
       snapshotError,
       ...(isSnapshotPending && { isSnapshotPending }),
       dataBytes: this.memory.usedBytes,

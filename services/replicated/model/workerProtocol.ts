@@ -18,7 +18,7 @@
  * - A change of leader does not interrupt a worker's attempt.
  * - The attempt of a lost worker passes to another worker, since the work may have killed it. The
  *   leader takes it only after its first loss, and if a deploy has left no worker with its code.
- *   That does not apply to a stopping server, whose lost attempts are treated like a leader's.
+ *   That does not apply to a former leader, whose lost attempts are treated like a leader's.
  *
  * Limits: callbacks, observables and plain actions stay on the leader.
  */
@@ -48,7 +48,7 @@ export interface Heartbeat {
   /** The keys of its activities in all its versions. A worker of release 0.5.0 sends none. */
   readonly keys?: readonly string[];
   readonly takesOffers?: true;
-  /** Set by a stopping server, which only finishes its attempts (`serverWorker.ts`). */
+  /** Set by a former leader, which only finishes its attempts (`serverWorker.ts`). */
   readonly isServer?: true;
   /** The id of its newest charts. Like the next two fields, it serves only for reports. */
   readonly charts?: string | undefined;

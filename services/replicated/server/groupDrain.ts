@@ -1,11 +1,13 @@
 /**
- * The graceful stop of one group's server: it starts no further attempt, passes the running ones to
- * its own worker (`serverWorker.ts`), hands its leadership over, and waits for their outcomes.
+ * Keeps the running attempts of one group's server alive through a planned transfer or a graceful
+ * stop. The leader starts no further attempt, passes the running ones to its own worker
+ * (`serverWorker.ts`), and hands over. A server that stops then waits for their outcomes.
  *
- * A single server, and a leader below feature level 9, keep their attempts and lead until those
- * have ended.
+ * A single server, and a leader below feature level 9, cannot pass their attempts on. A stop then
+ * waits for them before the transfer, and any other transfer aborts them.
  */
-import type { Clock } from '../../../actors/time/clock.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { scheduleRetry } from '../../../actors/time/retry.js';
 import type { GroupServer } from '../../host/group/groupServer.js';
 import type { Instances } from '../instances.js';
 import { ServerWorker } from '../leader/activities/serverWorker.js';
@@ -25,6 +27,7 @@ export class GroupDrain {
   #transfer: 'due' | 'pending' | 'over' = 'due';
   /** Until when the worker's last heartbeat is awaited, once it is sent, in monotonic ms. */
   #leaveDeadlineMs: number | undefined;
+  #cancelResume: Cancel | undefined;
 
   constructor(group: GroupServer, instances: Instances, clock: Clock, electionTimeoutMs: number) {
     const { actor } = group;
@@ -33,15 +36,19 @@ export class GroupDrain {
     this.#instances = instances;
     this.#clock = clock;
     this.#worker = new ServerWorker({
-      worker: `${actor.id.slice(0, 64)}-stopping-${Math.floor(clock.wallMs()).toString(36)}`,
+      worker: `${actor.id.slice(0, 64)}-server-${Math.floor(clock.wallMs()).toString(36)}`,
       leaseMs: Math.min(leaseMs, workerLimits.leaseMsMax),
       clock,
       port: commandPortOf(group),
       knowsLeader: () => actor.leaderId !== undefined,
     });
+    group.adminCommands.preparation = {
+      durationMsMax: leaseMs,
+      run: (start) => this.#prepareTransfer(clock.monotonicMs() + leaseMs, start),
+    };
   }
 
-  /** Takes the next step. Returns whether all attempts have ended. */
+  /** Takes the next step of a stop. Returns whether all attempts have ended. */
   advance(): boolean {
     const mayHandOver = this.#instances.drain(this.#worker);
     if (mayHandOver && this.#transfer === 'due' && this.#group.actor.isLeader) this.#handOver();
@@ -62,7 +69,27 @@ export class GroupDrain {
   }
 
   stop(): void {
+    this.#cancelResume?.();
     this.#worker.stop();
+  }
+
+  /** The deadline lets an operator replace a leader that is too slow to commit the assignments. */
+  #prepareTransfer(deadlineMs: number, start: () => void): void {
+    const isTooLate =
+      this.#leaveDeadlineMs !== undefined || this.#clock.monotonicMs() >= deadlineMs;
+    this.#cancelResume?.();
+    if (isTooLate || this.#instances.passAttempts(this.#worker)) {
+      start();
+      this.#resumeAfterTransfer();
+    } else scheduleRetry(this.#clock, 'request', () => this.#prepareTransfer(deadlineMs, start));
+  }
+
+  #resumeAfterTransfer(): void {
+    if (!this.#group.isLeader) return;
+    this.#cancelResume = scheduleRetry(this.#clock, 'request', () => {
+      if (this.#group.adminCommands.transferTo === undefined) this.#instances.resumeAttempts();
+      else this.#resumeAfterTransfer();
+    });
   }
 
   /**

@@ -6,7 +6,7 @@
  *
  * Parts:
  * - `machineService.ts`: the state machine of a group, and the encoding of its requests.
- * - `groupDrain.ts`: lets running activities end while the process stops.
+ * - `groupDrain.ts`: lets running activities end despite a transfer or a stop.
  * - `nodeServeMachines.ts`: the library form of `raftchart serve --machines`.
  * - `nodeMachinesFolder.ts`: keeps machines and keys out of each other's data folders.
  * - `client/`: `connect`, and `startWorker`, which runs activities in another process.
@@ -34,14 +34,12 @@ type GroupClient = AsyncClient<any, any, any, any>;
 export class MachineProcess extends HostProcess {
   /** Reaches every instance, in whichever group and process it is. */
   readonly connection: ShardedConnection;
-  readonly #hosted: readonly Instances[];
   readonly #drainMs: number;
-  readonly #electionTimeoutMs: number;
   readonly #clock: Clock;
   readonly #timer: RequestTimer;
   /** The client of each group, by the group's identity. */
   readonly #clients = new Map<string, GroupClient>();
-  #drains: readonly GroupDrain[] = [];
+  readonly #drains: readonly GroupDrain[];
   #isStopping = false;
 
   constructor(
@@ -56,12 +54,14 @@ export class MachineProcess extends HostProcess {
       return hosted.at(-1)!;
     });
     super(options, platform, service);
-    this.#hosted = hosted;
     this.#drainMs = options.drainMs ?? defaultDrainMs;
-    this.#electionTimeoutMs =
+    const electionTimeoutMs =
       options.settings?.electionTimeoutMaxMs ?? defaultSettings.electionTimeoutMaxMs;
     const { clock } = platform;
     this.#clock = clock;
+    this.#drains = this.groupServers.map(
+      (group, index) => new GroupDrain(group, hosted[index]!, clock, electionTimeoutMs),
+    );
     this.#timer = new RequestTimer(clock);
     this.timeNativeClients(this.#timer);
     const groups = {
@@ -79,14 +79,10 @@ export class MachineProcess extends HostProcess {
   drainActivities(done: () => void): void {
     const clock = this.#clock;
     const deadlineMs = clock.monotonicMs() + this.#drainMs;
-    const drains = this.groupServers.map(
-      (group, index) => new GroupDrain(group, this.#hosted[index]!, clock, this.#electionTimeoutMs),
-    );
     const pollUntil = (step: (drain: GroupDrain) => boolean, next: () => void): void => {
-      if (this.#isStopping || drains.map(step).every(Boolean)) next();
+      if (this.#isStopping || this.#drains.map(step).every(Boolean)) next();
       else scheduleRetry(clock, 'request', () => pollUntil(step, next));
     };
-    this.#drains = drains;
     pollUntil(
       (drain) => clock.monotonicMs() >= deadlineMs || drain.advance(),
       () => pollUntil((drain) => drain.finish(), done),

@@ -480,7 +480,13 @@ const clusterMutants: readonly Mutant[] = [
     'drain-precedes-handover',
     'A leader that stops hands over only once its attempts have ended.',
     ['Restarts Hold Up No Work'],
-    ['instances.ts', 'drain(mayPass ? worker : undefined)', 'drain(undefined)'],
+    ['instances.ts', 'drain(this.#mayPassAttempts ? worker : undefined)', 'drain(undefined)'],
+  ),
+  mutant(
+    'transfer-aborts-attempts',
+    'A planned transfer aborts the running attempts.',
+    ['Restarts Hold Up No Work'],
+    ['server/groupDrain.ts', 'this.#instances.passAttempts(this.#worker)', 'true'],
   ),
   mutant(
     'handover-counts-as-loss',

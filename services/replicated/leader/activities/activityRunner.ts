@@ -101,6 +101,8 @@ export class ActivityRunner {
   #serverWorker: ServerWorker | undefined;
   /** The number of the drain's commands in flight, and whether one has been applied. */
   readonly #drainCommands = { pendingCount: 0, isApplied: false };
+  /** True from `drain` until `resume`. */
+  #isPaused = false;
   #isStopped = false;
 
   constructor(options: RunnerOptions) {
@@ -112,6 +114,7 @@ export class ActivityRunner {
     this.#options = {
       ...options,
       propose,
+      isDraining: () => this.#isPaused || options.isDraining(),
       clock: options.leaderContext.clock,
       getSemanticsLevel: () => options.getStore().semanticsLevel,
       findActivity: (number) => findPendingActivity(options.getStore(), number)?.activity,
@@ -337,7 +340,7 @@ export class ActivityRunner {
     const { state, assignment } = this.#tasks.get(outcome.number) ?? {};
     const pending = state === 'assigned' && findClaimedActivity(getStore(), outcome);
     if (!pending || assignment!.isReported) return;
-    // A stopping server counts and logs its attempts itself.
+    // A former leader counts and logs its attempts itself.
     if (pending.activity.claim!.isServer) return;
     assignment!.isReported = true;
     const { retryInMs, error = outcome.lastError } = outcome;
@@ -356,10 +359,11 @@ export class ActivityRunner {
 
   /**
    * Passes the running promises to `worker`, if there is one. Call it until it returns true, after
-   * which a transfer of leadership interrupts none.
+   * which a transfer of leadership interrupts none. The runner claims nothing until `resume`.
    */
   drain(worker: ServerWorker | undefined): boolean {
     const [{ leaderContext }, commands] = [this.#options, this.#drainCommands];
+    this.#isPaused = true;
     if (commands.pendingCount > 0) return false;
     this.#serverWorker ??= worker;
     const assignments = worker === undefined ? [] : this.#assignmentsTo(worker);
@@ -377,6 +381,13 @@ export class ActivityRunner {
       });
     } while (assignments.length > 0);
     return false;
+  }
+
+  /** Claims activities again after a failed transfer. The worker keeps the attempts that it has. */
+  resume(): void {
+    this.#isPaused = false;
+    this.#drainCommands.isApplied = false;
+    if (this.#options.hasCode()) this.#proposeClaims();
   }
 
   #assignmentsTo({ heartbeat: { worker, leaseMs } }: ServerWorker): Assignment[] {

@@ -4,7 +4,7 @@
  *
  * On the leader: delayed → queued → claiming → running → ended.
  * On a worker:   delayed → queued → unassigned → assigned → ended.
- * On a leader that stops:                    running → assigned → ended.
+ * On a leader that hands over:               running → assigned → ended.
  */
 
 export type AttemptState =

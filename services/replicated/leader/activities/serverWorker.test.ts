@@ -41,7 +41,16 @@ function setUp() {
     runner.stop();
   };
   const steps = { applyAssignment, handOver };
-  return { ...leader, ...steps, runner, worker, ...port, knowsLeader, attempt: attempts[0]! };
+  return {
+    ...leader,
+    ...steps,
+    store,
+    runner,
+    worker,
+    ...port,
+    knowsLeader,
+    attempt: attempts[0]!,
+  };
 }
 
 it('an attempt outlives the leadership, and reports under its original token', () => {
@@ -85,6 +94,33 @@ it('a claim that arrives after the loss of leadership is given back', () => {
   expect(worker.isBusy).toBe(false);
   worker.leave(() => {});
   expect(execute.mock.lastCall![0]).toMatchObject({ worker: 's1', hasLeft: true });
+});
+
+it('a worker sends no heartbeat once its last attempt has ended', () => {
+  const { handOver, worker, clock, execute } = setUp();
+  handOver();
+  worker.reconcile(emptyStore());
+  clock.advance(2_000);
+  expect([execute.mock.calls, clock.timers]).toEqual([[], 0]);
+});
+
+it('a busy worker releases a claim for which it has no run', () => {
+  const { handOver, store, clock, execute } = setUp();
+  handOver();
+  putActivity(store, 2, { claim: { term: 1, token: 8, worker: 's1', isServer: true } });
+  clock.advance(1_000);
+  expect(execute.mock.lastCall![0].assignments).toEqual([{ number: 2, replaces: 8 }]);
+});
+
+it('a leader claims nothing between a drain and the failure of its transfer', () => {
+  const { runner, worker, applyAssignment, store, pending } = setUp();
+  runner.drain(worker);
+  applyAssignment();
+  putActivity(store, 2);
+  runner.reconcile();
+  expect(pending).toEqual([]);
+  runner.resume();
+  expect(pending).toEqual([{ kind: 'claim', numbers: [2] }]);
 });
 
 it('a drain waits for the steps in the log that have claimed an activity', () => {

@@ -1,17 +1,18 @@
 /**
- * A stopping server as a worker, so that its running attempts outlive its leadership.
+ * A server as a worker, so that its running attempts outlive its leadership.
  *
  * The leader assigns its own claims to this worker, with their fencing tokens unchanged. From then
  * on the rules of `workerProtocol.ts` apply: the next leader counts the attempts towards their
  * concurrency limits, and accepts their outcomes while heartbeats renew the lease.
  *
  * Unlike `groupWorker.ts`, this worker starts nothing, and reads its claims from the local replica.
+ * It sends heartbeats only while it has attempts.
  */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { findPendingActivity } from '../../log/applying/activityClaims.js';
 import { abortCodeOf } from '../../model/abortReason.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
-import { type Heartbeat, heartbeatMsOf } from '../../model/workerProtocol.js';
+import { type Heartbeat, heartbeatMsOf, workerLimits } from '../../model/workerProtocol.js';
 import type { ActivityRun, RunOptions } from './activityRun.js';
 import { type CommandPort, executeAt, proposerAt } from './workerPort.js';
 
@@ -71,20 +72,39 @@ export class ServerWorker {
     else done();
   }
 
-  stop(): void {
+  stop(reason = 'this server stopped'): void {
     this.#cancelHeartbeat?.();
     this.#cancelHeartbeat = undefined;
-    for (const run of this.#runs.values()) run.stop('ACTIVITY_REASSIGNED', 'this server stopped');
+    for (const run of this.#runs.values()) run.stop('ACTIVITY_REASSIGNED', reason);
     this.#runs.clear();
+  }
+
+  /**
+   * A claim has no run if it arrived after the end of the leadership, or if this worker gave up.
+   * The heartbeats for other attempts would keep it from expiring.
+   */
+  #releaseAbandonedClaims(): void {
+    const [store, { worker, port }] = [this.#checkedStore!, this.#options];
+    const assignments = [...(store.activities.byWorker.get(worker) ?? [])]
+      .filter((number) => !this.#runs.has(number))
+      .slice(0, workerLimits.assignmentsMax)
+      .map((number) => ({
+        number,
+        replaces: findPendingActivity(store, number)!.activity.claim!.token,
+      }));
+    if (assignments.length > 0) executeAt(port, { kind: 'assign', assignments }, () => {});
   }
 
   #scheduleHeartbeat(leaderlessMs: number): void {
     const { clock, port, leaseMs, knowsLeader } = this.#options;
     const intervalMs = heartbeatMsOf(this.heartbeat);
     // Either the whole cluster is stopping, or this server is cut off and has lost its lease.
-    if (leaderlessMs >= leaseMs) return this.stop();
+    if (leaderlessMs >= leaseMs) return this.stop('this server knows no leader');
     this.#cancelHeartbeat = clock.schedule(intervalMs, () => {
+      this.#cancelHeartbeat = undefined;
+      if (!this.isBusy) return;
       executeAt(port, this.heartbeat, () => {});
+      this.#releaseAbandonedClaims();
       this.#scheduleHeartbeat(knowsLeader() ? 0 : leaderlessMs + intervalMs);
     });
   }

@@ -35,7 +35,7 @@ export class WorkerReport {
     this.#nowMs = nowMs;
   }
 
-  /** Lists the workers that have a lease or a claim, except stopping servers. */
+  /** Lists the workers that have a lease or a claim, except former leaders. */
   workers(): WorkerSummary[] {
     const { store } = this.#views;
     const { byWorker } = store.activities;

@@ -52,7 +52,7 @@ export interface Activity {
     readonly token: number;
     readonly reports?: number;
     readonly worker?: string;
-    /** Set if the worker is a stopping server, which began the attempt as the leader. */
+    /** Set if the worker is a server, which began the attempt as the leader. */
     readonly isServer?: true;
     /** Set until the worker accepts the claim. `attempt` does not include an offer. */
     readonly isOffer?: true;

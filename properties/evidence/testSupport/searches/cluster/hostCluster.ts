@@ -417,11 +417,18 @@ export class HostCluster {
     return () => void (this.#isResponseLost = undefined);
   }
 
-  /** Asks the group's leader to hand over to a process, as an operator does. */
+  /** Asks the group's leader to hand over to a process at once, which aborts its attempts. */
   transfer(group: string, process: number): void {
     const { servers } = this.#groups.group(group);
     const { id } = servers[process % this.#schedule.servers]!;
     for (const { actor } of servers) actor?.transferLeadership(id);
+  }
+
+  /** Hands over as the balancer and an operator do. Resolves also if the transfer fails. */
+  planTransfer(process: number): Promise<void> {
+    const { id } = this.#groups.group(groupNames[0]).servers[process]!;
+    const host = this.#hosts[this.leaderOf().process]!;
+    return new Promise((resolve) => host.transfer(id, () => this.clock.defer(resolve)));
   }
 
   cutOff(group: string): Heal {

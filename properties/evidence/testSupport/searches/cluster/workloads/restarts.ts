@@ -2,6 +2,8 @@
  * Leaders stop gracefully while they run attempts, which end only when the program lets them. New
  * activities must start meanwhile. An attempt runs again only if the drain runs out or its process
  * is killed, and only the kill counts as an interruption.
+ *
+ * Planned transfers may precede the stop, so the server may be a follower by then, or lead again.
  */
 
 import { assign, createMachine } from 'xstate';
@@ -66,6 +68,16 @@ export function restartWorkload(): Workload {
     await start(queued, held);
     await begins(held);
     const [{ process }, { signal }] = [cluster.leaderOf(), attemptsOf(held)[0]!];
+    for (const key of dice.list(0, 2, (n) => `transferred ${round} ${n}`)) {
+      const target = dice.pick(cluster.processes.filter((it) => it !== cluster.leaderOf().process));
+      // A transfer to a server that is down aborts.
+      const outage = target !== process && dice.oneIn(4) ? cluster.restart(target, 800) : undefined;
+      const transfer = sleep(dice.between(0, 15)).then(() => cluster.planTransfer(target));
+      await Promise.all([start(key), transfer, outage]);
+      await complete(key);
+      check(!signal.aborted, 'a planned transfer has aborted an attempt');
+      await until(world, () => cluster.whyUnready(target) === undefined, 'the target is ready');
+    }
     const starts = racing.map((key) => sleep(dice.between(0, 15)).then(() => start(key)));
     await sleep(15);
     const drained = cluster.drain(process);
