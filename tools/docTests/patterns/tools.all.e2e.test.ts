@@ -91,9 +91,12 @@ it('a sale refunds a payment that has crossed its cancellation', async () => {
   const { cluster, actor, read } = await startGuide();
   const sale = actor('sale', '7');
   await cluster.settled(sale.start());
-  // The last two calls share a log entry.
-  const pay = () => actor('payment', '7').execute({ type: 'pay', charge: 'charge 7' });
-  await cluster.settled(Promise.all([sale.start(), pay(), sale.execute({ type: 'cancel' })]));
+  // Both events arrive from another group in one entry, so the messages that they cause cross.
+  const messages = [
+    ['payment/7', { type: 'pay', charge: 'charge 7' }],
+    ['sale/7', { type: 'cancel' }],
+  ].map(([to, event], n) => ({ from: 'sale/8', to, event: JSON.stringify(event), number: n + 1 }));
+  await cluster.settled(cluster.execute({ duty: 'deliver', messages } as never));
   expect((await read('sale', '7')).value).toBe('refunded');
   expect(calls).toContain('charge 7');
 });
