@@ -491,6 +491,7 @@ describe('a state that becomes active', () => {
     [{ entry: note('fee') }, nested({ entry: 'fee' })],
     [{ entry: 'fee' }, nested({ entry: ['fee', 'mail'] })],
     [{ after: { 10: fee } }, nested({ entry: 'fee' })],
+    [{ after: { 10: { actions: note('fee') } } }, nested({ entry: 'fee' })],
     [{ entry: note('fee') }, { entry: note('mail'), ...nested({ entry: note('fee') }) }],
   ])('is refused if its actions may have run (%#)', async (old, next) => {
     const { deploy, log } = await start(old);
@@ -498,14 +499,25 @@ describe('a state that becomes active', () => {
     expect([await deploy(next, (it) => ({ ...it, value: inner })), log()]).toEqual([inner, 'fee']);
   });
 
+  it.each(['entry', 'exit'])('is refused if an earlier state loses its %s action', async (key) => {
+    const { deploy, log } = await start({
+      initial: 'a',
+      states: { a: { always: 'b', ...nested({ [key]: 'fee' }) }, b: {} },
+    });
+    const next = { initial: 'b', states: { b: nested({ entry: 'fee' }) } };
+    expect([await deploy(next), log()]).toEqual([expect.stringContaining('may have run'), 'fee']);
+  });
+
   it.each([
+    [0, 3, false],
+    [false, true, false],
     [1, 0, false],
     [[0], [], false],
     [{ a: 1 }, { a: 2 }, false],
     [new Set([1]), new Set(), false],
     [new Map([[1, 1]]), new Map([[1, 2]]), false],
     [new Date(1), new Date(2), false],
-    [0, 1, true],
+    [null, 1, true],
     [[], null, true],
     [{ a: [1] }, { a: [1, 2], b: 1 }, true],
   ])('may replace %o by %o: %s', async (old, next, fits) => {

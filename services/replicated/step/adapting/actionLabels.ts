@@ -5,7 +5,7 @@
  * - `entry`: its entry actions, and those of the `initial` transition that leads to it.
  * - `from STATE EVENT`: the actions of the transitions into it, with the exit actions on their way.
  * - The type of a built-in event: the actions of an `after`, `onDone` or `onError`.
- * - `on`: the actions of its other targetless transitions.
+ * - `on`: its exit actions, and those of its other transitions.
  * - `code EVENT`: a hash of the transitions of an `after`, in whichever form they are written.
  *
  * A label has the names that the chart spells out, such as `spawnChild(audit)` or `assign(fee)`.
@@ -23,6 +23,7 @@ import {
   type TransitionDefinition,
   transitionsByEvent,
 } from '../../../../machines/xstate/xstateInternals.js';
+import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
 import type { ActionLabels } from '../../model/state/storedCharts.js';
 import { contains } from '../evaluation/finishedWork.js';
 import { entryActionsOf, initialActionsOf } from '../evaluation/stateEntry.js';
@@ -41,12 +42,13 @@ export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefin
   };
   for (const node of statesIn(machine.root)) {
     add(node, 'entry', [...initialActionsOf(node), ...entryActionsOf(node)].flatMap(labelsOf));
+    add(node, 'on', [node.config.exit ?? []].flat().flatMap(labelsOf));
     for (const [type, list] of [...transitionsByEvent(node), ['', node.always ?? []] as const]) {
       const kind = parseBuiltInEvent(type)?.kind;
       if (kind === 'after') add(node, `code ${type}`, [hashOfTransitions(list)]);
       for (const { actions, target = [] } of list) {
         const own = actions.flatMap(labelsOf);
-        if (kind !== undefined || target.length === 0) add(node, kind ? type : 'on', own);
+        add(node, kind ? type : 'on', own);
         for (const to of target) {
           const exits = statesApart(node, to).flatMap(({ config }) => config.exit ?? []);
           const passed = [...exits.flatMap(labelsOf), ...own];
@@ -59,6 +61,25 @@ export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefin
   const labels: ActionLabels = Object.fromEntries(states);
   labelsByMachine.set(machine, labels);
   return labels;
+}
+
+const allLabelsByMachine = new WeakMap<AnyStateMachine, readonly string[]>();
+
+/** Returns one label for each action that is written in a machine or in its child machines. */
+export function allLabelsOf(root: AnyStateMachine): readonly string[] {
+  if (allLabelsByMachine.has(root)) return allLabelsByMachine.get(root)!;
+  const labelsIn = (machine: AnyStateMachine, ancestors: readonly unknown[]): string[] => {
+    const path = [...ancestors, machine];
+    const own = Object.values(actionLabelsOf(machine) ?? {})
+      .flatMap((triggers) => Object.entries(triggers))
+      .flatMap(([trigger, labels]) => (/^(?:from|code) /u.test(trigger) ? [] : labels));
+    const children = [...childLogicsOf(machine).values()].flatMap((logic) =>
+      logic !== undefined && isMachine(logic) && !path.includes(logic) ? labelsIn(logic, path) : [],
+    );
+    return [...own, ...children];
+  };
+  allLabelsByMachine.set(root, labelsIn(root, []));
+  return allLabelsByMachine.get(root)!;
 }
 
 /** Returns those of a state and its ancestors that do not contain `other`. */

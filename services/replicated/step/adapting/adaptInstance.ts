@@ -395,10 +395,17 @@ class InstanceUpgrade {
       matches,
     };
     const { semantics, stepContext } = this.#options;
+    const [oldRoot, root] = this.#logics.get(0) as [HostedChart | undefined, HostedChart];
+    const roots = [(oldRoot ?? root).original, root.original] as const;
     const enters =
       semantics.entersStates &&
       added.some(hasEntryActions) &&
-      !inSandbox(stepContext, this.#key, () => isEntryDone(edit, added), semantics.enterSandbox);
+      !inSandbox(
+        stepContext,
+        this.#key,
+        () => isEntryDone({ ...edit, roots }, added),
+        semantics.enterSandbox,
+      );
     const change: ActorChange = {
       number,
       ...edit,

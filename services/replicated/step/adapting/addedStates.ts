@@ -3,16 +3,23 @@
  *
  * They run if the deploy only adds actions. They count as done if the active states, or the
  * transitions into them, have lost all of them, or if `migrate` has done their work. If other
- * actions are lost, those may have moved in another form, and the instance does not fit.
+ * actions are lost anywhere in the machine, those may have moved, and the instance does not fit.
  */
-import type { AnyStateNode } from 'xstate';
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { implementationsOf } from '../../../../machines/xstate/xstateInternals.js';
 import { copyJson, fieldsOf } from '../../model/packing/pack.js';
 import { type PackedMachineState, resolveSnapshot } from '../../model/packing/packedState.js';
 import type { HostedChart } from '../evaluation/hostedLogic.js';
 import { entryActionsOf, entryRemedy, initialActionsOf } from '../evaluation/stateEntry.js';
 import { unavailableEvent } from '../evaluation/upgradeStep.js';
-import { actionLabelsOf, isArrival, labelsWithout, mayBeConfused } from './actionLabels.js';
+import {
+  actionLabelsOf,
+  allLabelsOf,
+  isArrival,
+  labelsWithout,
+  mayBeConfused,
+  nameInLabel,
+} from './actionLabels.js';
 import type { StateMatches } from './matchStates.js';
 
 /** The state of one machine actor, under either the old or the new version of its machine. */
@@ -26,6 +33,8 @@ interface Edit {
   readonly before: ActorVersion;
   readonly after: ActorVersion;
   readonly matches: StateMatches;
+  /** The old and the new machine of the whole instance. */
+  readonly roots: readonly [AnyStateMachine, AnyStateMachine];
 }
 
 /** Throws if the answer is in doubt. It may call the chart's functions, so it needs a sandbox. */
@@ -61,7 +70,7 @@ function assignedFieldsOf(action: unknown, { chart, state }: ActorVersion): stri
 }
 
 function haveActionsMoved(
-  { before, after, matches }: Edit,
+  { before, after, matches, roots }: Edit,
   added: readonly AnyStateNode[],
 ): boolean {
   const triggersOf = ({ chart }: ActorVersion, node: AnyStateNode | undefined) =>
@@ -76,18 +85,17 @@ function haveActionsMoved(
   const lost = arrivals.flatMap(({ old, next }) => labelsWithout(old, next));
   if (labelsWithout(entry, lost).length === 0) return true;
 
-  // Only some instances have passed the actions of a timer, an outcome or an event.
-  const [oldHandlers, handlers] = [before, after].map((version) =>
-    version.nodes
-      .flatMap((node) => Object.entries(triggersOf(version, node)))
-      .flatMap(([trigger, labels]) => (isArrival(trigger) ? [] : labels)),
-  );
+  // The instance may have passed any other action. A compiler can change texts, but not names.
+  const [all, others] = [allLabelsOf(roots[0]), labelsWithout(allLabelsOf(roots[1]), entry)];
+  const hasLostOthers =
+    labelsWithout(all.map(nameInLabel), others.map(nameInLabel)).length > 0 ||
+    labelsWithout(all, others).some((it) => entry.includes(it));
   const doubt = (remedy: string): Error => {
     const problem = `the entry actions of ${added[0]!.id} may have run in another place`;
     return new Error(`${problem}; if they have, ${entryRemedy}; if not, ${remedy}`);
   };
-  if (lost.length > 0 || labelsWithout(oldHandlers, handlers).some((it) => entry.includes(it)))
-    throw doubt('change the existing actions in a deploy of their own');
+  if (lost.length > 0 || hasLostOthers)
+    throw doubt('change the existing actions, or the compiler, in a deploy of their own');
   if (arrivals.some(({ old }) => old.some((a) => entry.some((b) => mayBeConfused(a, b)))))
     throw doubt('name the new actions in `setup`');
   return false;
