@@ -23,7 +23,7 @@ import {
   type SpeculationHost,
 } from '../../log/results/speculation.js';
 import { limits } from '../../model/limits.js';
-import { storedKindOf } from '../../model/state/commandCodec.js';
+import { isClientCall, storedKindOf } from '../../model/state/commandCodec.js';
 import type {
   BatchCommand,
   RequestOptions,
@@ -120,7 +120,8 @@ export class Evaluator implements StepRunner {
   #wasSlow = false;
   #speculation: Speculation | undefined;
   #position = 0;
-  #lastStepMs = 0;
+  /** The time of a client's latest step and of the messages that followed in its command, in ms. */
+  #lastCallMs = 0;
   #turnCheckCount = 0;
   readonly #sweepRounds = new Rounds();
   /** When the latest sweep began, in monotonic ms. */
@@ -250,7 +251,8 @@ export class Evaluator implements StepRunner {
     const isOfTimer = isFromTimer || command === undefined;
     this.turns.onStep(lastStepMs, isOfTimer, message !== undefined);
     if (!isOfTimer) record.clientMs += lastStepMs;
-    if (isFromClient) this.#lastStepMs = lastStepMs;
+    if (isFromClient) this.#lastCallMs = lastStepMs;
+    else if (!isOfTimer && isClientCall(command)) this.#lastCallMs += lastStepMs;
   }
 
   /** A refusal never divides a call that starts an instance and sends to it. */
@@ -260,7 +262,7 @@ export class Evaluator implements StepRunner {
     if (!view.context.isFromClient || !view.context.code.mayEndBatches) return false;
     if (event === upgradeEvent || address === clientAddress) return false;
     if (!(record.isRefusable ??= isRefusable(calls))) return false;
-    const isLate = log.refusesAsLate?.(entry.index, this.#lastStepMs) === true;
+    const isLate = log.refusesAsLate?.(entry.index, this.#lastCallMs) === true;
     record.clientAddress = isLate ? undefined : address;
     return isLate;
   }

@@ -48,7 +48,7 @@ function lead(initial: readonly object[], tickSteps: object[] = []) {
       decisions.push(decision);
       entries.push({ commands: [], decision, isBarrier: true });
     },
-    refusesAsLate: () => false,
+    refusesAsLate: (_index: number, _nextMs: number) => false,
     beforeAppend: vi.fn(),
     runAhead: (work: unknown) => queue.push(work),
     onRunAhead: vi.fn(),
@@ -56,9 +56,11 @@ function lead(initial: readonly object[], tickSteps: object[] = []) {
   };
   const apply = ({ steps, work = 0 }: any): void => {
     view.context.workSinceTick = work;
-    for (const [n, { ms = 0, value = '', isLate, isTimer, ...fields }] of steps.entries()) {
-      view.context.isFromClient = !isTimer;
-      log.refusesAsLate = () => isLate;
+    for (const [n, planned] of steps.entries()) {
+      const { ms = 0, value = '', leftMs = Infinity, isTimer, isMessage, ...fields } = planned;
+      view.context.isFromClient = !isTimer && !isMessage;
+      view.context.isFromTimer = isTimer === true;
+      log.refusesAsLate = (_, nextMs) => nextMs >= leftMs;
       const step = { ...plain, address: `m/${n}`, ...fields };
       try {
         view.context.runner.runStep(step, () => (burn(ms), value));
@@ -170,7 +172,7 @@ it('after an election, each slice waits for a committed warning of its own', () 
   expect(decisions.map((decision) => 'silenceMs' in decision)).toEqual([true, true, false]);
 });
 
-const [slow, late, why] = [times(3, { ms: 50 }), { isLate: true }, { why: true }];
+const [slow, late, why] = [times(3, { ms: 50 }), { leftMs: 0 }, { why: true }];
 const twice = ({ commands }: { commands: object[] }) => ({ commands: [...commands, ...commands] });
 const costly = twice(call([{}], { work: limits.workPerEntryMax }));
 
@@ -187,6 +189,20 @@ it.each([
   ['a costly batch of a router', 'ok', { ...costly, isDivisible: true }],
 ])('the steps of %s end as "%s"', (_, outcomes, entry) => {
   expect(lead([entry]).seal()).toBe(outcomes);
+});
+
+const messages = times(3, { ms: 10, isMessage: true });
+
+it.each([
+  ['a call whose messages took 30 ms', 'wait', call([{}, ...messages])],
+  ['a call whose messages took 20 ms', 'ok', call([{}, ...messages.slice(1)])],
+  ['a cheap call that followed a costly one', 'ok', call([{}, ...messages, {}])],
+  ['messages from another group', 'ok', call(messages, { duty: 'deliver' })],
+  ['a slow timer', 'ok', call([{}, { ms: 30, isTimer: true }])],
+])('after %s, a call with 25 ms left ends as "%s"', (_, outcome, earlier) => {
+  const { seal } = lead([{ ...earlier, isBarrier: true }, call([{ leftMs: 25 }], why)]);
+  seal(1);
+  expect(seal(2)).toBe(outcome);
 });
 
 it('a batch ends at half of the room for results, and no step runs once that is full', () => {
