@@ -118,7 +118,7 @@ export class StateEntry {
 
 /** Whether `next` has all the data of `old`. `0` and `false` are data, but `''` is none. */
 function keepsData(old: unknown, next: any): boolean {
-  if ((old ?? '') === '' || Object.is(old, next)) return true;
+  if (old === undefined || old === null || old === '' || Object.is(old, next)) return true;
   if (typeof old !== 'object') return false;
   if (old instanceof RealDate) return old.getTime() === next?.getTime?.();
   if (old instanceof Set) return [...old].every((it) => next?.has?.(it));
