@@ -149,6 +149,7 @@ export type {
   ReplicatedLogic,
   StartResult,
 } from './services/replicated/client/replicatedLogic.js';
+export type { ResultOptions } from './services/replicated/client/resultCall.js';
 export type { HistoryOptions } from './services/replicated/log/applying/historyRecorder.js';
 export type { InstanceCounts } from './services/replicated/reads/listing/scanInstances.js';
 export {

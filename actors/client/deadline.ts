@@ -37,8 +37,12 @@ export class Deadline<O extends CallOptions = CallOptions> {
       const { timeoutMs = Infinity } = this.nextOptions();
       abort = () => reject(signal!.reason);
       signal?.addEventListener('abort', abort);
-      if (timeoutMs <= timerMsMax)
-        cancelTimer = this.#clock.schedule(timeoutMs, () => reject(this.#timeoutError()));
+      const expireAfter = (ms: number): void => {
+        cancelTimer = this.#clock.schedule(Math.min(ms, timerMsMax), () =>
+          ms > timerMsMax ? expireAfter(ms - timerMsMax) : reject(this.#timeoutError()),
+        );
+      };
+      if (timeoutMs < Infinity) expireAfter(timeoutMs);
     });
     try {
       return await Promise.race([ended, promise]);

@@ -85,12 +85,10 @@ export class Queries {
     if (log) return reportDeploy(log, () => replica.context.store, isReplaying, respond);
     if (query.kind !== 'changes') throw new Error('only a query with watch: true can be watched');
     const address = replica.context.addressOf(query.request);
-    return this.#changeFeed.waitForChange(
-      address,
-      validateAfter(query.request),
-      respond,
-      query.request.base,
-    );
+    const after = validateAfter(query.request);
+    return query.request.untilEnd === true
+      ? this.#changeFeed.waitForEnd(address, after, respond)
+      : this.#changeFeed.waitForChange(address, after, respond, query.request.base);
   }
 
   #read(query: Query): object | undefined {
@@ -102,12 +100,12 @@ export class Queries {
         const instance = views.store.get(views.addressOf(query.request));
         return instance && views.viewOf(instance);
       }
-      case 'changes':
-        return this.#changeFeed.read(
-          views.addressOf(query.request),
-          validateAfter(query.request),
-          query.request.base,
-        );
+      case 'changes': {
+        const [address, after] = [views.addressOf(query.request), validateAfter(query.request)];
+        return query.request.untilEnd === true
+          ? this.#changeFeed.readEnd(address, after)
+          : this.#changeFeed.read(address, after, query.request.base);
+      }
       case 'scan':
         return scanInstances(views, query.request);
       case 'claims':

@@ -54,7 +54,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
     topics: [
       topic(
         'replicate',
-        'ReplicateOptions HistoryOptions ExecuteOptions EventOptions ListOptions',
+        'ReplicateOptions HistoryOptions ExecuteOptions EventOptions ResultOptions ListOptions',
         'Replicated ReplicatedLogic',
       ),
       topic('instance', '', ''),

@@ -12,6 +12,7 @@ const optionsByMethod = {
   execute: { id: true, create: true, snapshot: true, rejectUnhandled: true, ...call },
   read,
   retry: { messages: true, ...call },
+  result: call,
   forget: call,
   upgrade: call,
   list,

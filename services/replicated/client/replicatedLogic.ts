@@ -95,6 +95,7 @@ import {
   withoutError,
 } from './proxyLogic.js';
 import { repairDeadLetters } from './repairDeadLetters.js';
+import { ResultCalls, type ResultOptions } from './resultCall.js';
 import {
   endedError,
   isUnsupported,
@@ -103,6 +104,7 @@ import {
   sendRequest,
 } from './sendRequest.js';
 import { storeMigration } from './storeMigration.js';
+import { waitForEnd } from './waitForEnd.js';
 
 export interface ExecuteOptions extends CallOptions {
   /**
@@ -159,6 +161,12 @@ export interface ReplicatedLogic<
     event: EventFromLogic<M> & OfType<Type>,
     options?: ExecuteOptions & EventOptions<HasSnapshot>,
   ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
+  /**
+   * Waits until the instance is final, and resolves with that snapshot. Rejects with the reason
+   * `failed` if the instance has failed, and `missing` if it does not exist or is removed first.
+   * The wait outlasts failovers, and has no time limit by default.
+   */
+  result(options?: ResultOptions): Promise<S & { readonly status: 'done' }>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if that event throws again
@@ -227,9 +235,10 @@ class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
   readonly #connection: BatchingConnection;
-  /** Most logic serves one call and no actor, so both are created on demand. */
+  /** Most logic serves one call and no actor, so these are created on demand. */
   #senders: WeakMap<ActorSelf, ActorSender> | undefined;
   #proxyActors: ProxyActors | undefined;
+  #resultCalls: ResultCalls | undefined;
   /** How far the cluster's time was ahead of the local clock in the latest response, in ms. */
   #clockOffsetMs = 0;
   /** The instance's version after the last `retry` or `forget`. Older updates are ignored. */
@@ -247,6 +256,20 @@ class InstanceProxy {
       send: (self, event) => this.#senderOf(self).send(event),
       drain: (self, last, done) => this.#drain(self, last, done),
     }));
+  }
+
+  get #results(): ResultCalls {
+    const { connection, hosted, key } = this.#options;
+    const clock = this.#clock;
+    return (this.#resultCalls ??= new ResultCalls(
+      addressOf(hosted.name, key),
+      clock,
+      async (after, signal) => {
+        const [query, read] = [this.#instanceQuery(), () => this.#migratedView({ signal })];
+        const end = await waitForEnd({ connection, query, clock, signal, read }, after);
+        return end && this.#snapshotAfter(end);
+      },
+    ));
   }
 
   logic() {
@@ -268,6 +291,7 @@ class InstanceProxy {
       restoreSnapshot: (state: object) =>
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
+      result: (options?: ResultOptions) => this.#results.call(options),
       retry: async (options?: CallOptions & { readonly messages?: boolean }) => {
         checkCallOptions('retry', options);
         return options?.messages === true ? this.#retryWithMessages(options) : this.#retry(options);
@@ -317,13 +341,18 @@ class InstanceProxy {
   }
 
   async #find(options?: ReadOptions): Promise<AnyMachineSnapshot | undefined> {
+    const view = await this.#migratedView(options);
+    return view && this.#snapshotAfter(view);
+  }
+
+  async #migratedView(options?: ReadOptions): Promise<InstanceView | undefined> {
     const deadline = new Deadline(this.#clock, options);
     let view = await this.#query(options);
     if (view?.awaitsMigration)
       view =
         (await storeMigration(this.#connection, this.#instanceQuery(), deadline.nextOptions())) ??
         view;
-    return view && this.#snapshotAfter(view);
+    return view;
   }
 
   async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
@@ -331,8 +360,10 @@ class InstanceProxy {
     checkCallOptions('start', options);
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);
-    const { index, created = false } = result;
-    return { index, snapshot: this.#snapshotAfter(result), created };
+    const { index, version, created = false } = result;
+    const snapshot = this.#snapshotAfter(result);
+    if (result.snapshot !== undefined) this.#results.onStarted({ version, snapshot });
+    return { index, snapshot, created };
   }
 
   async #execute(event: EventObject, options?: ExecuteOptions & EventOptions) {
@@ -506,6 +537,7 @@ class InstanceProxy {
     const command = toStored({ kind, ...this.#instanceQuery() });
     const result = await this.#submit<InstanceResult>(command, callOptions);
     this.#versionMin = result.version;
+    this.#resultCalls?.forgetStart();
     return result;
   }
 

@@ -203,6 +203,11 @@ export interface InstanceQuery {
   readonly after?: number;
   /** @internal Asks for patches; see `changes/statePatches.ts`. */
   readonly base?: string;
+  /**
+   * @internal Asks only for the first change that leaves the instance final, failed or removed.
+   * Earlier releases ignore it, and respond with every change.
+   */
+  readonly untilEnd?: true;
 }
 
 export interface InstanceChange {

@@ -1,6 +1,7 @@
 /**
  * Serves long polls for an instance's changes. If the requested changes are no longer buffered,
- * responds with the instance's current state.
+ * responds with the instance's current state. A watch with `untilEnd` skips the changes that leave
+ * the instance active, without parsing or encoding their states.
  */
 import { VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
 import { parseState } from '../../model/packing/packedState.js';
@@ -11,6 +12,7 @@ import type {
   ReleaseTag,
 } from '../../model/state/instanceCommand.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
+import { statusAndValueOf } from '../../model/state/stateText.js';
 import { type Change, ChangeRing } from './changeRing.js';
 import { deltaOf } from './stateDelta.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
@@ -69,16 +71,21 @@ export class ChangeFeed {
 
   /** Returns the instance's changes after a version, without waiting. */
   read(address: string, after: number | undefined, base?: string): InstanceChanges {
-    const { version, isPlaceholder } = this.#source.store;
-    if (isPlaceholder) return { version: after ?? 0, changes: [] };
-    if (after === undefined) return this.#currentState(address, base);
-    // The watcher's version may be ahead of ours, if it came from a server that has applied more
-    // entries.
-    if (after >= version) return { version: after, changes: [] };
-    const lastChangeVersion = this.#source.store.get(address)?.version;
-    if (lastChangeVersion !== undefined && lastChangeVersion <= after)
-      return { version, changes: [] };
-    return this.#changesAfter(address, after, base);
+    return (
+      this.#readWithoutBuffer(address, after, base) ?? this.#changesAfter(address, after!, base)
+    );
+  }
+
+  /** Like `read`, but returns only the first change that leaves the instance not active. */
+  readEnd(address: string, after: number | undefined): InstanceChanges {
+    const response = this.#readWithoutBuffer(address, after);
+    if (response !== undefined) return response;
+    const { watchers, store, releaseTag } = this.#source;
+    const end = watchers.recent.endAfter(address, after!);
+    if (end !== undefined) return { version: end.version, changes: [end], ...releaseTag };
+    return this.#isActive(address)
+      ? { version: store.version, changes: [] }
+      : this.#currentState(address);
   }
 
   /** Like `read`, but waits until there is a change. Calls `done` at most once. */
@@ -89,11 +96,7 @@ export class ChangeFeed {
     base?: string,
   ): Unsubscribe {
     const current = this.read(address, after, base);
-    // If instances have migrated to this group since version `after`, respond at once. The watcher
-    // needs a version number from this group, in case its instance migrates again.
-    const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
-    const isDue = hasNewShards && !this.#source.store.isPlaceholder;
-    if ('compacted' in current || current.changes.length > 0 || isDue) {
+    if (this.#isDue(current, after)) {
       done(current);
       return () => {};
     }
@@ -102,6 +105,57 @@ export class ChangeFeed {
     return this.#source.watchers.wait(address, current.version, (_, version) =>
       done(this.#responseForChange(address, version, base)),
     );
+  }
+
+  /** Like `readEnd`, but waits until there is such a change. Calls `done` at most once. */
+  waitForEnd(
+    address: string,
+    after: number | undefined,
+    done: (changes: InstanceChanges) => void,
+  ): Unsubscribe {
+    const current = this.readEnd(address, after);
+    if (this.#isDue(current, after)) {
+      done(current);
+      return () => {};
+    }
+    const cancel = this.#source.watchers.follow(address, current.version, (_, version) => {
+      if (this.#isActive(address)) return;
+      cancel();
+      done(this.#responseForChange(address, version));
+    });
+    return cancel;
+  }
+
+  /** Returns undefined if the instance may have changed since version `after`. */
+  #readWithoutBuffer(
+    address: string,
+    after: number | undefined,
+    base?: string,
+  ): InstanceChanges | undefined {
+    const { version, isPlaceholder } = this.#source.store;
+    if (isPlaceholder) return { version: after ?? 0, changes: [] };
+    if (after === undefined) return this.#currentState(address, base);
+    // The watcher's version may be ahead of ours, if it came from a server that has applied more
+    // entries.
+    if (after >= version) return { version: after, changes: [] };
+    const lastChangeVersion = this.#source.store.get(address)?.version;
+    if (lastChangeVersion !== undefined && lastChangeVersion <= after)
+      return { version, changes: [] };
+    return undefined;
+  }
+
+  /** Whether a new watch gets the response `current` without waiting. */
+  #isDue(current: InstanceChanges, after: number | undefined): boolean {
+    if ('compacted' in current || current.changes.length > 0) return true;
+    // If instances have migrated to this group since version `after`, respond at once. The watcher
+    // needs a version number from this group, in case its instance migrates again.
+    const hasNewShards = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
+    return hasNewShards && !this.#source.store.isPlaceholder;
+  }
+
+  #isActive(address: string): boolean {
+    const instance = this.#source.store.get(address);
+    return instance !== undefined && statusAndValueOf(instance).status === 'active';
   }
 
   #responseForChange(address: string, version: number, base?: string): InstanceChanges {

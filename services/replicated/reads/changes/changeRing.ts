@@ -20,6 +20,7 @@ import { parseState } from '../../model/packing/packedState.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import type { InstanceChange } from '../../model/state/instanceCommand.js';
 import { shardOfAddress } from '../../model/state/shardMapping.js';
+import { headOf } from '../../model/state/stateText.js';
 import { readText, type StoredText, storedFormOf } from '../../model/state/textSegments.js';
 import type { StateDelta } from './stateDelta.js';
 
@@ -157,16 +158,33 @@ export class ChangeRing {
     return isComplete ? { changes, isTruncated: false } : undefined;
   }
 
+  /** Returns the first retained change after a version that leaves an instance not active. */
+  endAfter(address: string, after: number): InstanceChange | undefined {
+    // The changes from an earlier stay of the instance in this group may be older than `after`.
+    const version = this.#arrivalsAfter(address, after).at(-1)?.version ?? after;
+    const start = partitionPoint(this.#changes, (it) => it.version <= version, this.#oldestIndex);
+    for (let index = start; index < this.#changes.length; index++) {
+      const stored = this.#changes[index]!;
+      if (stored.address === address && isEnd(stored))
+        return wholeChangeOf(stored, false, this.stateOf);
+    }
+    return undefined;
+  }
+
+  #arrivalsAfter(address: string, after: number): readonly ShardArrival[] {
+    if (this.#arrivals.length === 0) return this.#arrivals;
+    const shard = shardOfAddress(address);
+    return this.#arrivals.filter(
+      ({ shards, version }) => version > after && shards.first <= shard && shard <= shards.last,
+    );
+  }
+
   /**
    * Translates the watcher's version `after`, which may come from another group, into a version of
    * this buffer. Returns undefined if the watcher may have missed changes in another group.
    */
   #resumeVersion(address: string, after: number): number | undefined {
-    if (this.#arrivals.length === 0) return after;
-    const shard = shardOfAddress(address);
-    const missedArrivals = this.#arrivals.filter(
-      ({ shards, version }) => version > after && shards.first <= shard && shard <= shards.last,
-    );
+    const missedArrivals = this.#arrivalsAfter(address, after);
     if (missedArrivals.length === 0) return after;
     const arrival = missedArrivals.findLast(({ sourceVersions }) => sourceVersions.has(address));
     const isCurrent = arrival !== undefined && arrival.sourceVersions.get(address)! <= after;
@@ -201,6 +219,12 @@ export class ChangeRing {
 
 /** A placeholder for dropped changes, so that their strings can be garbage-collected. */
 const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
+
+/** Whether a change is known to leave its instance not active. A trimmed one has no status. */
+function isEnd({ text, delta }: StoredChange): boolean {
+  if (text === undefined) return delta === undefined;
+  return headOf(typeof text === 'string' ? text : readText(text)).status !== 'active';
+}
 
 function trimmedLengthOf({ length, text, delta }: StoredChange): number {
   return delta === undefined || text === undefined ? length : length - delta.textLength;

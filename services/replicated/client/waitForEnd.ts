@@ -1,0 +1,79 @@
+/** Waits for the end of an instance over a connection, through outages. See `resultCall.ts`. */
+import type { RaftError } from '../../../actors/raftError.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import { backoffMs, sleep } from '../../../actors/time/retry.js';
+import type {
+  InstanceChanges,
+  InstanceQuery,
+  InstanceView,
+} from '../model/state/instanceCommand.js';
+import type { ActorConnection } from './followChanges.js';
+import { isEnd } from './resultCall.js';
+
+interface EndWait {
+  readonly connection: ActorConnection;
+  readonly query: InstanceQuery;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Reads the instance linearizably. */
+  read(): Promise<InstanceView | undefined>;
+}
+
+/** Resolves with the final or failed instance, or with undefined if it does not exist. */
+export async function waitForEnd(
+  wait: EndWait,
+  startVersion: number | undefined,
+): Promise<InstanceView | undefined> {
+  const { clock, signal } = wait;
+  for (let after = startVersion, retryCount = 0; ; after = undefined) {
+    try {
+      if (after === undefined) {
+        const view = await wait.read();
+        if (isEnd(view?.snapshot)) return view;
+        after = view!.version;
+      }
+      const end = await watchUntilEnd(wait, after);
+      // Such a state is only a preview. The next read stores the migration.
+      if (!end?.awaitsMigration) return end;
+    } catch (error) {
+      // A watch can fail because its server lags, so the next read decides whether the error lasts.
+      const hasWatchFailed = after !== undefined && fieldsOf(error).code !== 'RAFT_STOPPED';
+      if (!hasWatchFailed && !isOutage(error)) throw error;
+    }
+    await sleep(clock, backoffMs('watch', retryCount++), signal);
+    signal.throwIfAborted();
+  }
+}
+
+async function watchUntilEnd(
+  { connection, query, signal }: EndWait,
+  from: number,
+): Promise<InstanceView | undefined> {
+  // `createCluster` leaves a server that is cut off only when a watch is renewed.
+  const keepOpen = !('servers' in connection);
+  for (let after = from; ; ) {
+    signal.throwIfAborted();
+    const request: InstanceQuery = { ...query, watch: true, after, untilEnd: true };
+    const response = (await connection.watch(request as never, {
+      signal,
+      keepOpen,
+    })) as InstanceChanges;
+    const changes = 'changes' in response ? response.changes : [response];
+    const end = changes.find(({ snapshot }) => isEnd(snapshot));
+    if (end !== undefined)
+      return end.snapshot && { ...response, version: end.version, snapshot: end.snapshot };
+    after = response.version;
+  }
+}
+
+function isOutage(error: unknown): boolean {
+  const { code = '', reason } = fieldsOf(error);
+  return (
+    ['RAFT_TIMEOUT', 'RAFT_OVERLOADED', 'RAFT_NOT_LEADER'].includes(code) || reason === 'overloaded'
+  );
+}
+
+/** A custom connection may throw anything. */
+function fieldsOf(error: unknown): Partial<RaftError> {
+  return Object(error) as Partial<RaftError>;
+}
