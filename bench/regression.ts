@@ -12,8 +12,7 @@ import { benchKeyCount } from './cluster/workload.js';
 import { processCpuSeconds } from './cpuTime.js';
 import { makeBenchFolder } from './harness/processes.js';
 import { buildRelease, previousRelease } from './harness/release.js';
-import { ClientProcess } from './instances/clientProcess.js';
-import { type Load, measure, type SystemName } from './instances/instances.js';
+import { type Load, measure, type SystemName, withSystems } from './instances/instances.js';
 import { range, thisCheckout } from './instances/systems/system.js';
 import { printTargets } from './instances/targets.js';
 import { median } from './percentile.js';
@@ -132,20 +131,18 @@ async function measureStores(
 
 /** Measures the servers together with the client, which uses `connect`. */
 async function actorCosts(baseline: string, roundMs: number): Promise<Costs[]> {
-  const start = (checkout: string) => ClientProcess.start({ checkout, serverCount: 3 });
-  const clients = new Map<SystemName, ClientProcess>();
+  const options = { serverCount: 3, watches: true };
+  const systems = [
+    ['raftchart', { ...options, checkout: thisCheckout }],
+    ['baseline', { ...options, checkout: baseline }],
+  ] as const;
   const costs: Costs[] = [];
-  try {
-    clients.set('raftchart', await start(thisCheckout));
-    clients.set('baseline', await start(baseline));
+  await withSystems(systems, async (clients) => {
     for (const [name, load] of Object.entries(actorLoads)) {
       const results = await measure(clients, load, roundMs, roundCount);
       const microsOf = (side: SystemName) => results.get(side)!.map((round) => round.totalMicros);
       costs.push([name, microsOf('raftchart'), microsOf('baseline')]);
     }
-    for (const client of clients.values()) await client.call('verify');
-  } finally {
-    await Promise.all([...clients.values()].map((client) => client.stop()));
-  }
+  });
   return costs;
 }

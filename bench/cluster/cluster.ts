@@ -37,7 +37,7 @@ const targets: readonly RatioTarget[] = [
   { kind: 'get', connections: 64, outstanding: 64, ratioMin: 1 },
   { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 },
   { kind: 'get', connections: 1, outstanding: 64, ratioMin: 2 },
-  { kind: 'set', connections: 1, outstanding: 1, ratioMin: 1.2 },
+  { kind: 'set', connections: 1, outstanding: 1, ratioMin: 1.2, latencyRatioMax: 0.6 },
   { kind: 'get', connections: 1, outstanding: 1, ratioMin: 1.2 },
 ];
 const idleMs = 3000;
@@ -120,13 +120,15 @@ function printRatios(
   print: Print,
 ): void {
   const rows = comparisons.map(
-    ({ target, throughputRatio, cpuEfficiencyRatio, missedTargetMessage: missedMessage }) => [
+    ({ target, throughputRatio, cpuEfficiencyRatio, latencyRatio, missedTargetMessage }) => [
       workloadLabel(target),
       ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
-      missedMessage === undefined ? 'met' : 'missed',
+      latencyRatio.toFixed(2),
+      target.latencyRatioMax?.toFixed(2) ?? '',
+      missedTargetMessage === undefined ? 'met' : 'missed',
     ],
   );
-  const header = ['', 'operations/s', 'per server-CPU-s', 'at least', ''];
+  const header = ['', 'operations/s', 'per server-CPU-s', 'at least', 'p50', 'at most', ''];
   print('');
   print(`${subject.name} as a multiple of ${baseline.name}`);
   for (const line of tableLines(header, rows)) print(line);

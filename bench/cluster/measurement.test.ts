@@ -41,6 +41,17 @@ describe('a target', () => {
     expect(byProcessor.missedTargetMessage).toContain('1.50 times those per server-CPU-s');
   });
 
+  it('is missed if the median latency exceeds its limit', () => {
+    const messageAt = (p50Ms: number) =>
+      compareWithTarget(
+        { ...target, latencyRatioMax: 0.6 },
+        { ...measurementOf(3000, 3000), p50Ms },
+        measurementOf(1000, 1000),
+      ).missedTargetMessage;
+    expect(messageAt(0.6)).toBeUndefined();
+    expect(messageAt(0.7)).toContain('0.70 times the median latency');
+  });
+
   it('is missed if no operation completed', () => {
     expect(
       compareWithTarget(target, measurementOf(0, 0), measurementOf(0, 0)).missedTargetMessage,

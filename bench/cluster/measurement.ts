@@ -148,6 +148,8 @@ export function medianOf(rounds: readonly Measurement[]): Measurement {
 /** A workload, and the minimum throughput of the system under test relative to the baseline. */
 export interface RatioTarget extends Workload {
   readonly ratioMin: number;
+  /** The highest median latency, relative to that of the baseline. */
+  readonly latencyRatioMax?: number;
 }
 
 export interface Comparison {
@@ -156,7 +158,9 @@ export interface Comparison {
   readonly throughputRatio: number;
   /** Operations per CPU second of the system under test, divided by those of the baseline. */
   readonly cpuEfficiencyRatio: number;
-  /** An error message, set if either ratio is below the target. */
+  /** Median latency of the system under test, divided by that of the baseline. */
+  readonly latencyRatio: number;
+  /** An error message, set if a ratio misses its target. */
   readonly missedTargetMessage: string | undefined;
 }
 
@@ -172,11 +176,18 @@ export function compareWithTarget(
     `missed: ${workloadLabel(target)}: ${throughputRatio.toFixed(2)} times the operations/s and ` +
     `${cpuEfficiencyRatio.toFixed(2)} times those per server-CPU-s; both must be at least ` +
     `${target.ratioMin}`;
+  const latencyRatio = subject.p50Ms / baseline.p50Ms;
+  const latencyMessage =
+    latencyRatio > (target.latencyRatioMax ?? Number.POSITIVE_INFINITY)
+      ? `missed: ${workloadLabel(target)}: ${latencyRatio.toFixed(2)} times the median latency; ` +
+        `it must be at most ${target.latencyRatioMax}`
+      : undefined;
   return {
     target,
     throughputRatio,
     cpuEfficiencyRatio,
-    missedTargetMessage: isMet ? undefined : message,
+    latencyRatio,
+    missedTargetMessage: isMet ? latencyMessage : message,
   };
 }
 

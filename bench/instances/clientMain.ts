@@ -1,15 +1,15 @@
 /** The client process of one system. It starts the system, and runs the loads that IPC requests. */
 import { Loads } from './loads.js';
-import { startPostgres } from './systems/postgres.js';
+import { type PostgresOptions, startPostgres } from './systems/postgres.js';
 import { type RaftchartOptions, startRaftchart } from './systems/raftchart.js';
 import { startRestate } from './systems/restate.js';
 import type { System } from './systems/system.js';
 
-export type SystemOptions = 'PostgreSQL' | 'Restate' | RaftchartOptions;
+export type SystemOptions = 'Restate' | PostgresOptions | RaftchartOptions;
 
 function start(options: SystemOptions): Promise<System> {
-  if (options === 'PostgreSQL') return startPostgres();
-  return options === 'Restate' ? startRestate() : startRaftchart(options);
+  if (options === 'Restate') return startRestate();
+  return 'updates' in options ? startPostgres(options) : startRaftchart(options);
 }
 
 const starting = start(JSON.parse(process.argv[2]!) as SystemOptions);

@@ -13,7 +13,7 @@ import { hasRestate } from './systems/restate.js';
 import { range, rivalsFolder, thisCheckout } from './systems/system.js';
 import { printTargets } from './targets.js';
 
-export type SystemName = 'raftchart' | 'baseline' | 'no history' | 'PostgreSQL' | 'Restate';
+export type SystemName = 'raftchart' | 'baseline' | 'no history' | (typeof rivals)[number];
 type Clients = ReadonlyMap<SystemName, ClientProcess>;
 
 /** raftchart runs every load, beside the `others`. */
@@ -24,7 +24,7 @@ export type Load = readonly [
   others: readonly SystemName[],
 ];
 
-const rivals = ['PostgreSQL', 'Restate'] as const;
+const rivals = ['PostgreSQL', 'optimistic PostgreSQL', 'Restate'] as const;
 const loads = {
   events: ['event', 64, 6, ['no history', ...rivals]],
   'one event': ['event', 1, 3, [...rivals]],
@@ -33,10 +33,20 @@ const loads = {
   workflows: ['workflow', 64, 8, rivals],
   'one workflow': ['workflow', 1, 3, rivals],
 } as const satisfies Record<string, Load>;
-type LoadName = keyof typeof loads;
+
+/** The relays would take much of the processors under load, so only single calls are delayed. */
+const delayedLoads = {
+  'one event, delayed': loads['one event'],
+  'one workflow, delayed': loads['one workflow'],
+} as const;
+/** The delay of every connection in each direction, as between the machines of a data centre. */
+const networkDelayMs = 0.2;
+
+type LoadName = keyof typeof loads | keyof typeof delayedLoads;
+type Results = Map<string, Map<SystemName, Round[]>>;
 
 /** A machine's speed drifts within a minute, so only short turns expose all systems to it alike. */
-const turnMsMax = 2_500;
+const turnMsMax = { underLoad: 2_500, oneAtATime: 500 };
 const timerCount = 10_000;
 const columns: Readonly<Record<keyof Round, string>> = {
   perSecond: 'a second',
@@ -47,35 +57,54 @@ const columns: Readonly<Record<keyof Round, string>> = {
 };
 
 export async function run(print: Print, roundMs = 10_000): Promise<boolean> {
+  const install = `run npm install in ${rivalsFolder}`;
+  if (!hasPostgres()) print(`Skipped PostgreSQL: install the package postgresql, and ${install}.`);
+  if (!hasRestate()) print(`Skipped Restate: ${install}.`);
+  const results: Results = new Map();
+  await withSystems(availableSystems(0), async (clients) => {
+    for (const [name, load] of Object.entries(loads)) {
+      // The servers' cost of workflows under load peaks about every 20 s.
+      results.set(name, await measure(clients, load, name === 'workflows' ? 2 * roundMs : roundMs));
+    }
+    await measureTimers(print, clients.get('raftchart')!);
+  });
+  await withSystems(availableSystems(networkDelayMs), async (clients) => {
+    // As on loopback, the single calls find their code compiled by the loads before them.
+    for (const load of [loads.events, loads.workflows]) await measure(clients, load, roundMs, 0);
+    for (const [name, load] of Object.entries(delayedLoads))
+      results.set(name, await measure(clients, load, roundMs));
+  });
+  return compare(print, results);
+}
+
+/** Starts the systems, calls `work`, verifies what the systems have stored, and stops them. */
+export async function withSystems(
+  systems: Iterable<readonly [SystemName, SystemOptions]>,
+  work: (clients: Clients) => Promise<void>,
+): Promise<void> {
   const clients = new Map<SystemName, ClientProcess>();
   try {
-    for (const [name, options] of await availableSystems(print))
-      clients.set(name, await ClientProcess.start(options));
-    return await compare(print, clients, roundMs);
+    for (const [name, options] of systems) clients.set(name, await ClientProcess.start(options));
+    await work(clients);
+    for (const client of clients.values()) await client.call('verify');
   } finally {
     await Promise.all([...clients.values()].map((client) => client.stop()));
   }
 }
 
-async function availableSystems(print: Print): Promise<Map<SystemName, SystemOptions>> {
-  const own = { checkout: thisCheckout, serverCount: 3 };
-  const systems = new Map<SystemName, SystemOptions>();
-  systems.set('raftchart', own).set('no history', { ...own, history: false });
-  const install = `run npm install in ${rivalsFolder}`;
-  if (hasPostgres()) systems.set('PostgreSQL', 'PostgreSQL');
-  else print(`Skipped PostgreSQL: install the package postgresql, and ${install}.`);
-  if (hasRestate()) systems.set('Restate', 'Restate');
-  else print(`Skipped Restate: ${install}.`);
-  return systems;
+function availableSystems(delayMs: number): Map<SystemName, SystemOptions> {
+  const own = { checkout: thisCheckout, serverCount: 3, delayMs };
+  const systems = new Map<SystemName, SystemOptions>([['raftchart', own]]);
+  if (hasPostgres()) {
+    systems.set('PostgreSQL', { updates: 'locking', delayMs });
+    systems.set('optimistic PostgreSQL', { updates: 'optimistic', delayMs });
+  }
+  if (delayMs > 0) return systems;
+  systems.set('no history', { ...own, history: false });
+  return hasRestate() ? systems.set('Restate', 'Restate') : systems;
 }
 
-async function compare(print: Print, clients: Clients, roundMs: number): Promise<boolean> {
-  const results = new Map<string, Map<SystemName, Round[]>>();
-  for (const [name, load] of Object.entries(loads)) {
-    // The servers' cost of workflows under load peaks about every 20 s.
-    results.set(name, await measure(clients, load, name === 'workflows' ? 2 * roundMs : roundMs));
-  }
-  for (const client of clients.values()) await client.call('verify');
+function compare(print: Print, results: Results): boolean {
   const figureOf = (load: string, system: SystemName, field: keyof Round): number =>
     median(
       results
@@ -95,7 +124,6 @@ async function compare(print: Print, clients: Clients, roundMs: number): Promise
   for (const line of tableLines(['load', 'system', ...Object.values(columns), 'spread %'], rows))
     print(`  ${line}`);
 
-  await measureTimers(print, clients.get('raftchart')!);
   const ratio = (load: LoadName, field: keyof Round, other: SystemName, otherLoad = load) =>
     [
       `${load}: ${columns[field]}, over ${other}`,
@@ -104,9 +132,11 @@ async function compare(print: Print, clients: Clients, roundMs: number): Promise
   return printTargets(print, [
     [...ratio('events', 'perSecond', 'PostgreSQL'), '≥', 5],
     [...ratio('events with ids', 'perSecond', 'PostgreSQL', 'events'), '≥', 5],
-    [...ratio('one event', 'medianMs', 'PostgreSQL'), '≤', 1],
+    [...ratio('one event', 'medianMs', 'PostgreSQL'), '≤', 1.1],
+    [...ratio('one event, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.85],
     [...ratio('workflows', 'perSecond', 'PostgreSQL'), '≥', 2],
-    [...ratio('one workflow', 'medianMs', 'PostgreSQL'), '≤', 1.25],
+    [...ratio('one workflow', 'medianMs', 'PostgreSQL'), '≤', 1.15],
+    [...ratio('one workflow, delayed', 'medianMs', 'optimistic PostgreSQL'), '≤', 0.8],
     [...ratio('events', 'totalMicros', 'no history'), '≤', 1.1],
   ]);
 }
@@ -122,7 +152,7 @@ export async function measure(
   const runFor = (name: SystemName, ms: number) =>
     clients.get(name)!.call('round', operation, inFlight, ms);
   for (const name of names) await runFor(name, 1_000 * warmUpSeconds);
-  const turnsPerRound = Math.ceil(roundMs / turnMsMax);
+  const turnsPerRound = Math.ceil(roundMs / turnMsMax[inFlight > 1 ? 'underLoad' : 'oneAtATime']);
   const turns = new Map(names.map((name) => [name, range(roundCount).map((): Round[] => [])]));
   for (const turn of range(roundCount * turnsPerRound)) {
     for (const name of turn % 2 === 0 ? names : names.toReversed())

@@ -1,6 +1,8 @@
 /**
  * XState on PostgreSQL, made by hand: the client locks a row, steps the machine, and stores the
- * state. A primary has two standbys, of which one must confirm each commit.
+ * state. A primary has two standbys, of which one must confirm each commit. That makes five round
+ * trips. An optimistic client needs three: it reads without a lock, and updates the row only if its
+ * version is unchanged.
  */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -11,12 +13,21 @@ import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { makeBenchFolder, spawnLogged } from '../../harness/processes.js';
 import { createWorkflow, increment, initialStateOf, nextStateOf, turnstile } from '../charts.js';
-import { findRival, requireRival, type System, untilSuccess } from './system.js';
+import { delayedPorts, findRival, requireRival, type System, untilSuccess } from './system.js';
+
+export interface PostgresOptions {
+  readonly updates: 'locking' | 'optimistic';
+  /** The delay of every connection in each direction. */
+  readonly delayMs?: number;
+}
 
 const statements = {
   lock: 'select state from actors where key = $1 for update',
   insert: 'insert into actors values ($1, $2)',
   update: 'update actors set state = $2 where key = $1',
+  read: 'select state, version from actors where key = $1',
+  insertIfAbsent: 'insert into actors values ($1, $2) on conflict do nothing',
+  swap: 'update actors set state = $2, version = version + 1 where key = $1 and version = $3',
 };
 
 function programPath(name: string): string {
@@ -37,7 +48,7 @@ function handOver(folder: string): string[] {
   return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, '--clear-groups'];
 }
 
-export async function startPostgres(): Promise<System> {
+export async function startPostgres({ updates, delayMs }: PostgresOptions): Promise<System> {
   const [folder, ports] = [makeBenchFolder(), await freePorts(3)];
   const prefix = handOver(folder);
   const commandFor = (name: string, n: number): string[] => [
@@ -58,7 +69,9 @@ export async function startPostgres(): Promise<System> {
   };
   runTool([...commandFor('initdb', 0), '-U', 'bench', '-A', 'trust', '-E', 'UTF8']);
   const processes = [serve(0)];
-  const connectionString = `postgres://bench@127.0.0.1:${ports[0]}/postgres`;
+  // The client and the standbys all connect to this port.
+  const [port] = await delayedPorts([ports[0]!], delayMs);
+  const connectionString = `postgres://bench@127.0.0.1:${port}/postgres`;
   // The connections stay open during the rounds of the other systems.
   const pool = new (requireRival('pg').Pool)({ connectionString, max: 16, idleTimeoutMillis: 0 });
   pool.on('error', () => {});
@@ -72,11 +85,13 @@ export async function startPostgres(): Promise<System> {
   }
   const standbys = "select count(*)::int from pg_stat_replication where sync_state = 'quorum'";
   await untilSuccess(processes, async () => assert.equal(await select(standbys), 2));
-  await pool.query('create table actors (key text primary key, state jsonb not null)');
+  await pool.query(
+    'create table actors (key text primary key, state jsonb not null, version int default 0)',
+  );
 
   const execute = (database: any, name: keyof typeof statements, values: readonly unknown[]) =>
     database.query({ name, text: statements[name], values });
-  const apply = async (chart: AnyStateMachine, key: string, event: AnyEventObject) => {
+  const applyWithLock = async (chart: AnyStateMachine, key: string, event: AnyEventObject) => {
     const database = await pool.connect();
     await database.query('begin');
     const [row] = (await execute(database, 'lock', [key])).rows;
@@ -86,6 +101,17 @@ export async function startPostgres(): Promise<System> {
     database.release();
     return state;
   };
+  const applyOptimistically: typeof applyWithLock = async (chart, key, event) => {
+    for (;;) {
+      const [row] = (await execute(pool, 'read', [key])).rows;
+      const state = nextStateOf(chart, row?.state, event);
+      const { rowCount } = await (row === undefined
+        ? execute(pool, 'insertIfAbsent', [key, state])
+        : execute(pool, 'swap', [key, state, row.version]));
+      if (rowCount === 1) return state;
+    }
+  };
+  const apply = updates === 'locking' ? applyWithLock : applyOptimistically;
   const workflow = createWorkflow(fromPromise<number, number>(({ input }) => increment(input)));
   return {
     processes,

@@ -6,13 +6,17 @@ import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import type { ListOptions } from '../../../services/replicated/replicate.js';
 import { ClusterLayout } from '../../harness/clusterLayout.js';
 import { makeBenchFolder, spawnLogged } from '../../harness/processes.js';
-import { range, type System, untilSuccess } from './system.js';
+import { delayedPorts, range, type System, untilSuccess } from './system.js';
 
 export interface RaftchartOptions {
   /** The built checkout of the release to run. */
   readonly checkout: string;
   readonly serverCount: number;
   readonly history?: false;
+  /** The delay of every connection in each direction. */
+  readonly delayMs?: number;
+  /** Whether the client watches a workflow until it ends, as every release can. */
+  readonly watches?: boolean;
 }
 
 export interface Raftchart extends System {
@@ -27,17 +31,21 @@ export interface Raftchart extends System {
 const machinesPath = fileURLToPath(new URL('raftchartMachines.js', import.meta.url));
 
 export async function startRaftchart(options: RaftchartOptions): Promise<Raftchart> {
-  const { checkout, serverCount, history } = options;
+  const { checkout, serverCount, history, delayMs, watches } = options;
   process.env['BENCH_CHECKOUT'] = checkout;
   process.env['BENCH_OPTIONS'] = JSON.stringify({ history });
   const { machines, importFromBuild } = await import('./raftchartMachines.js');
   const [folder, layout] = [makeBenchFolder(), await ClusterLayout.reserve(serverCount)];
   const processes: ManagedProcess[] = [];
+  const raftPorts = layout.servers.map(({ raftPort }) => raftPort);
+  const addresses = (await delayedPorts(raftPorts, delayMs)).map((port) => `127.0.0.1:${port}`);
+  const members = layout.servers.map(({ id }, n) => `${id}=${addresses[n]}`);
   const serve = (flags: readonly string[]): void => {
     const command = [process.execPath, join(checkout, 'dist/cli/main.js'), 'serve', ...flags];
-    command.push(`--machines=${machinesPath}`, `--servers=${layout.members.join()}`);
+    command.push(`--machines=${machinesPath}`, `--servers=${members.join()}`);
     for (const n of range(serverCount)) {
-      const commandLine = [...command, ...layout.serverArgs(n, folder)];
+      const listen = `--listen=${layout.raftAddresses[n]}`;
+      const commandLine = [...command, listen, ...layout.serverArgs(n, folder)];
       processes[n] = spawnLogged(commandLine, join(folder, `${n}.log`));
     }
   };
@@ -46,7 +54,7 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
   const poller = layout.poller(1_000);
   // Connect to the leader, as the client of PostgreSQL connects to the primary.
   const { id: leaderId } = await untilSuccess(processes, () => poller.converged());
-  const leader = layout.raftAddresses[layout.servers.findIndex(({ id }) => id === leaderId)];
+  const leader = addresses[layout.servers.findIndex(({ id }) => id === leaderId)];
   const client = await connect(leader, { timeoutMs: 120_000 });
   const actor = (machine: string, key: string): any => machines.actor(client, machine, key);
   const count: Raftchart['count'] = async (filter) => (await machines.count(client, filter)).total;
@@ -58,7 +66,12 @@ export async function startRaftchart(options: RaftchartOptions): Promise<Raftcha
     send: async (key, event, id) =>
       (await actor('turnstile', key).execute(event, { id })).snapshot.context,
     read: async (key) => (await actor('turnstile', key).read()).context,
-    runWorkflow: (key) => toPromise(createActor(actor('workflow', key), { input: {} }).start()),
+    async runWorkflow(key) {
+      const workflow = actor('workflow', key);
+      if (watches === true) return toPromise(createActor(workflow, { input: {} }).start());
+      await workflow.start({ input: {} });
+      return (await workflow.result()).output;
+    },
     countFinishedWorkflows: () => count({ machine: 'workflow', status: 'done' }),
     kill: () => Promise.all(processes.map((child) => child.kill())),
     restart: () => serve([]),

@@ -1,4 +1,6 @@
 /** The interface of a system under test, and what the systems share. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -31,6 +33,21 @@ export function findRival(name: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Returns ports that lead to `ports`, with a delay in each direction. */
+export async function delayedPorts(
+  ports: readonly number[],
+  delayMs = 0,
+): Promise<readonly number[]> {
+  if (delayMs === 0) return ports;
+  const relay = fork(
+    new URL('delayRelayMain.js', import.meta.url),
+    [delayMs, ...ports].map(String),
+  );
+  const [response] = await Promise.race([once(relay, 'message'), once(relay, 'exit')]);
+  if (!Array.isArray(response)) throw new Error('the relay has exited');
+  return response;
 }
 
 export function range(length: number): number[] {
