@@ -2,6 +2,7 @@
 
 export { RaftError, type RaftErrorCode } from '../actors/raftError.js';
 export type { WebRequest } from '../services/operations/http/httpExchange.js';
+export type { ResultOptions } from '../services/replicated/client/resultCall.js';
 export type { WebClientStatus } from '../services/replicated/web/client/subscriptions.js';
 export type {
   WebCallOptions,

@@ -27,8 +27,7 @@ try {
     await logic.execute({ type: 'pay' });
   });
   await Promise.all(payments);
-  const finalStates = orders.map(({ actor }) => waitFor(actor, ({ status }) => status === 'done'));
-  const snapshots = await Promise.all(finalStates);
+  const snapshots = await Promise.all(orders.map(({ logic }) => logic.result()));
   console.log(orderTable(orders.map(({ key }, i) => [key, snapshots[i]])));
 } finally {
   await cluster.stop();

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { replicate } from 'raftchart';
 import { serveMachines } from 'raftchart/node';
-import { createActor, waitFor } from 'xstate';
 import { orderMachine } from './orderMachine.js';
 import { orderTable } from './orderTable.js';
 
@@ -32,8 +31,8 @@ try {
   console.log('an order is placed, and all servers have stopped');
 
   const secondRun = await startAll(folder, { bootstrap: false });
-  const ann = createActor(machines.actor(secondRun[0], 'order', 'ann')).start();
-  console.log(orderTable([['ann', await waitFor(ann, ({ status }) => status === 'done')]]));
+  const ann = machines.actor(secondRun[0], 'order', 'ann');
+  console.log(orderTable([['ann', await ann.result()]]));
   await Promise.all(secondRun.map((server) => server.stop()));
 } finally {
   await rm(folder, { recursive: true, force: true });

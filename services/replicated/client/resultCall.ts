@@ -1,10 +1,10 @@
 /**
  * The parts of `result` that native clients and the web client share.
  *
- * A wait begins at a version at which the instance is known to be active, and settles with the first
- * *end* after it: a change that leaves the instance final, failed or removed. That version comes from
- * a linearizable read, or from the `start` just before the call. A server stays silent until it has
- * passed the version, so one that lags cannot report an earlier instance or an earlier failure.
+ * A wait begins at a version at which the instance is known to be active, and settles with the
+ * first *end* after it: a change that leaves the instance final, failed or removed. That version
+ * comes from a linearizable read, or from the `start` just before the call. A server stays silent
+ * until it has passed the version, so one that lags cannot report an earlier instance or failure.
  */
 import type { AnyMachineSnapshot } from 'xstate';
 import { Deadline } from '../../../actors/client/deadline.js';
@@ -26,7 +26,7 @@ export function isEnd(state: { readonly status: string } | undefined): boolean {
 }
 
 /** The state of an instance at one version. */
-export interface VersionedSnapshot {
+interface VersionedSnapshot {
   readonly version: number;
   readonly snapshot: AnyMachineSnapshot;
 }
@@ -73,11 +73,13 @@ export class ResultCalls {
       throw new RangeError(`timeoutMs: ${timeoutMs} is not a positive number`);
     signal?.throwIfAborted();
     const snapshot = await this.#endWithin(new Deadline(this.#clock, options));
-    if (snapshot === undefined) throw this.#rejection('missing', 'does not exist');
+    if (snapshot === undefined) throw rejection('missing', `${this.#address} does not exist`);
     if (snapshot.status !== 'error') return snapshot;
-    throw this.#rejection(
+    const [summary, detail] = [`${this.#address} has failed`, errorMessageOf(snapshot.error)];
+    // A web handler replaces the error with that summary, unless the app explains it.
+    throw rejection(
       'failed',
-      `has failed: ${errorMessageOf(snapshot.error)}`,
+      detail === summary ? summary : `${summary}: ${detail}`,
       snapshot.error,
     );
   }
@@ -94,11 +96,9 @@ export class ResultCalls {
       throw error;
     }
   }
+}
 
-  #rejection(reason: 'missing' | 'failed', problem: string, cause?: unknown): RaftError {
-    const error = new RaftError('RAFT_APPLY_THREW', 'notDone', `${this.#address} ${problem}`, {
-      cause,
-    });
-    return Object.assign(error, { origin: 'library', reason });
-  }
+function rejection(reason: 'missing' | 'failed', message: string, cause?: unknown): RaftError {
+  const error = new RaftError('RAFT_APPLY_THREW', 'notDone', message, { cause });
+  return Object.assign(error, { origin: 'library', reason });
 }

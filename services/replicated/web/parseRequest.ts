@@ -108,6 +108,7 @@ function parsePoll({ waitMs, cursors }: Fields): PollRequest {
     return {
       ...parseAddress(fields),
       after: after === undefined ? after : asCount(after, 'after'),
+      ...(fields['untilEnd'] === true && { untilEnd: true }),
     };
   });
   const addresses = new Set(parsed.map(idOf));

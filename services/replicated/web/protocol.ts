@@ -44,6 +44,8 @@ export interface SendRequest extends Address {
 /** A client's position in an instance's change feed. `after` is absent in the first poll. */
 export interface Cursor extends Address {
   readonly after?: number | undefined;
+  /** Asks only for the change that leaves the instance not active. Handlers may ignore it. */
+  readonly untilEnd?: true;
 }
 
 /** Requests the changes of several instances, and waits up to `waitMs` for the first one. */
@@ -94,6 +96,8 @@ export interface AppliedEvent {
 export interface SendResponse {
   /** The instance's state. Absent if the instance does not exist or the client may not read it. */
   readonly state?: VisibleState | undefined;
+  /** The cursor that follows `state`. Only the response to a start has it. */
+  readonly after?: number;
   readonly created: boolean;
   readonly outcomes: readonly (AppliedEvent | ErrorResponse)[];
 }

@@ -278,6 +278,18 @@ export const clientMutants: readonly Mutant[] = [
     unitTest: 'machines/client/rules/requests.test.ts',
   },
   {
+    id: 'result-of-earlier-instance',
+    bug: 'A wait for a result gets the end of an earlier instance with the same key.',
+    breaks: ['Results Report Their Own End'],
+    text: replaceIn(
+      'services/replicated/client/waitForEnd.ts',
+      'let after = from;',
+      'let after = 0;',
+    ),
+    searchSpace: 'cluster',
+    unitTest: 'services/replicated/client/resultCall.test.ts',
+  },
+  {
     id: 'retry-goes-last',
     bug: 'After a transfer, a router sends a retried command behind later ones.',
     breaks: ['Commands Keep Their Order'],

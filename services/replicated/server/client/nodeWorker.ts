@@ -65,7 +65,7 @@ const knownOptions: KnownOptions<ActivityWorkerOptions> = {
  * ```ts
  * import { activity, createCluster, replicate } from 'raftchart';
  * import { startWorker } from 'raftchart/node';
- * import { createActor, setup, toPromise } from 'xstate';
+ * import { setup } from 'xstate';
  *
  * const render = activity(async () => console.log('rendered'), { workerOnly: true }); // rendered
  * const report = setup({ actors: { render } }).createMachine({
@@ -75,7 +75,9 @@ const knownOptions: KnownOptions<ActivityWorkerOptions> = {
  * const machines = replicate({ report });
  * const cluster = await createCluster({ servers: 1, stateMachine: machines });
  * const worker = startWorker(machines, cluster); // Or pass the result of `connect`.
- * await toPromise(createActor(machines.actor(cluster, 'report', 'may'), { input: {} }).start());
+ * const may = machines.actor(cluster, 'report', 'may');
+ * await may.start();
+ * await may.result();
  * await worker.stop();
  * await cluster.stop();
  * ```

@@ -30,6 +30,7 @@ import {
   withoutError,
 } from '../../client/proxyLogic.js';
 import type { CompactedEvent, RejectedEvent } from '../../client/replicatedLogic.js';
+import { ResultCalls, type ResultOptions } from '../../client/resultCall.js';
 import { copyPacked, type Packed, pack, unpack } from '../../model/packing/pack.js';
 import type { OfType, ReplyTo } from '../../step/messages/reply.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
@@ -90,6 +91,11 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
     readonly handled: boolean;
     readonly reply?: ReplyTo<EventFromLogic<M>, Type>;
   }>;
+  /**
+   * Waits until the instance is final, and resolves with that snapshot. It needs the permission to
+   * read. Rejects with the reason `failed` or `missing`, and has no time limit by default.
+   */
+  result(options?: ResultOptions): Promise<WebSnapshot<M, Context> & { readonly status: 'done' }>;
   /** Reads the instance linearizably. `snapshot.exists` tells whether the instance exists. */
   read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
 }
@@ -113,11 +119,16 @@ export class WebProxy {
   readonly #address: Address;
   readonly #chart: AnyStateMachine | undefined;
   readonly #pending = new WeakMap<ActorSelf, PendingEvents>();
+  readonly #results: ResultCalls;
 
   constructor(parts: ClientServices, address: Address, chart: AnyStateMachine | undefined) {
     this.#parts = parts;
     this.#address = address;
     this.#chart = chart;
+    this.#results = new ResultCalls(idOf(address), parts.channel.clock, async (after, signal) => {
+      const state = await parts.subscriptions.waitForEnd(address, after, signal);
+      return state && this.#snapshotOrPlaceholder(state, false);
+    });
   }
 
   /** Returns the XState actor logic. `clientId` lets React tell different clients' logic apart. */
@@ -145,6 +156,7 @@ export class WebProxy {
       }),
       restoreSnapshot: (persisted: object) => this.#restore(persisted),
       execute: (event: EventObject, options?: WebExecuteOptions) => this.#execute(event, options),
+      result: (options?: ResultOptions) => this.#results.call(options),
       read: async (options: WebCallOptions = {}) => {
         checkCallOptions('read', options);
         const request = { op: 'read', ...this.#address } as const;
@@ -188,10 +200,9 @@ export class WebProxy {
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
-    return {
-      snapshot: this.#snapshotOrPlaceholder(result.state, undefined),
-      created: result.created,
-    };
+    const snapshot = this.#snapshotOrPlaceholder(result.state, undefined);
+    if (result.after !== undefined) this.#results.onStarted({ version: result.after, snapshot });
+    return { snapshot, created: result.created };
   }
 
   async #execute(event: EventObject, { id, ...options }: WebExecuteOptions & EventOptions = {}) {

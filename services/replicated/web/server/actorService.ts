@@ -149,6 +149,7 @@ export class ActorService {
     });
     return {
       state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
+      ...(mayRead && snapshot && typeof start === 'object' && { after: result.version }),
       created: result.created === true,
       outcomes: mergeOutcomes(refusals, outcomes),
     };

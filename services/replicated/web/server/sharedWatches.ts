@@ -6,9 +6,9 @@ import { finalVersion, VersionedWatches } from '../../../../actors/applying/vers
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { InstanceChanges } from '../../model/state/instanceCommand.js';
-import { type Address, idOf } from '../protocol.js';
+import { type Cursor, idOf } from '../protocol.js';
 
-type Position = Address & { readonly after: number };
+type Position = Cursor & { readonly after: number };
 
 export type WatchOutcome = { readonly changes: InstanceChanges } | { readonly error: unknown };
 
@@ -23,7 +23,7 @@ interface SharedWatch {
 
 export class SharedWatches {
   readonly #connection: ActorConnection;
-  /** For each instance, the pending watch that starts at the lowest version. */
+  /** For each instance and kind of watch, the pending watch that starts at the lowest version. */
   readonly #watches = new Map<string, SharedWatch>();
   /** The watches without a poll, oldest first, with the time at which their last poll ended. */
   readonly #unusedSinceMs = new Map<SharedWatch, number>();
@@ -38,7 +38,7 @@ export class SharedWatches {
 
   /** Whether a pending watch would report any change after `position`. */
   covers(position: Position): boolean {
-    return (this.#watches.get(idOf(position))?.after ?? Infinity) <= position.after;
+    return (this.#watches.get(watchIdOf(position))?.after ?? Infinity) <= position.after;
   }
 
   /** Calls `done` once, when the instance has a change that is newer than `position`. */
@@ -80,7 +80,7 @@ export class SharedWatches {
 
   /** Returns a pending watch that starts at or before `position`. Starts one if there is none. */
   #watchFor(position: Position): SharedWatch {
-    const id = idOf(position);
+    const id = watchIdOf(position);
     if (this.covers(position)) return this.#watches.get(id)!;
     const abortController = new AbortController();
     const forget = (): void => {
@@ -104,4 +104,9 @@ export class SharedWatches {
     );
     return watch;
   }
+}
+
+/** A watch for an instance's end skips changes, so it cannot serve the polls of actors. */
+function watchIdOf(position: Position): string {
+  return `${position.untilEnd ? 'end' : 'change'} ${idOf(position)}`;
 }

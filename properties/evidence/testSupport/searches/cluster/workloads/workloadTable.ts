@@ -28,6 +28,7 @@ import { recipeEventWorkload } from './recipeEvents.js';
 import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
 import { restartWorkload } from './restarts.js';
+import { resultWorkload } from './results.js';
 import { pubSubWorkload, themeWorkload } from './store.js';
 import { timeoutWorkload } from './timeouts.js';
 import { timerWorkload } from './timers.js';
@@ -130,6 +131,7 @@ const rows = {
   streams: { draw: streamWorkload, tolerates: usual },
   tenants: { draw: tenantWorkload, tolerates: ['deploy'], groups: 1, weight: 2 },
   watches: { draw: watchWorkload, tolerates: ['fullMemory', 'wrongClocks'], groups: 1 },
+  results: { draw: resultWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
   web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },
