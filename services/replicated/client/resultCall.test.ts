@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events';
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
+import { actorAdmin } from '../admin/createActorAdmin.js';
 import { errands } from '../testSupport/errands.fixture.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import type { ActorConnection } from './followChanges.js';
@@ -140,4 +141,20 @@ it.each(['RAFT_TIMEOUT', 'aborted'])('cancels its watch when it ends as %s', asy
 
 it.each([0, -1, Number.NaN, '5'])('refuses the timeout %s', async (timeoutMs) => {
   await expect(scripted().logic.result({ timeoutMs } as never)).rejects.toThrow(RangeError);
+});
+
+it('waits while an instance is paused, and rejects when an operator forgets one', async () => {
+  const cluster = startCluster();
+  const admin = actorAdmin(cluster);
+  const logics = ['a', 'b'].map((key) => errands.actor(cluster, 'errand', key));
+  for (const logic of logics) await cluster.settled(logic.start({ input }));
+  const outcomes = Promise.allSettled(logics.map((logic) => logic.result()));
+  await cluster.settled(admin.pause({ machine: 'errand', key: 'a' }));
+  await cluster.settled(admin.forget({ machine: 'errand', key: 'b' }));
+  await cluster.settled(admin.resume({ machine: 'errand', key: 'a' }));
+  await cluster.settled(logics[0]!.execute({ type: 'finish' }));
+  expect(await cluster.settled(outcomes)).toMatchObject([
+    { value: { output: 'mine' } },
+    { reason: { reason: 'missing' } },
+  ]);
 });
