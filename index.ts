@@ -168,6 +168,7 @@ export {
   activity,
   type InstanceCall,
   type ProgressCall,
+  type RateOptions,
   type RetryOptions,
 } from './services/replicated/step/activity.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/step/machineVersions.js';

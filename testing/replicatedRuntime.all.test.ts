@@ -331,3 +331,20 @@ describe("a machine with effects: 'leader'", () => {
     expect(effects).toEqual(['echo starts', 'echo stops', 'action', 'after the send']);
   });
 });
+
+it('two machines share the rate limit of an activity, in virtual time', async () => {
+  let callCount = 0;
+  const send = activity(async () => callCount++, { rate: { limit: 3, periodMs: 10_000 } });
+  const chart = () => createMachine({ invoke: { src: send } });
+  const { machines, cluster } = start({
+    a: chart(),
+    b: createMachine({ invoke: { src: chart() } }),
+  });
+  for (const key of ['1', '2', '3', '4'])
+    for (const name of ['a', 'b'] as const)
+      await cluster.settled(machines.actor(cluster, name, key).start());
+  await cluster.advance(9_000);
+  expect(callCount).toBe(3);
+  await cluster.advance(2_000);
+  expect(callCount).toBe(6);
+});

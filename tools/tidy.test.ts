@@ -516,6 +516,8 @@ describe('tests must pass on a busy machine, so they', () => {
       'services/replicated/log/legacy/nondeterminismGuards.test.ts',
       'services/replicated/sandbox/sandbox.test.ts',
       'properties/evidence/testSupport/searches/cluster/workloads/nodeValues.ts',
+      // A mock provider needs a clock for its rate limit. The test asserts only counts.
+      'services/replicated/server/rateLimits.all.e2e.test.ts',
     );
     expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

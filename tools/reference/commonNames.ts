@@ -58,7 +58,11 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'Replicated ReplicatedLogic',
       ),
       topic('instance', '', ''),
-      topic('activity', 'ActivityOptions RetryOptions', 'ActivityCall ProgressCall InstanceCall'),
+      topic(
+        'activity',
+        'ActivityOptions RetryOptions RateOptions',
+        'ActivityCall ProgressCall InstanceCall',
+      ),
       topic('sendToInstance', 'MessageOptions', 'UndeliveredEvent'),
       topic('reply', '', 'WithReply'),
       topic('replicateStrict', '', 'typedSendToInstance'),

@@ -80,7 +80,15 @@ export interface WorkerSummary {
 }
 
 /** What an attempt waits for before it begins. */
-export type ActivityWait = 'turn' | 'worker' | 'code' | 'slot' | 'isolation' | 'acceptance';
+export type ActivityWait =
+  | 'turn'
+  | 'worker'
+  | 'code'
+  | 'slot'
+  | 'isolation'
+  | 'acceptance'
+  | 'rate'
+  | 'upgrade';
 
 /** The invocations of one activity that wait for the same thing. */
 export interface WaitingActivities {

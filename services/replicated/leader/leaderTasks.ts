@@ -14,6 +14,8 @@ import { runDetached } from '../sandbox/nodeActivityScope.js';
 import { logicNameOf } from '../step/activity.js';
 import { publicAddressOf } from '../step/machineVersions.js';
 import { ActivityRunner } from './activities/activityRunner.js';
+import { RateExpiry } from './activities/rateExpiry.js';
+import { ratePolicyOf } from './activities/ratePolicy.js';
 import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
@@ -51,6 +53,7 @@ export class LeaderTasks {
   readonly runner: ActivityRunner;
   readonly deployment: Deployment;
   readonly #options: LeaderOptions;
+  readonly #rateExpiry: RateExpiry;
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
   /** The active code with which each worker was last compared. */
@@ -86,11 +89,13 @@ export class LeaderTasks {
       onDue: () => this.#scheduleWaitCheck(),
       isDraining: options.isDraining,
       logicOf: (name, source) => views.release().machines.get(name)?.activityLogic(source),
+      ratePolicyOf: (logic) => ratePolicyOf(views.release(), logic),
       getCode: () => releases.codeFor(views.store.machinesVersion),
       interrupter: options.interrupter,
       hasCode: () => !deployment.lacksCode,
       getLogTimeMs: () => views.logTimeMs,
     });
+    this.#rateExpiry = new RateExpiry(leaderContext, getStore);
     const send: RouteCommand = (command, done, group) =>
       route!(
         command,
@@ -124,6 +129,7 @@ export class LeaderTasks {
   reconcile(): void {
     const { store, logTimeMs } = this.#options.replica.context;
     this.runner.reconcile();
+    this.#rateExpiry.reconcile();
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
     this.#options.memoryGuard.reconcile();
@@ -181,6 +187,7 @@ export class LeaderTasks {
     this.#stopAdopting();
     this.#stopDeploying();
     this.runner.stop();
+    this.#rateExpiry.stop();
     this.#options.memoryGuard.reset();
     this.#outboxSender.stop();
     this.#idExpiry.stop();

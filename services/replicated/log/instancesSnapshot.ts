@@ -12,6 +12,7 @@
  *   object with that one field
  * - from feature level 5 on, one such line per history, which depends on the option `history`
  * - from feature level 7 on, lines with the packed receipts of each shard (`ids/receipts.ts`)
+ * - from feature level 9 on, one line per key of a rate limit (`rateLedger.ts`)
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 
@@ -40,6 +41,7 @@ import {
   type StoreCounters,
 } from '../model/state/instanceStore.js';
 import { isNumberedMessage, isWatermark } from '../model/state/outbox.js';
+import { isRateRecord } from '../model/state/rateLedger.js';
 import { type PackedCharts, StoredCharts } from '../model/state/storedCharts.js';
 import { utf8Of } from '../model/state/textSegments.js';
 import type { Releases } from '../step/machineVersions.js';
@@ -121,6 +123,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
   yield* table.instances();
   for (const line of store.receipts) yield `${line}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
+  for (const rate of store.rates) yield `${JSON.stringify({ rate })}\n`;
   for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
   for (const history of store.histories) yield `${JSON.stringify({ history })}\n`;
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
@@ -146,10 +149,11 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   return parseInstance(line.slice(0, tab), line.slice(tab + 1));
 }
 
-/** Restores a receipt, message, watermark or history. Returns false for any other line. */
+/** Restores a receipt, message, watermark, rate or history. Returns false for any other line. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
-  const { message, watermark, history } = record as Readonly<Record<string, unknown>>;
+  const { message, rate, watermark, history } = record as Readonly<Record<string, unknown>>;
   if (isNumberedMessage(message)) store.outbox.restore(message);
+  else if (isRateRecord(rate)) store.rates.set(rate);
   else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
   else if (isStoredHistory(history)) store.histories.set(history[0], history[1]);
   else return store.receipts.restore(record);

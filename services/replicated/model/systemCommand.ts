@@ -13,7 +13,7 @@ import type { Packed } from './packing/pack.js';
 import { Rejection } from './rejection.js';
 import { fromStored } from './state/commandCodec.js';
 import type { ExpireIdsCommand } from './state/ids/receipts.js';
-import { isCount } from './state/instance.js';
+import { isCount, type RateCharge } from './state/instance.js';
 import {
   type BatchCommand,
   commandLimits,
@@ -45,6 +45,8 @@ export type SystemCommand =
   | Heartbeat
   /** Resets an activity's count of interrupted attempts. It needs feature level 5. */
   | { readonly kind: 'stable'; readonly number: number; readonly token: number }
+  /** Removes records of `rateLedger.ts`, if they have expired. It needs feature level 9. */
+  | { readonly kind: 'expireRates'; readonly buckets: readonly string[] }
   | SettleCommand
   /** Carries several outcomes. Those beyond the entry's budget are skipped. It needs level 6. */
   | { readonly kind: 'settleAll'; readonly outcomes: readonly SettleCommand[] }
@@ -211,6 +213,8 @@ export interface SettleCommand {
   readonly retryInMs?: number;
   /** With `retryInMs`: why the attempt has failed. */
   readonly lastError?: ErrorDescription;
+  /** How long the rate key of the claim starts no attempt, in ms. */
+  readonly pauseMs?: number;
 }
 
 /** Carries what a running activity has sent to its parent. */
@@ -284,6 +288,7 @@ const parsers: {
     command.claims.every((claim) => isCount(claim?.number) && isCount(claim.token))
       ? command
       : undefined,
+  expireRates: (command) => (Array.isArray(command.buckets) ? command : undefined),
   heartbeat: (command) => (isHeartbeat(command) ? command : undefined),
   stable: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
   report: (command) =>
@@ -363,6 +368,8 @@ function validateSend(command: SendCommand): SendCommand {
 export interface ClaimCommand {
   readonly kind: 'claim';
   readonly numbers: readonly number[];
+  /** By number, the charges of the activities that have a rate limit. */
+  readonly rates?: Readonly<Record<number, RateCharge>>;
   /** Whether the previous leader handed its leadership over, so that no activity has killed it. */
   readonly isTransferred?: true;
 }

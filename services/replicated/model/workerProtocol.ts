@@ -19,12 +19,13 @@
  * - The attempt of a lost worker passes to another worker, since the work may have killed it. The
  *   leader takes it only after its first loss, and if a deploy has left no worker with its code.
  *   That does not apply to a former leader, whose lost attempts are treated like a leader's.
+ *   An attempt with a rate limit is released once another worker has room, as it needs a new token.
  *
  * Limits: callbacks, observables and plain actions stay on the leader.
  */
 
 import type { AbortCode } from './abortReason.js';
-import { type Activity, isCount } from './state/instance.js';
+import { type Activity, isCount, type RateCharge } from './state/instance.js';
 
 export const workerLimits = {
   leaseMsDefault: 15_000,
@@ -85,6 +86,8 @@ export interface Assignment {
   readonly key?: string;
   /** Whether the attempt under the replaced claim counts as interrupted. */
   readonly wasLost?: boolean;
+  /** It is charged when the attempt begins. */
+  readonly rate?: RateCharge;
 }
 
 /** Accepts offers. It is idempotent, and its result lists the attempts that may run as `begun`. */

@@ -54,12 +54,12 @@ export class InstanceViews {
   isInEntry = false;
   /** Whether this is the leader's view, whose results go into the log. */
   isEvaluating = false;
-  readonly #interrupter: Interrupter | undefined;
+  readonly interrupter: Interrupter | undefined;
   /** The instances whose migration has timed out here, so that no read or check repeats it. */
   readonly #timeouts = new WeakMap<Instance, { version: number; error: Error }>();
 
   constructor({ releases, isSimulated = false, interrupter }: ViewsOptions) {
-    this.#interrupter = interrupter;
+    this.interrupter = interrupter;
     this.releases = releases;
     this.isSimulated = isSimulated;
     this.#store.indexFields(releases.newest.indexes);
@@ -162,7 +162,7 @@ export class InstanceViews {
 
   /** Returns monotonic time in ms. It stands still where no time limit applies, as in a search. */
   nowMs(): number {
-    return this.#interrupter?.nowMs() ?? 0;
+    return this.interrupter?.nowMs() ?? 0;
   }
 
   /** Runs the code of `release` for a read or a check of an instance, within its time limit. */
@@ -170,7 +170,7 @@ export class InstanceViews {
     const known = this.#timeouts.get(instance);
     if (known?.version === release.version) throw known.error;
     try {
-      return withinTimeLimit(this.#interrupter, release.stepTimeoutMs, compute);
+      return withinTimeLimit(this.interrupter, release.stepTimeoutMs, compute);
     } catch (error) {
       if (error instanceof MigrationTimeout)
         this.#timeouts.set(instance, { version: release.version, error });

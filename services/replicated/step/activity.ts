@@ -10,6 +10,7 @@ import {
   warnOnce,
 } from '../../../actors/basics/warnings.js';
 import { hostedActor } from '../../../machines/xstate/xstateInternals.js';
+import { digestOf } from '../model/state/instance.js';
 import { localProgress, withHiddenField, withProgress } from './progress.js';
 
 /** The argument of an activity's function, if it needs nothing of {@link ProgressCall}. */
@@ -84,6 +85,11 @@ export interface RetryOptions {
   /** The longest delay, in ms. Default: one minute, or `delayMs` if that is longer. */
   readonly delayMsMax?: number;
   /**
+   * Shortens each delay by a random part of at most this fraction, from 0 to 1, so that jobs that
+   * fail together do not retry together. It does not apply to `retryAfterMs`. Default: 0.
+   */
+  readonly jitter?: number;
+  /**
    * Returns whether an error is worth another attempt. By default every error is. If this function
    * throws, the attempt is retried, and `onActionError` of `replicate` receives what it threw.
    */
@@ -94,7 +100,20 @@ export type AnyConcurrency<I = any> =
   | number
   | { readonly key: (input: I) => string; readonly limit: number; readonly total?: number };
 
-export interface ActivityOptions<Concurrency = number> {
+/** A rate limit. `I` is the input of the activity. */
+export interface RateOptions<I = any> {
+  /** The most attempts that start in any period: an integer up to a million. Groups share it. */
+  readonly limit: number;
+  /** The length of the sliding window, in ms. It is at most 366 days. */
+  readonly periodMs: number;
+  /**
+   * Gives each key a limit of its own. If it throws or returns no string, `onError` gets
+   * `ACTIVITY_KEY`. Default: one limit for all inputs.
+   */
+  readonly key?: (input: I) => string;
+}
+
+export interface ActivityOptions<Concurrency = number, I = any> {
   /**
    * Retries failed attempts with exponential backoff. By default the first failure is final. An
    * error with a number in its field `retryAfterMs` sets the next delay itself.
@@ -110,6 +129,12 @@ export interface ActivityOptions<Concurrency = number> {
    * the keys take turns. If `key` throws or returns no string, `onError` gets `ACTIVITY_KEY`.
    */
   readonly concurrency?: Concurrency;
+  /**
+   * Limits how often attempts start, in all machines that invoke this activity. The others wait,
+   * oldest first, and use up neither a retry nor their timeout. An error's `retryAfterMs` pauses
+   * all attempts of its key. Default: no limit.
+   */
+  readonly rate?: RateOptions<I>;
   /**
    * How many attempts may be interrupted by the loss of their leader or their worker, or
    * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
@@ -130,6 +155,7 @@ export interface ActivityDefinition extends ActivityOptions<AnyConcurrency> {
 
 /** The longest delay that the platform's timers support, in ms. */
 const timerMsMax = 2 ** 31 - 1;
+const hourMs = 3_600_000;
 
 const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
 
@@ -164,7 +190,7 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  */
 export function activity<O, I = unknown, C = any>(
   work: (call: InstanceCall<I, C>) => PromiseLike<O>,
-  options: ActivityOptions<AnyConcurrency<NoInfer<I>>> = {},
+  options: ActivityOptions<AnyConcurrency<NoInfer<I>>, NoInfer<I>> = {},
 ): PromiseActorLogic<O, I> {
   validateOptions(options);
   let prefix: string | undefined;
@@ -203,6 +229,7 @@ const knownOptions: KnownOptions<ActivityOptions> = {
   retry: true,
   timeoutMs: true,
   concurrency: true,
+  rate: true,
   interruptionsMax: true,
   workerOnly: true,
 };
@@ -212,6 +239,7 @@ const knownRetryOptions: KnownOptions<RetryOptions> = {
   delayMs: true,
   factor: true,
   delayMsMax: true,
+  jitter: true,
   when: true,
 };
 
@@ -222,6 +250,7 @@ function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
   const { POSITIVE_INFINITY: infinity } = Number;
   assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
   validateConcurrency(concurrency ?? 1);
+  if (options.rate !== undefined) validateRate(options.rate);
   assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);
   if (retry === undefined) return;
   if (retry.when?.constructor.name === 'AsyncFunction')
@@ -230,6 +259,7 @@ function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
   assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);
   assertInRange('retry.delayMsMax', retry.delayMsMax ?? 0, 0, timerMsMax);
   assertInRange('retry.factor', retry.factor ?? 1, 1, 1_000);
+  assertInRange('retry.jitter', retry.jitter ?? 0, 0, 1);
 }
 
 function validateConcurrency(option: AnyConcurrency): void {
@@ -238,10 +268,28 @@ function validateConcurrency(option: AnyConcurrency): void {
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
     throw new RangeError(`concurrency: there is no ${unknown}; known: key, limit, total`);
-  if (typeof key !== 'function' || key.constructor.name === 'AsyncFunction')
-    throw new TypeError('concurrency.key must be a synchronous function of the input');
+  assertKeyFunction('concurrency.key', key);
   assertInRange('concurrency.limit', limit, 1, Infinity);
   assertInRange('concurrency.total', total, 1, Infinity);
+}
+
+function validateRate(option: RateOptions): void {
+  if (Object(option) !== option)
+    throw new TypeError('rate must be an object, such as { limit: 10, periodMs: 1000 }');
+  const { limit, periodMs, key, ...others } = option;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new RangeError(`rate: there is no ${unknown}; known: limit, periodMs, key`);
+  if (key !== undefined) assertKeyFunction('rate.key', key);
+  assertInRange('rate.limit', limit, 1, 1_000_000);
+  if (!Number.isInteger(limit))
+    throw new RangeError(`rate.limit: ${limit} is not an integer; change periodMs instead`);
+  assertInRange('rate.periodMs', periodMs, 1, 366 * 24 * hourMs);
+}
+
+function assertKeyFunction(name: string, key: unknown): void {
+  if (typeof key !== 'function' || key.constructor.name === 'AsyncFunction')
+    throw new TypeError(`${name} must be a synchronous function of the input`);
 }
 
 function assertInRange(name: string, value: unknown, min: number, max: number): void {
@@ -251,26 +299,43 @@ function assertInRange(name: string, value: unknown, min: number, max: number): 
 
 /**
  * Returns the delay before the next attempt in ms, or undefined if the error is final. If the
- * user's code throws, it has not declared the error final, so the usual delay applies.
+ * user's code throws, it has not declared the error final, so the usual delay applies. The jitter
+ * is a hash of `id` and `failures`, so a simulated run can be replayed.
  */
 export function retryDelayMs(
   retry: RetryOptions | undefined,
   failures: number,
   error: unknown,
   onThrown?: (thrown: unknown) => void,
+  id = '',
 ): number | undefined {
   if (retry === undefined || failures >= retry.attempts) return undefined;
   try {
     if (retry.when !== undefined && !retry.when(error)) return undefined;
-    const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
-    if (typeof retryAfterMs === 'number' && retryAfterMs >= 0)
-      return Math.ceil(Math.min(retryAfterMs, timerMsMax));
+    const retryAfterMs = retryAfterMsOf(error);
+    if (retryAfterMs !== undefined) return Math.ceil(Math.min(retryAfterMs, timerMsMax));
   } catch (thrown) {
     onThrown?.(thrown);
   }
   const { delayMs = 1_000, factor = 2, delayMsMax = Math.max(delayMs, 60_000) } = retry;
   const growth = Math.min(factor ** (failures - 1), timerMsMax);
-  return Math.ceil(Math.min(delayMs * growth, delayMsMax));
+  const cut = ((retry.jitter ?? 0) * (digestOf(id, ` ${failures}`).low >>> 0)) / 2 ** 32;
+  return Math.ceil(Math.min(delayMs * growth, delayMsMax) * (1 - cut));
+}
+
+/** Returns how long an error pauses its rate key, in ms. One absurd value must not stop a key. */
+export function pauseMsOf(rate: RateOptions | undefined, error: unknown): number {
+  try {
+    return Math.ceil(Math.min(retryAfterMsOf(error) ?? 0, Math.max(rate?.periodMs ?? 0, hourMs)));
+  } catch {
+    return 0;
+  }
+}
+
+/** Throws if a getter of the error does. */
+function retryAfterMsOf(error: unknown): number | undefined {
+  const { retryAfterMs } = Object(error) as { readonly retryAfterMs?: unknown };
+  return typeof retryAfterMs === 'number' && retryAfterMs >= 0 ? retryAfterMs : undefined;
 }
 
 /** Returns the last name in the source of an activity, which is a path if a child invokes it. */

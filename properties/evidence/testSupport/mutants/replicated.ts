@@ -4,6 +4,7 @@ import { actorLawNames } from '../actorProbes/peers/actorLaws.js';
 import { hazardLawName } from '../actorProbes/peers/hazards.js';
 import { repairLawName } from '../actorProbes/peers/repairs.js';
 import { progressLaws } from '../searches/cluster/workloads/progress.js';
+import { rateLaw } from '../searches/cluster/workloads/rates.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';
@@ -423,6 +424,12 @@ const clusterMutants: readonly Mutant[] = [
     'An error with `retryAfterMs` does not delay the next attempt.',
     ['Attempts Follow Their Options'],
     ['step/activity.ts', 'Math.ceil(Math.min(retryAfterMs, timerMsMax))', '0'],
+  ),
+  mutant(
+    'rate-ignores-workers',
+    'An attempt that a worker begins does not count towards its rate limit.',
+    [rateLaw],
+    ['log/applying/activityClaims.ts', 'isCurrent && claim.rate', 'false'],
   ),
   mutant(
     'retry-beyond-attempts',

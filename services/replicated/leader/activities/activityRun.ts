@@ -36,6 +36,7 @@ import {
   type InstanceCall,
   type InvokingInstance,
   logicNameOf,
+  pauseMsOf,
   retryDelayMs,
   withInstance,
 } from '../../step/activity.js';
@@ -350,7 +351,7 @@ export class ActivityRun {
   #finish(outcome: ActivityOutcome, isFinal = false): void {
     this.#abortController = undefined;
     this.#cancelTimer?.();
-    const { number, source, attempt = 1, failures = 0 } = this.#pending.activity;
+    const { number, source, claim, attempt = 1, failures = 0 } = this.#pending.activity;
     const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
     const delayMs =
       'error' in outcome && !isFinal
@@ -359,6 +360,7 @@ export class ActivityRun {
             failures + this.#localFailureCount + 1,
             outcome.error,
             (thrown) => this.#reportWhenError(thrown),
+            idempotencyKeyOf(this.#pending.activity, this.#pending.instance),
           )
         : undefined;
     const thrown = 'error' in outcome ? outcome.error : undefined;
@@ -381,6 +383,8 @@ export class ActivityRun {
         ? this.#packOutcome(outcome)
         : { retryInMs: delayMs, lastError: lastError! };
     this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
+    const pauseMs = claim!.rate && pauseMsOf(this.#definition?.rate, thrown);
+    if (pauseMs) this.#outcome = { ...this.#outcome, pauseMs };
     this.#proposeNext();
   }
 

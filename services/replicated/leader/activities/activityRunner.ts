@@ -5,12 +5,14 @@
  *
  * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
  * hang therefore delay only their own lane. An activity that a worker should run takes a slot of
- * its lane too, and then goes to `workerDispatcher.ts`.
+ * its lane too, and then goes to `workerDispatcher.ts`. With a rate limit, it first passes the
+ * lane's `rateLimiter.ts`.
  *
  * A task is the current attempt of an activity. `attemptStates.ts` has its states.
  */
 
 import type { AnyActorLogic, EventObject } from 'xstate';
+import { supports } from '../../../../actors/capabilities.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { backoffMs, scheduleRetry } from '../../../../actors/time/retry.js';
 import {
@@ -23,7 +25,12 @@ import {
 import { abortCodeOf } from '../../model/abortReason.js';
 import { limits } from '../../model/limits.js';
 import type { Packed } from '../../model/packing/pack.js';
-import { type Activity, type Instance, parseAddress } from '../../model/state/instance.js';
+import {
+  type Activity,
+  type Instance,
+  parseAddress,
+  type RateCharge,
+} from '../../model/state/instance.js';
 import { rankOf } from '../../model/state/invocationKey.js';
 import type { SettleCommand } from '../../model/systemCommand.js';
 import { type Assignment, workerLimits } from '../../model/workerProtocol.js';
@@ -36,6 +43,8 @@ import { type ConcurrencyKey, keyOf, keysOf } from './concurrencyKeys.js';
 import { Lane } from './lane.js';
 import { type FinisherGuard, MemoryThrottle } from './memoryThrottle.js';
 import { OutcomeBatcher } from './outcomeBatcher.js';
+import type { RatedTask, RateHost } from './rateLimiter.js';
+import type { RatePolicy } from './ratePolicy.js';
 import type { ServerWorker } from './serverWorker.js';
 import { type DispatcherOptions, type LongestWait, WorkerDispatcher } from './workerDispatcher.js';
 
@@ -46,6 +55,7 @@ export interface RunnerOptions
     DispatcherOptions {
   /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
+  readonly ratePolicyOf?: (logic: AnyActorLogic) => RatePolicy | undefined;
   /** Whether this server has the code of the active machines. Otherwise it starts nothing. */
   readonly hasCode: () => boolean;
   /** Whether this server also runs the activities with `workerOnly` while there is no worker. */
@@ -60,7 +70,7 @@ export interface RunnerOptions
   readonly interrupter?: Interrupter | undefined;
 }
 
-interface Task {
+interface Task extends RatedTask {
   readonly number: number;
   readonly rank: string;
   state: AttemptState;
@@ -94,8 +104,10 @@ export class ActivityRunner {
   readonly #throttle: MemoryThrottle<Task>;
   /** The lanes that pause before they compute further keys. */
   readonly #keyPauses = new Map<Lane<Task>, Cancel>();
+  readonly #rateHost: RateHost;
   #code: Migrations | undefined;
   #servedHash: number | undefined;
+  #semanticsLevel: number | undefined;
   #isClaiming = false;
   #cancelClaimPause: Cancel | undefined;
   #serverWorker: ServerWorker | undefined;
@@ -126,9 +138,20 @@ export class ActivityRunner {
       getStore: options.getStore,
       retry: () => this.#proposeClaims(),
     });
+    const { clock } = options.leaderContext;
+    this.#rateHost = {
+      clock,
+      getStore: options.getStore,
+      nowMs: () => Math.max(clock.wallMs(), options.getLogTimeMs()),
+      onToken: () => {
+        this.#proposeClaims();
+        options.onDue?.();
+      },
+    };
     this.workers = new WorkerDispatcher(options, {
       onWorkersChanged: () => this.#takeBackFromWorkers(),
-      keyOf: (number) => this.#tasks.get(number)?.key,
+      keyOf: (number) => this.#tasks.get(number)?.key ?? this.#tasks.get(number)?.bucket,
+      confirmToken: (activity) => this.#confirmToken(activity),
       giveWayToOlder: (pending) => this.#giveWayToOlder(pending),
       interruptionsMaxOf: (pending) =>
         activityDefinitionOf(options.hasCode() && this.#logicOf(pending))?.interruptionsMax ??
@@ -142,7 +165,8 @@ export class ActivityRunner {
   reconcile(): void {
     if (!this.#options.hasCode() || this.#isStopped) return;
     const store = this.#options.getStore();
-    const hasNewCode = this.#followCode();
+    const hasNewCode = this.#followCode() || store.semanticsLevel !== this.#semanticsLevel;
+    this.#semanticsLevel = store.semanticsLevel;
     const changedNumbers = store.activities.takeChanges();
     if (!changedNumbers && !hasNewCode && store.servedHash === this.#servedHash) return;
     const claimed: PendingActivity[] = [];
@@ -177,7 +201,36 @@ export class ActivityRunner {
       this.#tasks.delete(task.number);
       task.lane.remove(task);
     } else task.lane.place(task, attemptStates[target].place);
+    this.#placeInRate(task);
     return true;
+  }
+
+  /** An offer keeps its token reserved until a worker accepts it. */
+  #placeInRate(task: Task): void {
+    if (task.bucket === undefined) return;
+    const isOnOffer =
+      task.state === 'assigned' &&
+      findPendingActivity(this.#options.getStore(), task.number)?.activity.claim?.isOffer;
+    task.lane.rate!.place(task, isOnOffer ? 'token' : attemptStates[task.state].ratePlace);
+  }
+
+  #chargeOf({ lane, bucket }: Task): RateCharge {
+    return {
+      bucket: bucket!,
+      keptMs: lane.rate!.policy.shareOf(this.#options.getStore()).windowMs,
+    };
+  }
+
+  /** A key may have been paused during the wait for a worker. A lost attempt has used its token. */
+  #confirmToken({ number, claim }: Activity): RateCharge | false | undefined {
+    const task = this.#tasks.get(number);
+    if (task === undefined) return claim?.rate && false;
+    if (task.lane.rate === undefined) return undefined;
+    const isReserved = task.bucket !== undefined && (task.state === 'unassigned' || claim?.isOffer);
+    if (isReserved && task.lane.rate.hasTokenFor(task)) return this.#chargeOf(task);
+    if (this.#transition(task, 'needsToken'))
+      this.#options.clock.defer(() => this.#proposeClaims());
+    return false;
   }
 
   /** Returns the task of an activity, in its current lane. A new one is `delayed`. */
@@ -237,8 +290,14 @@ export class ActivityRunner {
     const { interrupter, clock } = this.#options;
     const tasks = this.#awaitsMigration(lane) ? [] : [...lane.unkeyed];
     const limitMs = this.#code?.stepTimeoutMs ?? limits.stepTimeoutMs;
-    const keys = keysOf(lane.keyFunction!, tasks, interrupter, limitMs);
-    for (const [index, key] of keys.entries()) lane.setKey(tasks[index]!, key);
+    const keys = lane.keyFunction && keysOf(lane.keyFunction, tasks, interrupter, limitMs);
+    const buckets = lane.rate?.policy.bucketsOf(tasks.slice(0, keys?.length), interrupter);
+    for (const index of (buckets ?? keys!).keys()) {
+      const [task, key, bucket] = [tasks[index]!, keys?.[index], buckets?.[index]];
+      lane.setKey(task, bucket instanceof Error ? bucket : key);
+      if (typeof bucket === 'string' && !(key instanceof Error)) task.bucket = bucket;
+      this.#placeInRate(task);
+    }
     if (lane.unkeyed.size === 0) return;
     const resume = (): void => {
       this.#keyPauses.delete(lane);
@@ -269,6 +328,10 @@ export class ActivityRunner {
     const lane = this.#laneOf(invoked);
     // This comes first, so that an endless key function times out in the step, and stores nothing.
     const key = lane.keyFunction && keyOf(lane.keyFunction, invoked.activity);
+    const rate = lane.rate?.policy.options;
+    if (rate?.key) keyOf(rate.key, invoked.activity);
+    // A step may be discarded or applied late, so only a claim of its own can charge a token.
+    if (rate !== undefined) return false;
     if (term !== leaderContext.term || key instanceof Error || this.#throttle.isActive)
       return false;
     if (this.#options.isDraining() || this.workers.isReclaiming || this.#needsWorker(invoked))
@@ -313,7 +376,7 @@ export class ActivityRunner {
   /** While a task has waited for a worker, an older one may have returned to the lane's queue. */
   #giveWayToOlder(pending: PendingActivity): PendingActivity {
     const [task, store] = [this.#tasks.get(pending.activity.number), this.#options.getStore()];
-    if (task?.state !== 'unassigned' || this.#throttle.isActive) return pending;
+    if (task?.state !== 'unassigned' || task.lane.rate || this.#throttle.isActive) return pending;
     const older = task.lane.waiting.firstBefore(task.key, task.rank);
     const next = older && findPendingActivity(store, older.number);
     if (!next || !store.isServed(next.instance.address) || !this.#isForWorker(older, next))
@@ -425,8 +488,10 @@ export class ActivityRunner {
     const { getStore, leaderContext } = this.#options;
     const [task, { number, claim }] = [this.#taskOf(pending), pending.activity];
     this.#computeKeys(task.lane);
-    if (!task.lane.admits(task)) this.#transition(task, 'due');
-    else if (!isClaimOutdated(getStore(), pending)) {
+    // A claim has no token if it is older than the rate limit, or if its proposal seemed lost.
+    const lacksToken = task.bucket !== undefined && (task.state !== 'claiming' || !claim!.rate);
+    if (!lacksToken && !task.lane.admits(task)) this.#transition(task, 'due');
+    else if (!lacksToken && !isClaimOutdated(getStore(), pending)) {
       if (this.#transition(task, 'claimed')) this.#run(task, pending);
     } else if (this.#transition(task, 'claimOutdated')) {
       const assignments = [{ number, replaces: claim!.token }];
@@ -484,6 +549,7 @@ export class ActivityRunner {
       task.onExit?.();
     }
     for (const cancel of this.#keyPauses.values()) cancel();
+    for (const { rate } of this.#lanes.values()) rate?.stop();
     this.#cancelClaimPause?.();
     this.#tasks.clear();
     this.#waitingSinceMs.clear();
@@ -498,11 +564,58 @@ export class ActivityRunner {
     const logic = this.#logicOf(pending);
     const definition = activityDefinitionOf(logic);
     const { machine } = parseAddress(pending.instance.address);
-    const key =
-      definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
-    const lane = this.#lanes.get(key) ?? new Lane<Task>(logic);
+    const policy = definition?.rate && this.#options.ratePolicyOf?.(logic!);
+    const isShared = definition?.concurrency !== undefined || policy !== undefined;
+    const key = isShared ? logic! : `${machine}/${pending.activity.source}`;
+    const lane =
+      this.#lanes.get(key) ?? new Lane<Task>(logic, policy && { policy, host: this.#rateHost });
     this.#lanes.set(key, lane);
     return lane;
+  }
+
+  /** Iterates over the tasks that have a token or need none, and throttles the others. */
+  *#withinRate(lane: Lane<Task>): Generator<Task> {
+    do {
+      for (const task of lane.waiting.values()) if (!this.#holdBack(task)) yield task;
+    } while (this.#makeEligible(lane.rate!.next));
+  }
+
+  /** While memory is short, its throttle chooses among the tasks that it prefers and the oldest. */
+  *#withinRateAndMemory({ waiting, rate, hasRoom }: Lane<Task>): Generator<Task> {
+    let eligibleCount = 0;
+    for (const task of waiting.values()) if (!this.#holdBack(task)) eligibleCount++;
+    while (eligibleCount < claimsPerCommandMax && this.#makeEligible(rate!.next)) eligibleCount++;
+    if (!hasRoom || eligibleCount === 0) return;
+    for (const task of this.#throttle.preferredTasks(waiting))
+      if (task.lane.rate === rate && rate!.hasTokenFor(task)) this.#makeEligible(task);
+    for (const task of this.#throttle.startable(waiting)) {
+      yield task;
+      // The throttle sets memory aside for each task that it admits, so each must have a token.
+      for (const other of waiting.values()) this.#holdBack(other);
+    }
+  }
+
+  /** Throttles a task in the queue of its lane, unless it is eligible and a token is free. */
+  #holdBack(task: Task): boolean {
+    if (task.bucket === undefined) return false;
+    if (task.state === 'eligible' && task.lane.rate!.hasTokenFor(task)) return false;
+    return this.#transition(task, 'needsToken');
+  }
+
+  #makeEligible(task: Task | undefined): boolean {
+    return task !== undefined && this.#transition(task, 'tokenFree');
+  }
+
+  #startable(lane: Lane<Task>): Iterable<Task> | undefined {
+    const { waiting, isPromise, rate } = lane;
+    if (rate !== undefined) {
+      if (!supports(this.#options.getStore().semanticsLevel, 'rateLimits')) return undefined;
+      if (lane.unkeyed.size > 0) return undefined;
+      // Even a full lane gets an eligible task, whose wait raises the alert if attempts hang.
+      return this.#throttle.isActive ? this.#withinRateAndMemory(lane) : this.#withinRate(lane);
+    }
+    if (!waiting.hasReady || !lane.hasRoom) return undefined;
+    return isPromise ? this.#throttle.startable(waiting) : waiting.values();
   }
 
   /** Proposes claims for waiting activities in batches, with one command in flight at a time. */
@@ -510,16 +623,19 @@ export class ActivityRunner {
     if (this.#isClaiming || this.#isStopped || this.workers.isReclaiming) return;
     const { getStore, leaderContext, isDraining } = this.#options;
     const store = getStore();
-    if (store.servedHash !== this.#servedHash)
+    if (store.servedHash !== this.#servedHash) {
       for (const task of this.#tasks.values()) this.#transition(task, 'shardsChanged');
+      for (const { rate } of this.#lanes.values()) rate?.updateAll();
+    }
     this.#servedHash = store.servedHash;
     const tasks: Task[] = [];
     for (const lane of this.#lanes.values()) {
-      const { waiting, active, isPromise } = lane;
+      const { active } = lane;
       this.#computeKeys(lane);
-      if (!waiting.hasReady || !lane.hasRoom) continue;
+      const startable = this.#startable(lane);
+      if (startable === undefined) continue;
       const activeMax = active.size + claimsPerCommandMax;
-      for (const task of isPromise ? this.#throttle.startable(waiting) : waiting.values()) {
+      for (const task of startable) {
         if (active.size >= activeMax || !lane.hasRoom) break;
         const pending = findPendingActivity(store, task.number);
         if (pending === undefined) this.#transition(task, 'end');
@@ -536,12 +652,16 @@ export class ActivityRunner {
     if (tasks.length === 0) return;
     this.#isClaiming = true;
     const numbers = tasks.map(({ number }) => number);
+    const charges = tasks
+      .filter((it) => it.bucket)
+      .map((it) => [it.number, this.#chargeOf(it)] as const);
+    const rates = charges.length > 0 && { rates: Object.fromEntries(charges) };
     const transfer = leaderContext.isTransferred === true && ({ isTransferred: true } as const);
     const next = (): void => {
       this.#isClaiming = false;
       this.#proposeClaims();
     };
-    leaderContext.propose({ kind: 'claim', numbers, ...transfer }, () => {
+    leaderContext.propose({ kind: 'claim', numbers, ...rates, ...transfer }, () => {
       // The proposal may be lost. An entry also skips moving shards, and stops at its budget.
       const lost = tasks.filter((task) => this.#transition(task, 'claimLost'));
       // All claims pause, so that no younger task passes these.

@@ -1,4 +1,4 @@
-/** Calls the user's `concurrency.key`, so that a faulty function fails only its own work. */
+/** Calls `concurrency.key` and `rate.key`, so that a faulty function fails only its own work. */
 
 import { copyJson } from '../../model/packing/pack.js';
 import type { Activity } from '../../model/state/instance.js';
@@ -13,23 +13,29 @@ export type KeyFunction = (input: any) => string;
 /** An activity whose key is an error fails with it, and its function is not called. */
 export type ConcurrencyKey = string | Error;
 
-type Keyed = Pick<Activity, 'source' | 'input'>;
+type KeyOption = 'concurrency' | 'rate';
+
+export type Keyed = Pick<Activity, 'source' | 'input'>;
 
 /** The time limit of a function that has timed out before in this process, in ms. */
 const suspectLimitMs = 25;
 const suspects = new WeakMap<Interrupter, WeakSet<KeyFunction>>();
 
 /** Call it within a time limit. */
-export function keyOf(keyFunction: KeyFunction, activity: Keyed): ConcurrencyKey {
+export function keyOf(
+  keyFunction: KeyFunction,
+  activity: Keyed,
+  option: KeyOption = 'concurrency',
+): ConcurrencyKey {
   const { input } = activity;
   try {
     const key: unknown = keyFunction(input && unpackActivityInput(copyJson(input), () => {}));
     if (typeof key === 'string') return key;
     if (key instanceof Promise) key.catch(() => {});
     const kind = key instanceof Promise ? 'a promise' : typeof key;
-    return keyError(activity, `must return a string, not ${key === null ? 'null' : kind}`);
+    return keyError(option, activity, `must return a string, not ${key === null ? 'null' : kind}`);
   } catch (thrown) {
-    return keyError(activity, `threw: ${describeThrown(thrown).message}`);
+    return keyError(option, activity, `threw: ${describeThrown(thrown).message}`);
   }
 }
 
@@ -39,16 +45,17 @@ export function keysOf(
   activities: readonly Keyed[],
   interrupter: Interrupter | undefined,
   stepTimeoutMs: number,
+  option: KeyOption = 'concurrency',
 ): readonly ConcurrencyKey[] {
   if (interrupter === undefined || stepTimeoutMs === Infinity)
-    return activities.map((activity) => keyOf(keyFunction, activity));
+    return activities.map((activity) => keyOf(keyFunction, activity, option));
   const limitMs = suspects.get(interrupter)?.has(keyFunction) ? suspectLimitMs : stepTimeoutMs;
   const keys: ConcurrencyKey[] = [];
   const recover = prepareRecovery(interrupter);
   const computeAll = (): void => {
     for (const activity of activities) {
       interrupter.beginStep(limitMs);
-      const key = keyOf(keyFunction, activity);
+      const key = keyOf(keyFunction, activity, option);
       interrupter.endStep();
       keys.push(key);
     }
@@ -58,10 +65,10 @@ export function keysOf(
   suspects.set(interrupter, (suspects.get(interrupter) ?? new WeakSet()).add(keyFunction));
   const culprit = activities[keys.length];
   const problem = `timed out after ${limitMs} ms; look for an endless loop`;
-  return culprit === undefined ? keys : [...keys, keyError(culprit, problem)];
+  return culprit === undefined ? keys : [...keys, keyError(option, culprit, problem)];
 }
 
-function keyError({ source }: Keyed, problem: string): Error {
-  const error = new Error(`concurrency.key of the activity ${logicNameOf(source)} ${problem}`);
+function keyError(option: KeyOption, { source }: Keyed, problem: string): Error {
+  const error = new Error(`${option}.key of the activity ${logicNameOf(source)} ${problem}`);
   return Object.assign(error, { code: 'ACTIVITY_KEY' });
 }

@@ -20,14 +20,18 @@ import { activityDefinitionOf } from '../../step/activity.js';
 import type { LanePlace } from './attemptStates.js';
 import type { ConcurrencyKey, KeyFunction } from './concurrencyKeys.js';
 import { FairQueue } from './fairQueue.js';
+import { type RatedTask, type RateHost, RateLimiter } from './rateLimiter.js';
+import type { RatePolicy } from './ratePolicy.js';
 
-export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank: string }> {
+export class Lane<Task extends RatedTask & { key: ConcurrencyKey | undefined }> {
   readonly hasLogic: boolean;
   /** Whether the logic is a promise, which ends by itself and needs no events from its parent. */
   readonly isPromise: boolean;
   readonly keyFunction: KeyFunction | undefined;
+  readonly rate: RateLimiter<Task> | undefined;
+  readonly #isKeyFull = (key: unknown): boolean => this.#activeCounts.of(key) + 1 > this.#keyLimit;
   /** The tasks that wait for a slot, and those that have one. Only `place` changes them. */
-  readonly waiting = new FairQueue<Task>((key) => this.#activeCounts.of(key) + 1 > this.#keyLimit);
+  readonly waiting = new FairQueue<Task>(this.#isKeyFull);
   readonly active = new Set<Task>();
   /** The tasks that need `setKey`. */
   readonly unkeyed = new Set<Task>();
@@ -38,7 +42,7 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank:
   readonly #reserved = new Map<number, string | undefined>();
   readonly #reservedCounts = new Counts();
 
-  constructor(logic: AnyActorLogic | undefined) {
+  constructor(logic: AnyActorLogic | undefined, rate?: { policy: RatePolicy; host: RateHost }) {
     const definition = activityDefinitionOf(logic);
     const option = definition?.concurrency ?? undefined;
     const [byKey, total] =
@@ -46,6 +50,7 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank:
     this.hasLogic = logic !== undefined;
     this.isPromise = isPromiseLogic(logic);
     this.keyFunction = byKey?.key;
+    this.rate = rate && new RateLimiter(rate.policy, rate.host, this.#isKeyFull);
     this.#keyLimit = byKey?.limit ?? Infinity;
     // Do not limit callback and observable actors, because they run until their state is exited.
     this.#totalLimit = total ?? (definition === undefined ? Infinity : limits.activitiesAtOnceMax);
@@ -69,10 +74,11 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank:
   /** Takes a task, which then neither waits nor has a slot. */
   add(task: Task): void {
     task.key = undefined;
-    if (this.keyFunction !== undefined) this.unkeyed.add(task);
+    task.bucket &&= undefined;
+    if (this.keyFunction !== undefined || this.rate !== undefined) this.unkeyed.add(task);
   }
 
-  setKey(task: Task, key: ConcurrencyKey): void {
+  setKey(task: Task, key: ConcurrencyKey | undefined): void {
     const place = this.active.has(task) ? 'slot' : this.waiting.has(task) ? 'queue' : 'none';
     this.remove(task);
     task.key = key;
@@ -93,6 +99,7 @@ export class Lane<Task extends { key: ConcurrencyKey | undefined; readonly rank:
 
   remove(task: Task): void {
     this.place(task, 'none');
+    this.rate?.place(task, undefined);
     this.unkeyed.delete(task);
   }
 

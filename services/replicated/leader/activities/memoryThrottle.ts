@@ -43,6 +43,13 @@ export class MemoryThrottle<Task extends { readonly number: number }> {
     return waiting.size > 0 && this.isActive ? this.#admitted(waiting) : waiting.values();
   }
 
+  /** Returns the tasks of the instances that go first in a lane, wherever those tasks are. */
+  preferredTasks(waiting: FairQueue<Task>): Task[] {
+    return [...this.#host.guard!.preferred(waiting)]
+      .flatMap((address) => this.#host.getStore().get(address)?.activities ?? [])
+      .flatMap(({ number }) => this.#host.tasks.get(number) ?? []);
+  }
+
   *#admitted(waiting: FairQueue<Task>): Generator<Task> {
     const [guard, store] = [this.#host.guard!, this.#host.getStore()];
     this.#retryLater();

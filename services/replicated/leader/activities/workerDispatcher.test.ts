@@ -128,7 +128,10 @@ function withOffer() {
 
 it('an offer that its worker accepts just in time is not passed on, and counts once', () => {
   const { store, assign, pending } = withOffer();
-  expect([beginAttempt(store, pending()), beginAttempt(store, pending())]).toEqual([true, true]);
+  expect([beginAttempt(store, pending(), 0), beginAttempt(store, pending(), 0)]).toEqual([
+    true,
+    true,
+  ]);
   assign({ worker: 'other', replacesOffer: true }, 10);
   expect(pending().activity).toMatchObject({ attempt: 1, claim: { worker: 'w' } });
 });
@@ -142,7 +145,7 @@ it('an assignment or an offer for other code than the active one does not take e
     ...activity,
     claim: { ...activity.claim!, key: 'outdated' },
   });
-  expect([beginAttempt(store, pending()), pending().activity.claim]).toEqual([false, undefined]);
+  expect([beginAttempt(store, pending(), 0), pending().activity.claim]).toEqual([false, undefined]);
 });
 
 /** Starts the dispatcher of term 2 on these activities. `known` has the ages of heartbeats. */

@@ -14,7 +14,7 @@ import {
   type InvokedActivity,
   type PendingActivity,
 } from '../../log/applying/activityClaims.js';
-import type { Activity } from '../../model/state/instance.js';
+import type { Activity, RateCharge } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { rankOf } from '../../model/state/invocationKey.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
@@ -48,6 +48,8 @@ export interface DispatcherHost {
   keyOf?(number: number): unknown;
   /** Lets an older activity of the same key replace a waiting one. Returns the one to start. */
   giveWayToOlder?(pending: PendingActivity): PendingActivity;
+  /** Returns the charge of an activity with a rate limit, or false if it must queue for a token. */
+  confirmToken?(activity: Activity): RateCharge | false | undefined;
 }
 
 export interface LongestWait {
@@ -335,12 +337,14 @@ export class WorkerDispatcher {
       if (best === undefined || candidate.slots.load < best.slots.load) best = candidate;
     }
     if (best === undefined) return undefined;
+    const rate = this.#host.confirmToken?.(pending.activity);
+    if (rate === false) return claim && { ...replacementOf(pending.activity), wasLost };
     best.slots.take(kind);
     this.#lastTurns.set(kind, ++this.#turnCount);
     if (isSuspect(losses)) best.suspects = 'none';
     const [{ worker, leaseMs, takesOffers }, { key }] = [best.heartbeat, needed];
     const isOffer = takesOffers === true && supports(store.semanticsLevel, 'workerOffers');
-    const optional = { ...(key && { key }), ...(isOffer && { isOffer }) };
+    const optional = { ...(key && { key }), ...(isOffer && { isOffer }), ...(rate && { rate }) };
     return { ...replacementOf(pending.activity), worker, leaseMs, wasLost, ...optional };
   }
 

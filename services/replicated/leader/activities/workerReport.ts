@@ -2,6 +2,7 @@
  * Tells an operator which worker has which code, and why attempts wait. Any server may get such a
  * query, so the report infers the leader's reasons from the state and the heartbeats in the log.
  */
+import { supports } from '../../../../actors/capabilities.js';
 import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
 import type {
   ActivityWait,
@@ -9,10 +10,11 @@ import type {
   WorkerSummary,
 } from '../../../operations/admin/actorAdmin.js';
 import { findPendingActivity, type PendingActivity } from '../../log/applying/activityClaims.js';
-import { parseAddress } from '../../model/state/instance.js';
+import { type Activity, parseAddress } from '../../model/state/instance.js';
 import { type Heartbeat, silenceMsOf } from '../../model/workerProtocol.js';
 import type { InstanceViews } from '../../reads/instanceViews.js';
 import { activityDefinitionOf, logicNameOf } from '../../step/activity.js';
+import { type RatePolicy, ratePolicyOf } from './ratePolicy.js';
 import { activitiesLackedBy, canRun, isResponsible, neededCodeOf } from './workerCode.js';
 import type { KnownWorker } from './workerFeed.js';
 import { isSuspect, lossesOf } from './workerProbation.js';
@@ -57,11 +59,12 @@ export class WorkerReport {
   waiting(): WaitingActivities[] {
     const { store } = this.#views;
     const rows = new Map<string, WaitingActivities>();
-    let examinedCount = 0;
-    for (const number of store.activities.numbers()) {
-      if (++examinedCount > examinedMax) break;
-      const pending = findPendingActivity(store, number)!;
-      const waitsFor = this.waitOf(pending);
+    const examined: PendingActivity[] = [];
+    for (const number of store.activities.numbers())
+      if (examined.push(findPendingActivity(store, number)!) === examinedMax) break;
+    const rateWaits = this.#rateWaitsOf(examined);
+    for (const pending of examined) {
+      const waitsFor = this.waitOf(pending, rateWaits);
       if (waitsFor === undefined || !store.isServed(pending.instance.address)) continue;
       const { machine } = parseAddress(pending.instance.address);
       const key = `${waitsFor} ${kindOf(pending)}`;
@@ -76,12 +79,16 @@ export class WorkerReport {
   }
 
   /** Returns undefined while an attempt runs, and during the delay before a retry. */
-  waitOf(pending: PendingActivity): ActivityWait | undefined {
+  waitOf(
+    pending: PendingActivity,
+    rateWaits = this.#rateWaitsOf([pending]),
+  ): ActivityWait | undefined {
     const { instance, activity } = pending;
     const { claim, checkpoint, source, notBeforeMs = 0 } = activity;
     if (notBeforeMs > this.#nowMs || claim?.isServer) return undefined;
     if (claim !== undefined && (claim.worker === undefined || !this.#isLost(claim.worker)))
       return claim.isOffer && 'acceptance';
+    if (rateWaits.has(activity)) return rateWaits.get(activity);
     const { layout, release } = instance;
     const key = [
       kindOf(pending),
@@ -94,6 +101,32 @@ export class WorkerReport {
     ].join();
     if (!this.#waitsByCase.has(key)) this.#waitsByCase.set(key, this.#inferWait(pending));
     return this.#waitsByCase.get(key);
+  }
+
+  /** Finds the activities that their rate holds back. Keys are cheaper to compute in batches. */
+  #rateWaitsOf(all: readonly PendingActivity[]): ReadonlyMap<Activity, ActivityWait> {
+    const { store, releases, interrupter } = this.#views;
+    const code = releases.codeFor(store.machinesVersion);
+    const byPolicy = new Map<RatePolicy, Activity[]>();
+    const waits = new Map<Activity, ActivityWait>();
+    for (const { instance, activity } of all) {
+      const machine = code.machines.get(parseAddress(instance.address).machine);
+      const policy = ratePolicyOf(code, machine?.activityLogic(activity.source));
+      if (policy === undefined) continue;
+      if (!byPolicy.has(policy)) byPolicy.set(policy, []);
+      if (!supports(store.semanticsLevel, 'rateLimits')) waits.set(activity, 'upgrade');
+      // A key function must not see the input of another version.
+      else if (instance.release === code.version) byPolicy.get(policy)!.push(activity);
+    }
+    for (const [policy, activities] of byPolicy) {
+      for (const [index, bucket] of policy.bucketsOf(activities, interrupter).entries()) {
+        // The margin covers the claim that is in flight when a token has just become free.
+        const readyAtMs = typeof bucket === 'string' && policy.readyAtMs(store, bucket);
+        if (readyAtMs && readyAtMs + policy.marginMs > this.#nowMs)
+          waits.set(activities[index]!, 'rate');
+      }
+    }
+    return waits;
   }
 
   #inferWait(pending: PendingActivity): ActivityWait {

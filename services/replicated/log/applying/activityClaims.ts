@@ -15,6 +15,7 @@ import {
   parseAddress,
 } from '../../model/state/instance.js';
 import { type InstanceStore, type NextInstance, workOf } from '../../model/state/instanceStore.js';
+import { isRateCharge } from '../../model/state/rateLedger.js';
 import type { ClaimCommand } from '../../model/systemCommand.js';
 import type { Assignment } from '../../model/workerProtocol.js';
 
@@ -63,7 +64,7 @@ interface ClaimedInstance {
  */
 export function claimActivities(
   store: InstanceStore,
-  { numbers, isTransferred }: ClaimCommand,
+  { numbers, isTransferred, rates }: ClaimCommand,
   entry: ClaimEntry,
   addClaim = withClaim,
 ): readonly PendingActivity[] {
@@ -85,10 +86,8 @@ export function claimActivities(
     // A retry and a move both release the claim, so only a former leader leaves one behind.
     const isHandedOver = isTransferred === true && activity.claim?.term === entry.term - 1;
     const wasLost = activity.claim !== undefined && !isHandedOver;
-    claimed.activities.set(
-      number,
-      addClaim(store, { instance: claimed.instance, activity }, entry, wasLost),
-    );
+    const next = addClaim(store, { instance: claimed.instance, activity }, entry, wasLost);
+    claimed.activities.set(number, chargeRate(store, next, rates?.[number], entry.at));
     claimed.version = store.reserveVersion();
     claims.push([address, claimed.activities.get(number)!]);
   }
@@ -133,17 +132,35 @@ export function assignActivity(
     ...(isOffer && { isOffer }),
   };
   const attempt = claimed.attempt! - (isOffer ? 1 : 0);
-  replaceActivity(store, pending, { ...claimed, claim, attempt });
+  const assigned = chargeRate(store, { ...claimed, claim, attempt }, assignment.rate, entry.at);
+  replaceActivity(store, pending, assigned);
+}
+
+/** Adds a rate to a new claim, and counts the start unless the claim is only an offer. */
+function chargeRate(
+  store: InstanceStore,
+  claimed: Activity,
+  rate: unknown,
+  atMs: number,
+): Activity {
+  if (!rate || !isRateCharge(rate) || !supports(store.semanticsLevel, 'rateLimits')) return claimed;
+  if (!claimed.claim!.isOffer) store.rates.charge(rate, atMs);
+  return { ...claimed, claim: { ...claimed.claim!, rate } };
 }
 
 /** Turns an offer into an attempt, unless a deploy has outdated it. Returns whether it may run. */
-export function beginAttempt(store: InstanceStore, pending: PendingActivity): boolean {
+export function beginAttempt(
+  store: InstanceStore,
+  pending: PendingActivity,
+  atMs: number,
+): boolean {
   const { activity, instance } = pending;
   const { isOffer, ...claim } = activity.claim!;
   if (!isOffer) return true;
   const isCurrent = claim.key === keyOfActivity(store, pending);
   const begun = { ...activity, claim, attempt: activity.attempt! + 1 };
   replaceActivity(store, pending, isCurrent ? begun : withoutClaim(activity, instance));
+  if (isCurrent && claim.rate) store.rates.charge(claim.rate, atMs);
   return isCurrent;
 }
 

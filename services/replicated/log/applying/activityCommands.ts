@@ -4,7 +4,7 @@ import { asError } from '../../../../actors/raftError.js';
 import { invariant } from '../../../../machines/basics/invariant.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
-import { type Checkpoint, checkpointOf } from '../../model/state/instance.js';
+import { type Checkpoint, checkpointOf, isCount } from '../../model/state/instance.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
 import type {
@@ -64,14 +64,14 @@ export class ActivityCommands {
   }
 
   /** Accepts offers within the entry's budget. The worker sends the others again. */
-  begin({ claims }: BeginCommand): { readonly begun: readonly number[] } {
+  begin({ claims }: BeginCommand, { at }: AppliedEntry): { readonly begun: readonly number[] } {
     const { store } = this.parts.context;
     const begun: number[] = [];
     for (const claim of claims) {
       if (store.isOverBudget) break;
       this.#adaptOwnerOf(claim.number);
       const pending = findClaimedActivity(store, claim);
-      if (pending !== undefined && beginAttempt(store, pending)) begun.push(claim.number);
+      if (pending !== undefined && beginAttempt(store, pending, at)) begun.push(claim.number);
     }
     return { begun };
   }
@@ -87,13 +87,23 @@ export class ActivityCommands {
    * backpressure nothing changes, and the leader proposes the outcome again.
    */
   settle(outcome: SettleCommand): void {
-    const { context, steps } = this.parts;
-    const { number, unstorable } = outcome;
+    const { context } = this.parts;
+    const { number, pauseMs } = outcome;
     this.#adaptOwnerOf(number);
     this.fireOwnTimers(context.store.activities.get(number));
     const pending = findClaimedActivity(context.store, outcome);
     if (pending === undefined) return;
     invariant(pending.activity.claim?.token === outcome.token, 'OnlyLatestClaimSettles');
+    const { rate } = pending.activity.claim!;
+    this.#applyOutcome(pending, outcome);
+    // An outcome that must wait would otherwise prolong the pause with each proposal.
+    if (rate && isCount(pauseMs) && findClaimedActivity(context.store, outcome) === undefined)
+      context.store.rates.pause(rate.bucket, context.logTimeMs + pauseMs);
+  }
+
+  #applyOutcome(pending: PendingActivity, outcome: SettleCommand): void {
+    const { context, steps } = this.parts;
+    const { number, unstorable } = outcome;
     if (outcome.retryInMs !== undefined)
       return this.retryAt(context.logTimeMs + outcome.retryInMs, pending, outcome);
     const { instance, activity } = pending;

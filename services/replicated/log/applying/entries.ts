@@ -136,7 +136,9 @@ export class Entries {
       case 'assign':
         return activities.assign(command, entry);
       case 'begin':
-        return activities.begin(command);
+        return activities.begin(command, entry);
+      case 'expireRates':
+        return store.rates.expire(command.buckets, entry.at);
       case 'heartbeat':
         observer?.onHeartbeat(command);
         return { version: store.version };
@@ -217,6 +219,7 @@ export class Entries {
 /** Returns what a command of feature level 8 or later needs. */
 function capabilityOf(command: SystemCommand): Capability {
   const name = command.kind === 'repair' ? command.operation : command.kind;
+  if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
   return name === 'catchUp' ? 'inboxes' : 'basics';
 }

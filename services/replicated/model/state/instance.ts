@@ -60,6 +60,8 @@ export interface Activity {
     readonly leaseMs?: number;
     /** The function that the worker must run; see `codeIdentity.ts`. */
     readonly key?: string;
+    /** Set if the activity has a rate limit. It needs feature level 9. */
+    readonly rate?: RateCharge;
     /** After a migration of payloads: the version that runs the attempt, and its input there. */
     readonly release?: number;
     readonly input?: Packed;
@@ -84,6 +86,12 @@ export interface Activity {
   readonly interruptions?: number;
   /** The digest of a long `input`; see {@link payloadDigestOf}. */
   readonly payloadDigest?: string;
+}
+
+/** Where the start of an attempt counts, and for how many ms; see `rateLedger.ts`. */
+export interface RateCharge {
+  readonly bucket: string;
+  readonly keptMs: number;
 }
 
 export interface Checkpoint {

@@ -30,6 +30,7 @@ import {
 import { bytesPerCharacter, finishedBytesOf, heapBytesOf, inboxBytesOf } from './instanceBytes.js';
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
+import { RateLedger, type RateRecord } from './rateLedger.js';
 import {
   pageCount,
   pageIndexOf,
@@ -267,6 +268,7 @@ export interface FrozenInstanceStore extends StoreCounters {
   readonly receipts: Iterable<string>;
   readonly messages: readonly NumberedMessage[];
   readonly watermarks: readonly Watermark[];
+  readonly rates: Iterable<RateRecord>;
   readonly histories: Iterable<StoredHistory>;
 }
 
@@ -297,6 +299,7 @@ export class InstanceStore {
   /** Undefined if no machine has an indexed field. */
   fieldIndex: FieldIndex | undefined;
   #idle: IdleInstances | undefined;
+  #rates: RateLedger | undefined;
   #instanceHeapBytes = 0;
   protected inboxBytes: number;
   /** The memory of the instances that wait for `finalKeptMs` to pass. */
@@ -366,6 +369,11 @@ export class InstanceStore {
     return (this.#index ??= new InstanceIndex());
   }
 
+  /** In a throwaway view, it starts empty. */
+  get rates(): RateLedger {
+    return (this.#rates ??= new RateLedger());
+  }
+
   get idle(): IdleInstances {
     return (this.#idle ??= new IdleInstances({
       get: (address) => this.#table.get(address),
@@ -405,6 +413,10 @@ export class InstanceStore {
 
   get servesAnyShard(): boolean {
     return this.#unservedShards.size < shardCount;
+  }
+
+  get servedFraction(): number {
+    return 1 - this.#unservedShards.size / shardCount;
   }
 
   isServed(address: string): boolean {
@@ -459,7 +471,10 @@ export class InstanceStore {
   get #objectBytes(): number {
     const indexBytes = this.fieldIndex?.bytes ?? 0;
     const { length, parkedLength } = this.outbox;
-    return this.#instanceHeapBytes + indexBytes + bytesPerCharacter * (length + parkedLength);
+    const rateBytes = this.#rates?.bytes ?? 0;
+    return (
+      this.#instanceHeapBytes + rateBytes + indexBytes + bytesPerCharacter * (length + parkedLength)
+    );
   }
 
   get instanceCount(): number {
@@ -595,6 +610,7 @@ export class InstanceStore {
       receipts: this.receipts.freeze(),
       messages: this.outbox.messages(),
       watermarks: this.outbox.watermarks(),
+      rates: this.rates.freeze(),
       histories: this.histories.freeze(),
     };
   }

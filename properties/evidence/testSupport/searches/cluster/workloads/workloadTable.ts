@@ -24,6 +24,7 @@ import { orderWorkload } from './orders.js';
 import { patchWorkload } from './patches.js';
 import { peerWorkload } from './peers.js';
 import { streamWorkload, tenantWorkload } from './progress.js';
+import { rateWorkload } from './rates.js';
 import { recipeEventWorkload } from './recipeEvents.js';
 import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
@@ -130,6 +131,7 @@ const rows = {
   activities: { draw: activityWorkload, tolerates: ['fullMemory'] },
   streams: { draw: streamWorkload, tolerates: usual },
   tenants: { draw: tenantWorkload, tolerates: ['deploy'], groups: 1, weight: 2 },
+  rates: { draw: rateWorkload, tolerates: ['deploy', 'fullMemory'] },
   watches: { draw: watchWorkload, tolerates: ['fullMemory', 'wrongClocks'], groups: 1 },
   results: { draw: resultWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
