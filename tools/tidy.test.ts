@@ -373,6 +373,10 @@ describe('time, randomness and I/O', () => {
     'services/replicated/sandbox/virtualDate.ts',
     'services/replicated/model/tracing.ts',
     'services/replicated/web/platform.ts',
+    // Lists compare and print dates, and read no time.
+    'services/operations/admin/actorAdmin.ts',
+    'services/replicated/reads/listing/listFilter.ts',
+    'services/replicated/reads/listing/sortedScan.ts',
   ]);
 
   it('do not exist in machines and sim', () => {

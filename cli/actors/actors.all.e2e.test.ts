@@ -4,11 +4,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import Fastify from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import type { LiveViewOptions } from '../../services/operations/monitoring/live/nodeLiveRoutes.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
+import { replicate } from '../../services/replicated/replicate.js';
 import {
   orderMachines,
   TroubledOrders,
@@ -30,6 +32,28 @@ async function serve(liveView: LiveViewOptions, groups: Record<string, Group> = 
   const run = (line: string) => runInProcess('actors', ...line.split(' '), '--http', http);
   return { handler, http, run };
 }
+
+it('sorts a list, and takes numbers and dates as bounds', async () => {
+  const bill = createMachine({
+    context: ({ input }) => ({
+      total: Number(input),
+      due: new Date(Date.UTC(2026, 2, Number(input))),
+    }),
+  });
+  const stateMachine = replicate({ bill }, { indexes: { bill: ['total', 'due'] } });
+  const cluster = await createCluster({ servers: 1, stateMachine });
+  onTestFinished(() => cluster.stop());
+  const { run } = await serve({ actors: actorAdmin(cluster) });
+  for (const input of [9, 10, 20])
+    await stateMachine.actor(cluster, 'bill', `b${input}`).start({ input });
+  const cellsOf = async (options: string) =>
+    (await run(`list bill ${options}`)).stdout.match(/(?<= b\d+ +)\S+/gu);
+  expect(await cellsOf('--order-by total --order desc')).toEqual(['20', '10', '9']);
+  expect(await cellsOf('--range total>=9 --range total<20')).toEqual(['9', '10']);
+  expect(await cellsOf('--range due>2026-03-10')).toEqual(['2026-03-20T00:00:00.000Z']);
+  for (const line of ['list bill --order-by tax', 'list bill --range total>9 --context total=9'])
+    expect(await run(line), line).toMatchObject({ exitCode: 2 });
+});
 
 it('shows and repairs instances in two groups, before and after they move', async () => {
   const machines = orderMachines();

@@ -17,7 +17,17 @@ import type { ListActorsOptions } from './showActors.js';
 /** The address of `raftchart dev`. */
 const defaultActorsHttp = '127.0.0.1:7300';
 
-const filterNames = ['prefix', 'state', 'status', 'condition', 'context', 'deadLetters'];
+const filterNames = [
+  'prefix',
+  'state',
+  'status',
+  'condition',
+  'context',
+  'deadLetters',
+  'range',
+  'orderBy',
+  'order',
+];
 
 const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
   send: 'send an event; an instance that is named by its key is created if needed',
@@ -37,6 +47,13 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
   addFilterOptions(
     addSubcommand('list [machine]', 'list instances, failed and retrying ones first'),
   )
+    .option(
+      '--range <comparison>',
+      "only this range of an indexed field: 'total>=10' or 'placedAt<2026-03-01'; repeatable",
+      rangeValue,
+    )
+    .option('--order-by <field>', 'sort by this indexed field')
+    .addOption(new Option('--order <order>', 'the direction of sorting').choices(['asc', 'desc']))
     .option('--limit <number>', 'the most instances to list', countValue, 100)
     .addOption(
       new Option('--counts', 'print the number of instances in each state instead').conflicts(
@@ -130,6 +147,21 @@ function fieldValue(text: string, others: ContextFilter = {}): ContextFilter {
     throw new InvalidArgumentError('Give a field and a value: customer=ann.');
   if (Object.hasOwn(others, field)) throw new InvalidArgumentError(`Give ${field} only once.`);
   return { ...others, [field]: value! };
+}
+
+const operatorBySign = { '>': 'gt', '>=': 'gte', '<': 'lt', '<=': 'lte' } as const;
+
+/** A bound stays text, which the server also compares as the number or date that it spells. */
+function rangeValue(text: string, others: ListActorsOptions['range'] = {}): typeof others {
+  const [, field, sign, bound] = /^([^<>=]+?) *([<>]=?) *([^<>= ].*)$/su.exec(text) ?? [];
+  if (field === undefined)
+    throw new InvalidArgumentError(
+      "Give a field, one of < <= > >=, and a value, in quotes: 'total>=10'.",
+    );
+  const operator = operatorBySign[sign as keyof typeof operatorBySign];
+  if (others[field]?.[operator] !== undefined)
+    throw new InvalidArgumentError(`Give ${field}${sign} only once.`);
+  return { ...others, [field]: { ...others[field], [operator]: bound } };
 }
 
 /** Wraps the value, because commander replaces null. */

@@ -4,10 +4,12 @@ import type {
   ActivityDescription,
   AdminEvent,
   ErrorDescription,
+  FieldRange,
   HistoryEntry,
   InstanceDescription,
   InstanceName,
   InstanceSummary,
+  ListOrder,
   MachineSummary,
   WaitingMessage,
 } from '../../services/operations/admin/actorAdmin.js';
@@ -29,7 +31,8 @@ import { valueText } from './valueText.js';
 /** The width of the column of events in a history, in characters. */
 const eventLengthMax = 72;
 
-export interface ListActorsOptions extends AdminOptions, FilterOptions {
+export interface ListActorsOptions extends AdminOptions, FilterOptions, ListOrder {
+  readonly range?: Readonly<Record<string, FieldRange>>;
   readonly limit: number;
   readonly counts?: boolean;
   readonly deploy?: boolean;
@@ -38,11 +41,16 @@ export interface ListActorsOptions extends AdminOptions, FilterOptions {
 export async function listActors(machine: string | undefined, options: ListActorsOptions) {
   if (options.deploy) return showDeploy(machine, options);
   if (options.counts) return showCounts(machine, options);
+  const { range, order, orderBy = Object.keys(range ?? {})[0] } = options;
+  for (const field in range)
+    if (Object.hasOwn(options.context ?? {}, field))
+      throw badInput(`give ${field} either with --context or with --range`);
+  const context = range ? { ...options.context, ...range } : options.context;
   let instances: readonly InstanceSummary[] = [];
   let cursor: string | undefined;
   do {
     const limit = Math.min(pageLength, options.limit - instances.length);
-    const request = { ...filterOf(options), machine, limit, cursor };
+    const request = { ...filterOf(options), machine, context, orderBy, order, limit, cursor };
     const page = await withAdmin(options, (admin) => admin.list(request));
     instances = instances.concat(page.instances);
     ({ cursor } = page);
@@ -50,11 +58,13 @@ export async function listActors(machine: string | undefined, options: ListActor
   const rows = instances.map((it) => [
     it.machine,
     it.key,
+    ...(orderBy ? [it.orderValue ?? ''] : []),
     stateText(it.value),
     conditionText(it),
     [it.error, it.deadLetters && deadLettersText(it.deadLetters)].filter(Boolean).join('; '),
   ]);
-  const table = textTable(['machine', 'key', 'state', 'condition', 'error'].map(leftColumn), rows);
+  const titles = ['machine', 'key', ...(orderBy ? [orderBy] : []), 'state', 'condition', 'error'];
+  const table = textTable(titles.map(leftColumn), rows);
   const hasMore = cursor !== undefined;
   printInstances(options, { instances, hasMore }, [
     ...(rows.length === 0 ? ['No instance matches.'] : table),

@@ -229,3 +229,31 @@ it('the console delivers and discards dead letters', needs(chromiumProgram), asy
   await click('button', /^Discard$/u);
   await shows(page, '.instances ul', /No instance matches/u);
 });
+
+const bills = (port: number) => `
+  import { replicate } from 'raftchart';
+  import { devServer } from 'raftchart/node';
+  import { createMachine } from 'xstate';
+  const context = ({ input }) => input;
+  const bill = createMachine({ context, initial: 'open', states: { open: {} } });
+  const machines = replicate({ bill }, { indexes: { bill: ['customer', 'total'] } });
+  const server = await devServer(machines, { port: ${port} });
+  for (const [key, total] of [['a', null], ['b', 9], ['c', 10]])
+    await machines.actor(server, 'bill', key)
+      .start({ input: { total }, timeoutMs: ${hangTimeoutMs} });
+  console.log('ready');
+`;
+
+it('the console sorts by an indexed field', needs(chromiumProgram), async () => {
+  const [port] = (await freePorts(1)) as [number];
+  const run = projectWith({ 'bills.js': bills(port) }).runScript('bills.js');
+  browser ??= await launchChromium();
+  await run.printed(/ready/u);
+  const page = await openPage(browser, `http://127.0.0.1:${port}/#actors`);
+  await page.getByRole('button', { name: 'Sort by total, descending' }).click();
+  await shows(page, '.instances ul', /total: 10.*total: 9.*total: no value/su);
+  await keepPicture(page, 'sorted');
+  expect(await axeFindings(page)).toEqual([]);
+  await page.getByRole('button', { name: 'Sort by total, ascending' }).click();
+  await shows(page, '.instances ul', /total: 9.*total: 10.*total: no value/su);
+});

@@ -34,6 +34,7 @@ import { type KnownOptions, warnOfUnknownOptions, warnOnce } from '../../actors/
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
+import type { ListOrder } from '../operations/admin/actorAdmin.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
 import type { ActorConnection } from './client/followChanges.js';
 import { MachineAccess } from './client/machineAccess.js';
@@ -61,7 +62,8 @@ import { receiptLimits } from './model/state/ids/receipts.js';
 import { parseAddress } from './model/state/instance.js';
 import type { InstanceResult, InstanceView } from './model/state/instanceCommand.js';
 import { shardCount } from './model/state/shardMapping.js';
-import type { InstanceCounts, InstanceFilter } from './reads/listing/scanInstances.js';
+import type { InstanceFilter } from './reads/listing/listFilter.js';
+import type { InstanceCounts } from './reads/listing/scanInstances.js';
 import type { Interrupter } from './sandbox/interrupter.js';
 import { systemInterrupter } from './sandbox/nodeInterrupter.js';
 import { now } from './sandbox/stepContext.js';
@@ -101,7 +103,7 @@ export interface ActorQuery<Ms extends MachinesByName> {
   readonly key: string;
 }
 
-type FieldPath<M extends AnyStateMachine> =
+export type FieldPath<M extends AnyStateMachine> =
   `${keyof SnapshotFrom<M>['context'] & string}${'' | `.${string}`}`;
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
@@ -114,8 +116,9 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    */
   readonly create?: { readonly [K in keyof Ms]?: boolean };
   /**
-   * For each machine, up to 8 fields of its context by which `list` and `count` find instances
-   * without a scan. A nested field has a dotted path. This may change without a new `version`.
+   * For each machine, up to 8 fields of its context by which `list` and `count` find and sort
+   * instances without a scan. A nested field has a dotted path. This may change without a new
+   * `version`.
    */
   readonly indexes?: { readonly [K in keyof Ms]?: readonly FieldPath<Ms[K]>[] };
   /**
@@ -189,7 +192,10 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
 
-export interface ListOptions<Name extends string = string> extends InstanceFilter, ReadOptions {
+export interface ListOptions<Name extends string = string>
+  extends InstanceFilter,
+    ListOrder,
+    ReadOptions {
   /** Selects the instances of this machine. Default: all machines. */
   readonly machine?: Name | undefined;
   /** The size of the page, from 1 to 1,000. Default: 100. */
@@ -242,7 +248,7 @@ export interface Replicated<Ms extends MachinesByName> {
   ): GroupWorker;
   /** Returns the shards of a command or query, for `ShardedClient`. */
   shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
-  /** Returns a page of the instances that match, ordered by machine and key. */
+  /** Returns a page of the instances that match, by default ordered by machine and key. */
   list<K extends keyof Ms & string = keyof Ms & string>(
     connection: ActorConnection,
     options?: ListOptions<K>,
@@ -578,7 +584,7 @@ function dryRun(hosted: HostedMachine, rootId: string, indexed: readonly string[
   try {
     const { state } = hosted.begin('a key', { at: now(), seed: 0, runsOnce: true });
     for (const path of indexed) {
-      const problem = fieldProblemOf(hosted.name, state.context, path);
+      const problem = fieldProblemOf(hosted.name, state.context, path, 'order');
       if (problem !== undefined) warnOnce(problem);
     }
   } catch (error) {

@@ -50,7 +50,7 @@ const cart = setup({
   },
 });
 
-const machines = replicateStrict({ stock, cart });
+const machines = replicateStrict({ stock, cart }, { indexes: { stock: ['count'] } });
 
 it('checks messages, input and states', async () => {
   const cluster = createTestCluster({ stateMachine: machines });
@@ -60,6 +60,13 @@ it('checks messages, input and states', async () => {
   await cluster.settled(ann.execute({ type: 'buy' }));
   const page = machines.list(cluster, { machine: 'stock', state: 'selling.online' });
   expect((await cluster.settled(page)).instances[0]!.snapshot.context.count).toBe(4);
+  const sorted = machines.list(cluster, {
+    machine: 'stock',
+    state: ['selling', 'soldOut'],
+    context: { count: { gt: 3 } },
+    orderBy: 'count',
+  });
+  expect((await cluster.settled(sorted)).instances).toMatchObject([{ key: 'lamp' }]);
 
   const withDefault = replicateStrict({ cart }, { input: { cart: (article) => ({ article }) } });
   const untyped = replicateStrict({ lamp: createMachine({}) });
@@ -72,6 +79,14 @@ it('checks messages, input and states', async () => {
     // @ts-expect-error The input is missing.
     ann.start({ id: 'a' }),
     machines.list(cluster, { state: 'open' }),
+    // @ts-expect-error The field is another machine's.
+    machines.list(cluster, { machine: 'stock', orderBy: 'article' }),
+    // @ts-expect-error There is no such field.
+    machines.count(cluster, { machine: 'stock', context: { cuont: { gt: 1 } } }),
+    // @ts-expect-error There is no such operator.
+    machines.count(cluster, { machine: 'stock', context: { count: { above: 1 } } }),
+    // @ts-expect-error One state is another machine's.
+    machines.list(cluster, { machine: 'stock', state: ['soldOut', 'open'] }),
     machines.count(cluster, { state: { selling: 'online' } }),
     untyped.list(cluster, { state: 'any' }),
     // @ts-expect-error No machine has this state.

@@ -12,10 +12,12 @@ import type {
   SnapshotFrom,
   StateValueFrom,
 } from 'xstate';
+import type { ContextFilter, ContextQuery } from '../operations/admin/actorAdmin.js';
 import type { ActorConnection } from './client/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';
 import {
+  type FieldPath,
   type InstancePage,
   type ListOptions,
   type MachinesByName,
@@ -44,10 +46,19 @@ type StateOf<M> = M extends AnyStateMachine
   ? StateValueFrom<M> | StatePath<SnapshotFrom<M>['value']>
   : never;
 
+type FieldOf<M> = M extends AnyStateMachine ? FieldPath<M> : never;
+
 export type StrictListOptions<Ms extends MachinesByName, K extends keyof Ms & string> = Omit<
   ListOptions<K>,
-  'state'
-> & { readonly state?: NoInfer<StateOf<Ms[K]>> | undefined };
+  'state' | 'context' | 'orderBy'
+> & {
+  readonly state?: NoInfer<StateOf<Ms[K]> | readonly StateOf<Ms[K]>[]> | undefined;
+  readonly context?:
+    | ContextFilter
+    | NoInfer<{ readonly [Path in FieldOf<Ms[K]>]?: ContextQuery[string] }>
+    | undefined;
+  readonly orderBy?: NoInfer<FieldOf<Ms[K]>> | undefined;
+};
 
 /** The logic of an instance that cannot begin without input. */
 export interface LogicWithInput<M extends AnyStateMachine> extends ReplicatedLogic<M> {
@@ -111,8 +122,9 @@ export interface StrictOptions<
 }
 
 /**
- * Like {@link replicate}, but the compiler also checks the `state` of `list` and `count`, the
- * context that `migrate` returns, and that `start` gets input if the machine needs more than `key`.
+ * Like {@link replicate}, but the compiler also checks the states, ranges and order of `list` and
+ * `count`, the context that `migrate` returns, and that `start` gets input if the machine needs
+ * more than `key`.
  *
  * @example
  * ```ts

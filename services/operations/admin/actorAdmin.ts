@@ -28,6 +28,24 @@ export interface InstanceName {
 /** Values of context fields, by name or dotted path. They are compared as text. */
 export type ContextFilter = Readonly<Record<string, string | number | boolean>>;
 
+/** The bounds of an indexed field: above, at least, below and at most. One of them is required. */
+export type FieldRange = {
+  readonly [Operator in 'gt' | 'gte' | 'lt' | 'lte']?: number | bigint | Date | string | undefined;
+};
+
+/** Values or ranges of context fields, by name or dotted path. */
+export type ContextQuery = Readonly<Record<string, string | number | boolean | FieldRange>>;
+
+export interface ListOrder {
+  /**
+   * Sorts by this indexed field of the context. It needs `machine`. Instances without a value come
+   * last. Default: the field of the first range, if there is one.
+   */
+  readonly orderBy?: string | undefined;
+  /** The direction of a sorted list. Default: `'asc'`. */
+  readonly order?: 'asc' | 'desc' | undefined;
+}
+
 /** Selects the instances that match all the given fields. */
 export interface AdminFilter {
   readonly machine?: string | undefined;
@@ -41,6 +59,12 @@ export interface AdminFilter {
   readonly context?: ContextFilter | undefined;
   /** Selects the receivers that have dead letters, including those that were never created. */
   readonly deadLetters?: true | undefined;
+}
+
+/** Unlike a repair, a list also takes several states, ranges and an order. */
+export interface AdminListFilter extends Omit<AdminFilter, 'state' | 'context'>, ListOrder {
+  readonly state?: ActiveStates | readonly ActiveStates[] | undefined;
+  readonly context?: ContextQuery | undefined;
 }
 
 export interface AdminPageRequest {
@@ -106,6 +130,8 @@ export interface InstanceSummary extends InstanceName {
   readonly error?: string;
   /** When the instance was paused. A failed instance may be paused as well. */
   readonly pausedAtMs?: number;
+  /** In a sorted list, the value of the ordered field as text. Absent if it has none. */
+  readonly orderValue?: string;
   /** The number of its dead letters. Absent if it has none. */
   readonly deadLetters?: number;
   /**
@@ -288,9 +314,9 @@ export interface ActorAdmin {
     readonly machines: readonly MachineSummary[];
     readonly workers?: readonly WorkerSummary[];
   }>;
-  /** Lists instances by condition, failed ones first, then by key. `limit`: 100, up to 1,000. */
+  /** Lists instances, by default failed ones first and then by key. `limit`: 100, up to 1,000. */
   list(
-    request?: AdminFilter & AdminPageRequest,
+    request?: AdminListFilter & AdminPageRequest,
   ): Promise<{ readonly instances: readonly InstanceSummary[]; readonly cursor?: string }>;
   /** Resolves with null if the instance does not exist. */
   describe(instance: InstanceName): Promise<InstanceDescription | null>;

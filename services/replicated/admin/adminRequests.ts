@@ -5,13 +5,14 @@
 import { asError } from '../../../actors/raftError.js';
 import {
   type AdminFilter,
+  type AdminListFilter,
   type AdminPageRequest,
   type InstanceName,
   instanceConditions,
 } from '../../operations/admin/actorAdmin.js';
 import type { InspectReplies } from '../leader/inspection/inspectQueries.js';
 import { commandLimits, resolveAddress, unpackEvent } from '../model/state/instanceCommand.js';
-import { validateFilter } from '../reads/listing/scanInstances.js';
+import { isExtended, type ScanFilter, validateFilter } from '../reads/listing/listFilter.js';
 
 export const filterFields = [
   'machine',
@@ -23,6 +24,8 @@ export const filterFields = [
   'deadLetters',
 ];
 export const pageFields = ['limit', 'cursor'];
+
+export type SummaryFilter = ScanFilter & Pick<AdminFilter, 'condition' | 'deadLetters'>;
 
 export function assertFields(request: unknown, fields: readonly string[]): void {
   if (typeof request !== 'object' || request === null || Array.isArray(request))
@@ -57,18 +60,32 @@ export class Catalog {
     return asRangeError(() => resolveAddress(instance, new Map([[machine, machine]])));
   }
 
-  resolveFilter(filter: AdminFilter): AdminFilter {
-    const { machine, prefix, state, condition } = filter;
-    asRangeError(() => validateFilter(filter as never, this.#storedNames));
-    if (prefix === '' || (state !== undefined && Object.keys(state).length === 0))
+  /** Every server checks the filter of a repair again, so it has only what all releases know. */
+  resolveRepairFilter(filter: AdminFilter): AdminFilter {
+    const resolved = this.resolveFilter(filter);
+    if (isExtended(resolved))
+      throw new RangeError(
+        'where takes no range and only one state; list the instances, and name their keys',
+      );
+    return { ...filter, machine: resolved.machine };
+  }
+
+  resolveFilter(filter: AdminListFilter): SummaryFilter {
+    const { machine, prefix, state, condition, deadLetters } = filter;
+    const [valid] = asRangeError(() => validateFilter(filter as never, this.#storedNames));
+    const states = state === undefined ? [] : [state, ...[state].flat()];
+    if (prefix === '' || states.some((it) => Object.keys(it).length === 0))
       throw new RangeError('prefix and state must not be empty');
     if (filter.context !== undefined && Object.keys(filter.context).length === 0)
       throw new RangeError('context must not be empty');
     if (condition !== undefined && !instanceConditions.includes(condition))
       throw new RangeError(`condition: ${condition} is not ${instanceConditions.join(' or ')}`);
-    if (![undefined, true].includes(filter.deadLetters))
+    if (![undefined, true].includes(deadLetters))
       throw new RangeError('deadLetters must be true or absent');
-    return { ...filter, machine: machine && this.#storedNames.get(machine) };
+    // A receiver that does not exist is in no index.
+    if (deadLetters && valid.sort)
+      throw new RangeError('deadLetters cannot be combined with an order or a range');
+    return { ...valid, condition, deadLetters, machine: machine && this.#storedNames.get(machine) };
   }
 
   readonly toPublic = <T extends InstanceName>(item: T): T => {

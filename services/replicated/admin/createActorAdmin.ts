@@ -21,6 +21,7 @@ import type { ReadOptions } from '../../../actors/server.js';
 import {
   type ActorAdmin,
   type AdminFilter,
+  type AdminListFilter,
   type AdminPageRequest,
   describedMessagesMax,
   type InstanceName,
@@ -35,6 +36,7 @@ import {
 } from '../../operations/admin/actorAdmin.js';
 import { awaitCatchUp } from '../client/awaitCatchUp.js';
 import { type ActorConnection, groupsOf } from '../client/followChanges.js';
+import { decodeCursor, encodeCursor } from '../client/listCursor.js';
 import { countStates, listInstances, withClearerMessage } from '../client/listInstances.js';
 import { repairDeadLetters } from '../client/repairDeadLetters.js';
 import { isUnsupported, sendRequest } from '../client/sendRequest.js';
@@ -51,7 +53,7 @@ import {
   obstacleOf,
   type RepairReply,
 } from '../reads/listing/instanceSummary.js';
-import { type InstanceFilter, listLimitMax, summarize } from '../reads/listing/scanInstances.js';
+import { listLimitMax, summarize } from '../reads/listing/scanInstances.js';
 import {
   assertEvent,
   assertFields,
@@ -60,6 +62,7 @@ import {
   filterFields,
   invalidCursor,
   pageFields,
+  type SummaryFilter,
 } from './adminRequests.js';
 import { eraseInstances } from './eraseInstances.js';
 import { readDeployProgress } from './readDeployProgress.js';
@@ -199,11 +202,11 @@ async function dump(connection: ActorConnection, request: { readonly cursor?: st
 /** Returns a page of summaries in the order of their addresses. */
 async function scan(
   connection: ActorConnection,
-  filter: AdminFilter,
+  filter: SummaryFilter,
   limit: number,
   after: string | undefined,
 ) {
-  const query = { ...(filter as InstanceFilter), isSummary: true, limit, after };
+  const query = { ...filter, isSummary: true, limit, after };
   const { states, next } = await listInstances(connection, query);
   const summaries = states.map(({ summary }) => summary);
   // An earlier release ignores the fields that it does not know.
@@ -233,13 +236,33 @@ async function scanWithMissing(
   return { summaries: page.map((address) => byAddress.get(address)!), next };
 }
 
-/** Scans one condition after the other. The cursor is `<condition>:<address>`. */
-async function list(connection: ActorConnection, request: AdminFilter & AdminPageRequest) {
-  assertFields(request, [...filterFields, ...pageFields]);
+async function listSorted(
+  connection: ActorConnection,
+  catalog: Catalog,
+  filter: SummaryFilter,
+  limit: number,
+  cursor: string | undefined,
+): ReturnType<ActorAdmin['list']> {
+  const query = {
+    ...filter,
+    isSummary: true,
+    limit: limit + 1,
+    after: decodeCursor(filter, cursor),
+  };
+  const { states } = await listInstances(connection, query);
+  const instances = states.slice(0, limit).map(({ summary }) => catalog.toPublic(summary!));
+  if (states.length <= limit) return { instances };
+  return { instances, cursor: encodeCursor(filter, states[limit - 1]!.position) };
+}
+
+/** Without an order, scans one condition after the other. The cursor is `<condition>:<address>`. */
+async function list(connection: ActorConnection, request: AdminListFilter & AdminPageRequest) {
+  assertFields(request, [...filterFields, 'orderBy', 'order', ...pageFields]);
   assertPage(request, listLimitMax);
   const { limit = 100, cursor, ...givenFilter } = request;
   const catalog = await readCatalog(connection);
   const filter = catalog.resolveFilter(givenFilter);
+  if (filter.sort) return listSorted(connection, catalog, filter, limit, cursor);
   const conditions = instanceConditions.filter((it) => (filter.condition ?? it) === it);
   const first = conditions.findIndex((it) => cursor?.startsWith(`${it}:`) ?? true);
   if (first < 0) throw invalidCursor();
@@ -354,12 +377,12 @@ async function repair(
   }
   const { limit = Number.POSITIVE_INFINITY } = request;
   assertFields(request.where, filterFields);
-  const filter = catalog.resolveFilter(request.where);
+  const filter = catalog.resolveRepairFilter(request.where);
   const where: AdminFilter = operation === 'discard' ? { ...filter, deadLetters: true } : filter;
   if (where.machine === undefined) throw new RangeError('where must name a machine');
   assertPage(request, Number.MAX_SAFE_INTEGER);
   const instances: RepairOutcome[] = [];
-  let { cursor } = request;
+  let cursor = decodeCursor(where, request.cursor);
   do {
     const count = Math.min(limit - instances.length, listLimitMax);
     const { summaries, next } = await (messages ? scanWithMissing : scan)(

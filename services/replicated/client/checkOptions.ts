@@ -6,7 +6,7 @@ import type { ReadOptions } from '../../../actors/server.js';
 const call: KnownOptions<CallOptions> = { timeoutMs: true, signal: true };
 const read: KnownOptions<ReadOptions> = { ...call, consistency: true };
 const filters = { machine: true, prefix: true, state: true, status: true, context: true };
-const list = { ...filters, limit: true, cursor: true, ...read };
+const list = { ...filters, orderBy: true, order: true, limit: true, cursor: true, ...read };
 const optionsByMethod = {
   start: { input: true, id: true, ...call },
   execute: { id: true, create: true, snapshot: true, rejectUnhandled: true, ...call },

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { shardCount, shardOfAddress } from '../model/state/shardMapping.js';
+import { validateFilter } from '../reads/listing/listFilter.js';
 import type { ScanQuery } from '../reads/listing/scanInstances.js';
-import { summarize, validateFilter } from '../reads/listing/scanInstances.js';
+import { summarize } from '../reads/listing/scanInstances.js';
 import { InstancesLog } from '../testSupport/instancesLog.fixture.js';
 import { scriptedConnection } from '../testSupport/scriptedConnection.fixture.js';
 import { countInstances, listInstances } from './listInstances.js';

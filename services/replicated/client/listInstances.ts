@@ -9,10 +9,11 @@ import { backoffMs, sleep } from '../../../actors/time/retry.js';
 import type { InstanceSummary } from '../../operations/admin/actorAdmin.js';
 import type { PackedState } from '../model/packing/packedState.js';
 import { earlierReleaseReason, type ReleaseTag } from '../model/state/instanceCommand.js';
+import { precedes } from '../model/state/sortKeys.js';
+import { isExtended, type ScanFilter } from '../reads/listing/listFilter.js';
 import {
   allShards,
   type InstanceCounts,
-  type InstanceFilter,
   type ScanQuery,
   type ScanResult,
   type StateCount,
@@ -28,6 +29,11 @@ export interface ListedState extends ReleaseTag {
   readonly summary?: InstanceSummary;
 }
 
+interface SortedState extends ListedState {
+  /** Where the list has this instance. In an unsorted list, that is its address. */
+  readonly position: string;
+}
+
 const timeoutMsDefault = 5_000;
 
 export async function listInstances(
@@ -35,42 +41,47 @@ export async function listInstances(
   query: Omit<ScanQuery, 'scan'> & { readonly limit: number },
   options?: ReadOptions,
 ): Promise<{
-  readonly states: readonly ListedState[];
+  readonly states: readonly SortedState[];
   readonly next: string | undefined;
   readonly isMigrating?: true;
 }> {
-  const states: ListedState[] = [];
+  const states = new Map<string, SortedState>();
+  const isDescending = query.sort?.isDescending;
+  const compare = (a: string, b: string): number => (precedes(a, b, isDescending) ? -1 : 1);
   const clock = connection.clock ?? systemClock();
   const deadline = new Deadline(clock, options);
   let next = query.after;
   let isMigrating = false;
   do {
-    const limit = query.limit - states.length;
+    const limit = query.limit - states.size;
     const scanQuery = { ...query, scan: 'list', limit, after: next } as const;
     const results = await scanAllShards(connection, scanQuery, deadline.nextOptions());
-    next = lowestCursor(results);
+    [next] = results.flatMap((result) => result.next ?? []).sort(compare);
     isMigrating ||= results.some((result) => result.isMigrating);
     const listedStates = results
-      .flatMap(({ instances, release = 1 }) =>
-        instances.map((state) => ({ release, ...state }) as ListedState),
+      .flatMap(({ instances, positions, release = 1 }) =>
+        instances.map(
+          (state, n) =>
+            ({ release, position: positions?.[n] ?? state.address, ...state }) as SortedState,
+        ),
       )
-      .filter(({ address }) => next === undefined || address <= next)
-      .sort((a, b) => (a.address < b.address ? -1 : 1));
-    if (listedStates.length > limit) next = listedStates[limit - 1]!.address;
-    for (const state of listedStates.slice(0, limit)) states.push(state);
+      .filter(({ position }) => next === undefined || !precedes(next, position, isDescending))
+      .sort((a, b) => compare(a.position, b.position));
+    if (listedStates.length > limit) next = listedStates[limit - 1]!.position;
+    for (const state of listedStates.slice(0, limit)) {
+      // If a value has changed between two queries, the page has only the later position.
+      states.delete(state.address);
+      states.set(state.address, state);
+    }
     // A server in this process responds at once, so its previews would add up to one long pause.
     if (isMigrating && options?.consistency === 'local') await sleep(clock, 0);
-  } while (next !== undefined && states.length < query.limit);
-  return { states, next, ...(isMigrating && { isMigrating }) };
-}
-
-function lowestCursor(results: readonly ScanResult[]): string | undefined {
-  return results.flatMap(({ next }) => next ?? []).sort()[0];
+  } while (next !== undefined && states.size < query.limit);
+  return { states: [...states.values()], next, ...(isMigrating && { isMigrating }) };
 }
 
 export async function countInstances(
   connection: ActorConnection,
-  filter: InstanceFilter,
+  filter: ScanFilter,
   options?: ReadOptions,
 ): Promise<InstanceCounts> {
   const { counts, isMigrating } = await countStates(connection, filter, options);
@@ -79,7 +90,7 @@ export async function countInstances(
 
 export async function countStates(
   connection: ActorConnection,
-  filter: InstanceFilter,
+  filter: ScanFilter,
   options?: ReadOptions,
 ): Promise<{ readonly counts: readonly StateCount[]; readonly isMigrating: boolean }> {
   let isMigrating = false;
@@ -134,6 +145,7 @@ async function scanAllShards(
         !result.shards.every((scannedShard) => missingShards.has(scannedShard))
       )
         continue;
+      assertSupported(query, result);
       for (const shard of result.shards) missingShards.delete(shard);
       acceptedResults.push(result);
       if (result.warning !== undefined) warnOnce(result.warning);
@@ -148,6 +160,16 @@ async function scanAllShards(
       throw new RaftError('RAFT_TIMEOUT', 'notDone', reason);
     }
   }
+}
+
+function assertSupported(query: ScanQuery, { unindexedPath: path, ...result }: ScanResult): void {
+  if (isExtended(query) && result.isExtended !== true) {
+    const reason = `cannot use an order, a range or several states: ${earlierReleaseReason}`;
+    throw new RaftError('RAFT_VERSION', 'notDone', reason);
+  }
+  if (path === undefined) return;
+  const remedy = `add '${path}' to this machine's \`indexes\` in replicate(), and deploy that`;
+  throw new RangeError(`an order or a range needs an index on context.${path}; ${remedy}`);
 }
 
 /** Replaces the misleading error that a raftchart 0.2.0 server returns for a list query. */

@@ -6,14 +6,15 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
+import type { ListOrder } from '../../operations/admin/actorAdmin.js';
 import { parseAddress } from '../model/state/instance.js';
 import { type InstanceView, resolveAddress } from '../model/state/instanceCommand.js';
 import {
-  type InstanceCounts,
   type InstanceFilter,
-  listLimitMax,
+  type ScanFilter,
   validateFilter,
-} from '../reads/listing/scanInstances.js';
+} from '../reads/listing/listFilter.js';
+import { type InstanceCounts, listLimitMax } from '../reads/listing/scanInstances.js';
 import {
   type Migrations,
   publicAddressOf,
@@ -23,6 +24,7 @@ import {
 import { checkListOptions } from './checkOptions.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
 import type { ActorConnection } from './followChanges.js';
+import { decodeCursor, encodeCursor } from './listCursor.js';
 import { countInstances, type ListedState, listInstances } from './listInstances.js';
 import {
   type ReplicatedLogic,
@@ -35,7 +37,7 @@ import { storeMigration } from './storeMigration.js';
 /** The machines by their names in the code. */
 type KnownMachines = ReadonlyMap<string, Pick<ReplicatedLogicOptions, 'hosted' | 'machine'>>;
 
-interface PageOptions extends InstanceFilter, ReadOptions {
+interface PageOptions extends InstanceFilter, ListOrder, ReadOptions {
   readonly limit?: number | undefined;
   readonly cursor?: string | undefined;
 }
@@ -90,17 +92,17 @@ export class MachineAccess {
 
   async list(connection: ActorConnection, options: PageOptions = {}) {
     checkListOptions('list', options);
-    const { limit = 100, cursor: after, ...rest } = options;
+    const { limit = 100, cursor, ...rest } = options;
     if (!Number.isInteger(limit) || limit < 1 || limit > listLimitMax)
       throw new RangeError(`limit: ${limit} is not an integer from 1 to ${listLimitMax}`);
-    if (after !== undefined && typeof after !== 'string')
+    if (cursor !== undefined && typeof cursor !== 'string')
       throw new RangeError('cursor must come from the previous page');
     const [filter, readOptions] = this.#toStoredFilter(rest);
     const clock = connection.clock ?? systemClock();
     const deadline = new Deadline(clock, readOptions);
     // A local read cannot wait for the log, so it takes the server's previews.
     const isStored = readOptions.consistency !== 'local';
-    const query = { ...filter, limit, after, isStored };
+    const query = { ...filter, limit, after: decodeCursor(filter, cursor), isStored };
     const { states, next, ...flags } = await listInstances(connection, query, readOptions);
     const current = await withMigrations(withBatching(connection, clock), states, deadline);
     const instances: { machine: string; key: string; snapshot: AnyMachineSnapshot }[] = [];
@@ -116,12 +118,13 @@ export class MachineAccess {
       await sleep(clock, 0, readOptions.signal);
       sliceEndMs = clock.monotonicMs() + previewSliceMs;
     }
-    return { instances, cursor: next, ...flags };
+    return { instances, cursor: next && encodeCursor(filter, next), ...flags };
   }
 
   async count(connection: ActorConnection, options: PageOptions = {}): Promise<InstanceCounts> {
     checkListOptions('count', options);
-    const [filter, readOptions] = this.#toStoredFilter(options);
+    const { orderBy: _orderBy, order: _order, ...unordered } = options;
+    const [filter, readOptions] = this.#toStoredFilter(unordered);
     const counts = await countInstances(connection, filter, readOptions);
     const byMachine = Object.entries(counts.byMachine).map(
       ([name, count]) => [publicNameOf(this.#release, name), count] as const,
@@ -129,7 +132,7 @@ export class MachineAccess {
     return { ...counts, byMachine: Object.fromEntries(byMachine) };
   }
 
-  #toStoredFilter(given: PageOptions): readonly [InstanceFilter, ReadOptions] {
+  #toStoredFilter(given: PageOptions): readonly [ScanFilter, ReadOptions] {
     const [filter, readOptions] = validateFilter(given, this.#machines);
     const machine = filter.machine && storedNameOf(this.#release, filter.machine);
     return [copyValue({ ...filter, machine }), readOptions];

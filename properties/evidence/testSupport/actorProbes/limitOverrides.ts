@@ -7,6 +7,7 @@ import { receiptLimits } from '../../../../services/replicated/model/state/ids/r
 import { commandLimits } from '../../../../services/replicated/model/state/instanceCommand.js';
 import { messageLimits } from '../../../../services/replicated/model/state/outbox.js';
 import { workerLimits } from '../../../../services/replicated/model/workerProtocol.js';
+import { scanLimits } from '../../../../services/replicated/reads/listing/scanLimits.js';
 import { systemLimits } from '../../../../services/replicated/step/evaluation/actorSystem.js';
 import type { Dice } from '../runs/dice.js';
 
@@ -19,6 +20,7 @@ const tables = [
   workerLimits,
   decisionLimits,
   erasureLimits,
+  scanLimits,
 ] as const;
 
 type KeysOf<T> = T extends unknown ? keyof T : never;

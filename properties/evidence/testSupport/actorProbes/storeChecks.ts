@@ -103,10 +103,14 @@ export function checkScan(views: InstanceViews, dice: Dice): string | undefined 
   if (rows.length === 0) return undefined;
   type Row = (typeof rows)[number];
   const sample = dice.pick(rows);
-  const fieldOf = (row: Row, path: string) =>
-    String(path.split('.').reduce((value: any, name) => value?.[name], row.context));
-  const paths = (store.fieldIndex?.fields.get(sample.machine) ?? []).filter(() => !dice.oneIn(3));
-  const context = Object.fromEntries(paths.map((path) => [path, fieldOf(sample, path)]));
+  const fieldOf = (row: Row, path: string): string | undefined => {
+    const field = path.split('.').reduce((value: any, name) => value?.[name], row.context);
+    return typeof field === 'object' ? field?.$bigint : field?.toString();
+  };
+  const paths = (store.fieldIndex?.fields.get(sample.machine) ?? []).filter(
+    (path) => !dice.oneIn(3) && fieldOf(sample, path) !== undefined,
+  );
+  const context = Object.fromEntries(paths.map((path) => [path, fieldOf(sample, path)!]));
   const { machine, status, condition } = sample;
   const [state, prefix] = [sample.value as StateValue, sample.key.slice(0, 1)];
   const criteria = dice.subset<[Partial<ScanQuery>, (row: Row) => boolean]>(0, 3, [
@@ -136,8 +140,12 @@ export function checkScan(views: InstanceViews, dice: Dice): string | undefined 
     for (const { address } of page.instances) listed.push(address);
     after = page.next;
   } while (after !== undefined && listed.length <= rows.length);
-  const { counts } = scanInstances(views, { ...filter, scan: 'count' });
-  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  let total = 0;
+  do {
+    const { counts, next } = scanInstances(views, { ...filter, scan: 'count', after });
+    for (const { count } of counts) total += count;
+    after = next;
+  } while (after !== undefined && total <= rows.length);
   return differenceOf(
     JSON.stringify(filter),
     { listed, total },

@@ -646,7 +646,11 @@ const componentMutants: readonly Mutant[] = [
     'index-lists-out-of-order',
     'An index does not merge the instances of several states in order.',
     ['Lists Match a Full Scan'],
-    ['model/state/fieldIndex.ts', 'range.head < least.head', 'range.head > least.head'],
+    [
+      'model/state/fieldIndex.ts',
+      'precedes(range.head, first.head',
+      '!precedes(range.head, first.head',
+    ],
     'model/state/instanceIndex',
   ),
   mutant(
@@ -673,4 +677,13 @@ export const replicatedMutants: readonly Mutant[] = [
   ...peerMutants,
   ...clusterMutants.map((it) => (it.breaks.length > 0 ? { ...it, searchSpace: 'cluster' } : it)),
   ...componentMutants.map((it) => ({ ...it, searchSpace: 'components' })),
+  {
+    ...mutant(
+      'sorted-page-skips-group',
+      'A descending list continues from the group that has got furthest, and skips instances.',
+      ['Sorted Pages Equal a Sorted Scan'],
+      ['client/listInstances.ts', '.sort(compare)', '.sort()'],
+    ),
+    searchSpace: 'cluster/sortedLists',
+  },
 ];

@@ -2,15 +2,27 @@
  * Secondary indexes on fields of contexts. Each server derives them from its instances and its own
  * option `indexes`, and only queries read them, so they may change with any deploy.
  *
- * Each state and condition has a sorted set for each field, with entries of the form
- * `<value as JSON><address>`. A query merges one range from each state that it selects, so it
- * visits no instance in another state or with another value.
+ * Each state and condition has two sorted sets for each field. One has the positions of
+ * `sortKeys.ts`, and the other has the addresses of the instances without a sortable value. A query
+ * merges one range from each state that it selects, so it visits no instance in another state or
+ * with another value.
  */
 
 import type { ContextFilter, InstanceCondition } from '../../../operations/admin/actorAdmin.js';
 import { fieldsOf } from '../packing/pack.js';
 import { conditionOf, type Instance, parseAddress } from './instance.js';
 import { labelOfInstance, SortedAddresses } from './instanceIndex.js';
+import {
+  addressAt,
+  boundAbove,
+  type Interval,
+  numberKeyOfText,
+  positionOf,
+  positionsOf,
+  precedes,
+  sortKeyOf,
+  textKeyOf,
+} from './sortKeys.js';
 
 /** The indexed fields as dotted paths, by the stored name of their machine. */
 export type IndexedFields = ReadonlyMap<string, readonly string[]>;
@@ -21,10 +33,10 @@ interface StateName {
   readonly label: string;
 }
 
-/** An entry has only this many characters of a value. A query compares the whole value later. */
-const valueLengthMax = 128;
 /** The estimated memory of an entry besides its characters, in bytes. */
 const entryBytes = 48;
+/** The same for an entry without a value, which only refers to the address of its instance. */
+const referenceBytes = 12;
 
 const kindByTag: Readonly<Record<string, string>> = {
   $map: 'a Map',
@@ -34,36 +46,56 @@ const kindByTag: Readonly<Record<string, string>> = {
   $buffer: 'bytes',
 };
 
-function fieldOf(context: unknown, path: string): unknown {
+export function storedFieldOf(context: unknown, path: string): unknown {
   let value: any = fieldsOf(context);
   for (const name of path.split('.'))
     value =
       Object(value) === value && Object.hasOwn(value, name) ? fieldsOf(value[name]) : undefined;
-  return value?.$bigint ?? value;
+  return value;
 }
 
-/** If a field of a stored context has a value that no filter can match, returns a message. */
+/** If no value of a filter can equal a stored value, returns what kind of value that is. */
+function unmatchedKindOf(value: unknown): string | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  if ('$undefined' in value || '$number' in value || '$bigint' in value) return undefined;
+  for (const tag in kindByTag) if (tag in value) return kindByTag[tag];
+  return Array.isArray(value) ? 'an array' : 'an object';
+}
+
+/** A date is a problem only for a filter that tests equality. */
+type FieldUse = 'equality' | 'order';
+
+function problemText(
+  machine: string,
+  path: string,
+  kind: string,
+  use: FieldUse,
+): string | undefined {
+  const problem = `context.${path} of ${machine} holds ${kind}`;
+  if (kind !== kindByTag['$date'])
+    return `${problem}, which no index or filter matches; store a string, a number or a boolean`;
+  return use === 'order' ? undefined : `${problem}, which only a range such as { gte } matches`;
+}
+
+/** If a field of a stored context has a value that does not suit this use, returns a message. */
 export function fieldProblemOf(
   machine: string,
   context: unknown,
   path: string,
+  use: FieldUse,
 ): string | undefined {
-  const value = fieldOf(context, path);
-  if (typeof value !== 'object' || value === null || '$undefined' in value || '$number' in value)
-    return undefined;
-  const [, kind = Array.isArray(value) ? 'an array' : 'an object'] =
-    Object.entries(kindByTag).find(([tag]) => tag in value) ?? [];
-  const problem = `context.${path} of ${machine} holds ${kind}`;
-  return `${problem}, which no index or filter matches; store a string, a number or a boolean`;
+  const kind = unmatchedKindOf(storedFieldOf(context, path));
+  return kind && problemText(machine, path, kind, use);
 }
 
 /** Returns a field of a stored context as text. Undefined for null and for an object. */
 function fieldTextOf(context: unknown, path: string): string | undefined {
-  const value = fieldOf(context, path) as string | number | boolean | object | undefined;
+  const stored: any = storedFieldOf(context, path);
+  const value = (stored?.$bigint ?? stored) as string | number | boolean | object | undefined;
   return typeof value === 'object' || value === undefined ? undefined : String(value);
 }
 
-export function contextOf({ text }: Instance): unknown {
+export function contextOf({ text }: Pick<Instance, 'text'>): unknown {
   return (JSON.parse(text) as { readonly context: unknown }).context;
 }
 
@@ -73,16 +105,33 @@ export function matchesContext(context: unknown, filter: ContextFilter): boolean
   );
 }
 
-const prefixOf = (value: string): string => JSON.stringify(value.slice(0, valueLengthMax));
+const setNameOf = (state: StateName, path: string, hasValue: boolean): string =>
+  JSON.stringify([state.machine, path, state.condition, state.label, hasValue]);
 
-const setNameOf = ({ machine, condition, label }: StateName, path: string): string =>
-  JSON.stringify([machine, path, condition, label]);
+/** Merges sorted sequences. */
+function* merge(sequences: readonly Iterator<string>[], isDescending = false): Generator<string> {
+  const ranges = sequences.map((rest) => ({ rest, head: rest.next().value as string | undefined }));
+  for (;;) {
+    let first: (typeof ranges)[number] | undefined;
+    for (const range of ranges) {
+      if (range.head === undefined) continue;
+      if (first === undefined || precedes(range.head, first.head!, isDescending)) first = range;
+    }
+    if (first === undefined) return;
+    yield first.head!;
+    first.head = first.rest.next().value as string | undefined;
+  }
+}
+
+export function* addressesAt(positions: Iterable<string>): Generator<string> {
+  for (const position of positions) yield addressAt(position);
+}
 
 export class FieldIndex {
   /** The estimated memory of the entries. */
   bytes = 0;
   readonly fields: IndexedFields;
-  /** How many instances have each problem of {@link fieldProblemOf}, by machine and path. */
+  /** How many instances have each kind of {@link unmatchedKindOf}, by machine and path. */
   readonly #problems = new Map<string, Map<string, number>>();
   readonly #sets = new Map<string, { readonly entries: SortedAddresses; size: number }>();
 
@@ -94,41 +143,72 @@ export class FieldIndex {
     const { machine } = parseAddress((before ?? after)!.address);
     const paths = this.fields.get(machine);
     if (paths === undefined) return;
-    const [removed, added] = [before, after].map((it) => (it ? entriesOf(it, machine, paths) : []));
-    for (const position of paths.keys()) {
-      const [old, next] = [removed![position], added![position]];
-      if (old?.set === next?.set && old?.entry === next?.entry) continue;
-      if (old !== undefined) this.#update(old, -1);
-      if (next !== undefined) this.#update(next, 1);
+    const [old, next] = [before, after].map((it) => it && rowOf(it, machine));
+    const isSameState = old?.label === next?.label && old?.condition === next?.condition;
+    for (const path of paths) {
+      const oldValue = storedFieldOf(old?.context, path);
+      const nextValue = storedFieldOf(next?.context, path);
+      if (isSameState && isIndexedAlike(oldValue, nextValue)) continue;
+      if (old !== undefined) this.#update(old, path, oldValue, -1);
+      if (next !== undefined) this.#update(next, path, nextValue, 1);
     }
   }
 
-  /** Returns why the index of a field lacks some instances, if it does. */
-  problemOf(machine: string, path: string): string | undefined {
-    return this.#problems.get(`${machine}/${path}`)?.keys().next().value;
+  /** Like {@link fieldProblemOf}, for any instance of the machine. */
+  problemOf(machine: string, path: string, use: FieldUse): string | undefined {
+    const kinds = this.#problems.get(`${machine}/${path}`)?.keys() ?? [];
+    return Array.from(kinds, (kind) => problemText(machine, path, kind, use)).find(Boolean);
   }
 
   /** Iterates in order, from `first` on, over the addresses in these states with this value. */
-  *addresses(
+  addresses(
     states: readonly StateName[],
     path: string,
     value: string,
     first: string,
   ): Generator<string> {
-    const prefix = prefixOf(value);
-    const ranges = [...new Set(states.map((state) => setNameOf(state, path)))].flatMap((name) => {
-      const rest = this.#sets.get(name)?.entries.from(prefix + first);
-      return rest === undefined ? [] : { rest, head: rest.next().value as string | undefined };
+    // Equality compares texts, so '5' also finds the number 5.
+    const keys = [textKeyOf(value), numberKeyOfText(value)].filter((key) => key !== undefined);
+    const sets = this.#setsOf(states, path, true);
+    const ranges = keys.map((key) => {
+      const [, high] = positionsOf([key, boundAbove(key)]);
+      return addressesAt(merge(sets.map((set) => set.between([positionOf(key, first), high]))));
     });
-    for (;;) {
-      let least: (typeof ranges)[number] | undefined;
-      for (const range of ranges)
-        if (range.head?.startsWith(prefix) && (least === undefined || range.head < least.head!))
-          least = range;
-      if (least === undefined) return;
-      yield least.head!.slice(prefix.length);
-      least.head = least.rest.next().value as string | undefined;
-    }
+    return ranges.length === 1 ? ranges[0]! : merge(ranges);
+  }
+
+  /** Iterates in order over the positions in these states and in these ascending intervals. */
+  *positions(
+    states: readonly StateName[],
+    path: string,
+    intervals: readonly Interval[],
+    isDescending = false,
+  ): Generator<string> {
+    const sets = this.#setsOf(states, path, true);
+    for (const interval of isDescending ? intervals.toReversed() : intervals)
+      yield* merge(
+        sets.map((set) => set.between(interval, isDescending)),
+        isDescending,
+      );
+  }
+
+  /** Iterates in order over the addresses in these states whose field has no sortable value. */
+  addressesWithoutValue(
+    states: readonly StateName[],
+    path: string,
+    interval: Interval,
+    isDescending: boolean,
+  ): Generator<string> {
+    const sets = this.#setsOf(states, path, false);
+    return merge(
+      sets.map((set) => set.between(interval, isDescending)),
+      isDescending,
+    );
+  }
+
+  #setsOf(states: readonly StateName[], path: string, hasValue: boolean): SortedAddresses[] {
+    const names = new Set(states.map((state) => setNameOf(state, path, hasValue)));
+    return [...names].flatMap((name) => this.#sets.get(name)?.entries ?? []);
   }
 
   #countProblem(field: string, problem: string, difference: 1 | -1): void {
@@ -137,41 +217,33 @@ export class FieldIndex {
     if (counts.get(problem) === 0) counts.delete(problem);
   }
 
-  #update({ set: name, entry, isProblem }: IndexEntry, difference: 1 | -1): void {
-    if (isProblem) return this.#countProblem(name, entry, difference);
+  #update(row: Row, path: string, value: unknown, difference: 1 | -1): void {
+    const kind = unmatchedKindOf(value);
+    if (kind !== undefined) this.#countProblem(`${row.machine}/${path}`, kind, difference);
+    const key = sortKeyOf(value);
+    const name = setNameOf(row, path, key !== undefined);
+    const entry = key === undefined ? row.address : positionOf(key, row.address);
     const set = this.#sets.get(name) ?? { entries: new SortedAddresses(), size: 0 };
     if (difference > 0) set.entries.add(entry);
     else set.entries.remove(entry);
     set.size += difference;
-    this.bytes += difference * (entryBytes + entry.length);
+    this.bytes += difference * (key === undefined ? referenceBytes : entryBytes + entry.length);
     if (set.size === 0) this.#sets.delete(name);
     else this.#sets.set(name, set);
   }
 }
 
-interface IndexEntry {
-  readonly set: string;
-  readonly entry: string;
-  /** Set if `set` names a field, and `entry` says why its value cannot be indexed. */
-  readonly isProblem?: true;
+interface Row extends StateName {
+  readonly address: string;
+  readonly context: unknown;
 }
 
-function entriesOf(
-  instance: Instance,
-  machine: string,
-  paths: readonly string[],
-): (IndexEntry | undefined)[] {
-  const context = contextOf(instance);
-  const state = { machine, condition: conditionOf(instance), label: labelOfInstance(instance) };
-  return paths.map((path) => {
-    const value = fieldTextOf(context, path);
-    if (value === undefined) {
-      const entry = fieldProblemOf(machine, context, path);
-      return entry === undefined
-        ? undefined
-        : { set: `${machine}/${path}`, entry, isProblem: true };
-    }
-    // `join` returns a flat string, which takes less memory than a concatenation.
-    return { set: setNameOf(state, path), entry: [prefixOf(value), instance.address].join('') };
-  });
+function rowOf(instance: Instance, machine: string): Row {
+  const [condition, label] = [conditionOf(instance), labelOfInstance(instance)];
+  return { machine, condition, label, address: instance.address, context: contextOf(instance) };
+}
+
+function isIndexedAlike(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object') return a === b;
+  return sortKeyOf(a) === sortKeyOf(b) && unmatchedKindOf(a) === unmatchedKindOf(b);
 }

@@ -85,9 +85,9 @@ describe('an index of a field', () => {
     const { index, set } = setUp();
     for (const address of ['m/a', 'm/b']) set(address, id);
     set('m/a', 1);
-    expect(index.problemOf('m', 'user.id')).toContain(`holds ${kind}`);
+    expect(index.problemOf('m', 'user.id', 'equality')).toContain(`holds ${kind}`);
     set('m/b', null);
-    expect(index.problemOf('m', 'user.id')).toBeUndefined();
+    expect(index.problemOf('m', 'user.id', 'equality')).toBeUndefined();
   });
 });
 

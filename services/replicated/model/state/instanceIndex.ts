@@ -6,6 +6,7 @@ import { partitionPoint } from '../../../../machines/basics/arrays.js';
 import type { InstanceCondition } from '../../../operations/admin/actorAdmin.js';
 import { IdleInstance } from './idleInstances.js';
 import { conditionOf, type Instance } from './instance.js';
+import type { Interval } from './sortKeys.js';
 
 const leafLengthMax = 512;
 
@@ -56,6 +57,16 @@ export class SortedAddresses {
     for (let leafIndex = firstLeaf; leafIndex < this.#leaves.length; leafIndex++) {
       const leaf = this.#sortedLeaf(leafIndex);
       yield* leafIndex === firstLeaf ? leaf.slice(positionIn(leaf, first)) : leaf;
+    }
+  }
+
+  /** Iterates over the addresses in an interval. The set must not change meanwhile. */
+  *between([low, high]: Interval, isDescending = false): Generator<string> {
+    const [first, last] = [positionIn(this.#bounds, low), positionIn(this.#bounds, high)];
+    for (let offset = 0; offset <= last - first; offset++) {
+      const leaf = this.#sortedLeaf(isDescending ? last - offset : first + offset);
+      const part = leaf.slice(positionIn(leaf, low), positionIn(leaf, high));
+      yield* isDescending ? part.toReversed() : part;
     }
   }
 

@@ -38,7 +38,8 @@ import {
   measureShards,
 } from '../../log/sharding/shardTransfer.js';
 import { InstanceViews } from '../../reads/instanceViews.js';
-import { scanInstances, validateFilter } from '../../reads/listing/scanInstances.js';
+import { validateFilter } from '../../reads/listing/listFilter.js';
+import { scanInstances } from '../../reads/listing/scanInstances.js';
 import { allShardsBut, emptyStore, put } from '../../testSupport/stores.fixture.js';
 import { copyJson } from '../packing/pack.js';
 import {

@@ -70,6 +70,17 @@ it.each([{}, { m: ['a'] }])(
   },
 );
 
+it('a sorted page reads only its own instances, or those that a rare value selects', () => {
+  const contexts = Array.from({ length: 1_200 }, (_, a) => ({ a, b: a < 3 }));
+  const { scan, get } = setUp(contexts, { indexes: { m: ['a', 'b'] } });
+  const query = { machine: 'm', sort: { path: 'a', isDescending: true }, limit: 600 };
+  scan({ ...query, after: scan(query).next });
+  expect(get.mock.calls.flat()).toEqual(contexts.map(({ a }) => `m/${a}`).toReversed());
+  get.mockClear();
+  scan({ ...query, context: { b: true }, limit: 1 });
+  expect(get.mock.calls.flat()).toEqual(['m/0', 'm/1', 'm/2', 'm/2']);
+});
+
 it('a scan reports no migration during an edit within one version', () => {
   const { store, scan } = setUp([{}]);
   store.upgradedFrom = 1;

@@ -4,7 +4,6 @@
  */
 import { matchesState, type StateValue } from 'xstate';
 import type {
-  AdminFilter,
   ContextFilter,
   InstanceCondition,
   InstanceSummary,
@@ -12,33 +11,21 @@ import type {
 import type { PackedState } from '../../model/packing/packedState.js';
 import { contextOf, fieldProblemOf, matchesContext } from '../../model/state/fieldIndex.js';
 import { conditionOf, type Instance, parseAddress } from '../../model/state/instance.js';
-import { type ReleaseTag, resolveAddress } from '../../model/state/instanceCommand.js';
-import { labelOfInstance, type StateBucket } from '../../model/state/instanceIndex.js';
+import type { ReleaseTag } from '../../model/state/instanceCommand.js';
+import { labelOf, labelOfInstance, type StateBucket } from '../../model/state/instanceIndex.js';
 import { shardCount, shardOfAddress } from '../../model/state/shardMapping.js';
+import { addressAt } from '../../model/state/sortKeys.js';
 import type { InstanceViews } from '../instanceViews.js';
-import { matchesFilter, summaryAt } from './instanceSummary.js';
+import { summaryAt } from './instanceSummary.js';
+import { isExtended, type KeyRange, type ScanFilter } from './listFilter.js';
+import { scanLimits } from './scanLimits.js';
+import { matchesRanges, orderValueOf, planSort } from './sortedScan.js';
 
-export interface InstanceFilter {
-  /** Selects the instances of the machine with this name. Default: all machines. */
-  readonly machine?: string | undefined;
-  /** Selects the instances whose key starts with this text. */
-  readonly prefix?: string | undefined;
-  /** Selects instances by state, like `snapshot.matches`: `'paying'` or `{ paying: 'card' }`. */
-  readonly state?: StateValue | undefined;
-  /** Selects the instances that are running, have finished (`done`), or have failed (`error`). */
-  readonly status?: 'active' | 'done' | 'error' | undefined;
-  /**
-   * Selects instances by fields of their context: `{ customer: 'ann' }`. It needs `machine`. Values
-   * are compared as text. Unless one of the fields is in `indexes`, all instances are read.
-   */
-  readonly context?: ContextFilter | undefined;
-}
-
-export interface ScanQuery extends InstanceFilter {
+export interface ScanQuery extends ScanFilter {
   readonly scan: 'list' | 'count';
   /** The shards to scan. Default: all that the group serves. */
   readonly shards?: readonly number[] | undefined;
-  /** The cursor: the scan starts after the instance with this address. */
+  /** The cursor: the scan starts after this address or, with `sort`, after this position. */
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
   readonly condition?: InstanceCondition | undefined;
@@ -72,23 +59,26 @@ export interface ScanResult extends ReleaseTag {
   readonly counts: readonly StateCount[];
   /** Confirms the filter `context`, which earlier releases ignore. */
   readonly hasContextFilter?: true;
+  /** Confirms `sort`, `ranges` and an array as `state`, which earlier releases do not know. */
+  readonly isExtended?: true;
+  /** With `sort`, the position of each of `instances`; see `sortKeys.ts`. */
+  readonly positions?: readonly string[];
+  /** Refuses the query, because this field of its order or of a range has no index. */
+  readonly unindexedPath?: string;
   /** Says that a field of the filter has a value that no filter can match. */
   readonly warning?: string;
   /** Set if the filter has seen states of an earlier version. */
   readonly isMigrating?: true;
-  /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
+  /** The last address or position examined, as the next cursor. Absent if the scan is complete. */
   readonly next?: string;
 }
 
 export const listLimitMax = 1_000;
 
-/** Limits the work of one query. Each instance costs 1 to examine, `migrationCost` to migrate. */
-const workBudget = 10_000;
+/** The work that is charged for migrating an instance; see `scanLimits`. */
 const migrationCost = 10;
 /** A migration may take any time, so a query that migrates also ends after this many ms. */
 const migrationSliceMs = 10;
-/** Parsing this many characters of a state costs 1. */
-const parsedLengthPerWork = 200;
 /** How many entries of each index a query reads to find the most selective one. */
 const probeLengthMax = 2_000;
 const responseLengthMax = 1024 * 1024;
@@ -97,36 +87,9 @@ type Summary = Pick<StateCount, 'status' | 'value'>;
 
 export const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
 
-/** Separates a filter from the other options. Throws if the filter is invalid. */
-export function validateFilter<T extends InstanceFilter>(
-  { machine, prefix, state, status, context, ...rest }: T,
-  machines: ReadonlyMap<string, unknown>,
-): [InstanceFilter, Omit<T, keyof InstanceFilter>] {
-  if (machine !== undefined) resolveAddress({ machine, key: 'any' }, machines);
-  if (prefix !== undefined && typeof prefix !== 'string') {
-    throw new RangeError('prefix must be a string');
-  }
-  if (state === null || !['undefined', 'string', 'object'].includes(typeof state)) {
-    throw new RangeError('state must be a string or an object, as for snapshot.matches');
-  }
-  if (![undefined, 'active', 'done', 'error'].includes(status)) {
-    throw new RangeError(`status: ${status} is not active, done or error`);
-  }
-  if (context === undefined) return [{ machine, prefix, state, status }, rest];
-  if (machine === undefined) throw new RangeError('a filter on the context must name a machine');
-  if (Object(context) !== context || Array.isArray(context))
-    throw new RangeError('context must be an object with the values of fields');
-  for (const [path, value] of Object.entries(context)) {
-    // JSON would drop an undefined value, and the filter would then select everything.
-    if (typeof value !== 'string' && typeof value !== 'boolean' && !Number.isFinite(value))
-      throw new RangeError(`context.${path} must be a string, a number or a boolean`);
-  }
-  return [{ machine, prefix, state, status, context }, rest];
-}
-
 export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResult {
   const { store, releaseTag } = source;
-  const { machine, prefix = '', after, context } = query;
+  const { machine, prefix = '', after, context, sort, ranges = [] } = query;
   const shards = (query.shards ?? allShards).filter(store.serves);
   const scan = new Scan(source, query, new Set(shards));
   const buckets = store.index
@@ -143,9 +106,19 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
     ...releaseTag,
     ...(isMigrating && { isMigrating }),
     ...(context && { hasContextFilter: true as const }),
+    ...(isExtended(query) && { isExtended: true as const }),
+    ...(sort && { positions: scan.positions }),
   };
+  for (const { path } of sort ? [sort, ...ranges] : []) {
+    if (!store.fieldIndex?.fields.get(machine!)?.includes(path))
+      return { ...result, unindexedPath: path };
+    scan.warning ??= store.fieldIndex.problemOf(machine!, path, 'order');
+  }
+  for (const path in context)
+    scan.warning ??= store.fieldIndex?.problemOf(machine!, path, 'equality');
   if (shards.length === 0 || (matchingBuckets.length === 0 && !query.deadLetters)) return result;
-  const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined && !context;
+  const isFromIndex =
+    query.scan === 'count' && prefix === '' && after === undefined && !context && !sort;
   if (isFromIndex && scan.subtractOtherShards()) {
     for (const it of matchingBuckets) scan.count(it.machine, it.label, it.condition, it.count);
     return { ...result, counts: scan.counts() };
@@ -162,6 +135,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
 
 class Scan {
   readonly instances: ScannedInstance[] = [];
+  readonly positions: string[] = [];
   warning: string | undefined;
   readonly #source: InstanceViews;
   readonly #query: ScanQuery;
@@ -185,7 +159,8 @@ class Scan {
       const summary = JSON.parse(`${label}}`) as Summary;
       const { state, status = summary.status } = this.#query;
       const isMatch =
-        status === summary.status && (state === undefined || matchesState(state, summary.value));
+        status === summary.status &&
+        (state === undefined || [state].flat().some((it) => matchesState(it, summary.value)));
       this.#matchByLabel.set(label, isMatch ? summary : undefined);
     }
     return this.#matchByLabel.get(label);
@@ -213,7 +188,7 @@ class Scan {
     for (const shard of allShards) {
       if (this.#shards.has(shard)) continue;
       for (const instance of table.instancesOfShard(shard)) {
-        if (excludedInstances.push(instance) > workBudget) return false;
+        if (excludedInstances.push(instance) > scanLimits.workPerScanMax) return false;
       }
     }
     for (const instance of excludedInstances) {
@@ -223,10 +198,11 @@ class Scan {
     return true;
   }
 
-  #matchesContext(instance: Instance, filter: ContextFilter): boolean {
+  #matchesContext(instance: Instance, filter: ContextFilter, ranges: readonly KeyRange[]): boolean {
     const context = contextOf(instance);
-    if (matchesContext(context, filter)) return true;
-    for (const path in filter) this.warning ??= fieldProblemOf(this.#query.machine!, context, path);
+    if (matchesContext(context, filter)) return matchesRanges(context, ranges);
+    for (const path in filter)
+      this.warning ??= fieldProblemOf(this.#query.machine!, context, path, 'equality');
     return false;
   }
 
@@ -237,7 +213,6 @@ class Scan {
     const { machine = '', condition = 'normal', context = {} } = this.#query;
     const paths = fieldIndex?.fields.get(machine)?.filter((path) => Object.hasOwn(context, path));
     if (!paths?.length) return (index.byCondition[condition] ?? index.addresses).from(first);
-    for (const path of paths) this.warning ??= fieldIndex!.problemOf(machine, path);
     const open = (path: string) =>
       fieldIndex!.addresses(buckets, path, String(context[path]), first);
     const probes = paths.map(open);
@@ -249,7 +224,7 @@ class Scan {
   }
 
   /**
-   * Examines instances in address order. Returns the last address if it stops early. `buckets` are
+   * Examines instances in the order of the query. Returns a cursor if it stops early. `buckets` are
    * the matching states.
    */
   run(buckets: readonly StateBucket[]): string | undefined {
@@ -259,22 +234,29 @@ class Scan {
     let [workSpent, length, last] = [0, 0, after];
     const isStored = this.#query.isStored === true && source.store.logsResults;
     const endMs = source.nowMs() + migrationSliceMs;
-    for (const address of this.#candidates(
-      after > addressPrefix ? after : addressPrefix,
-      buckets,
-    )) {
-      if (!address.startsWith(addressPrefix)) break;
-      if (address === after) continue;
+    const { sort } = this.#query;
+    const plan = sort && planSort(source.store, this.#query, buckets);
+    const ranges = plan?.ranges ?? [];
+    const first = after > addressPrefix ? after : addressPrefix;
+    for (const position of plan?.positions ?? this.#candidates(first, buckets)) {
+      const address = sort ? addressAt(position) : position;
+      if (!sort && !address.startsWith(addressPrefix)) break;
+      if (position === after) continue;
       const isFull = this.instances.length >= Math.min(limit, listLimitMax);
-      if (isFull || length >= responseLengthMax || workSpent++ >= workBudget) return last;
-      last = address;
+      if (isFull || length >= responseLengthMax || workSpent++ >= scanLimits.workPerScanMax)
+        return last;
+      last = position;
+      if (plan?.selected?.has(address) === false) continue;
       const slash = address.indexOf('/');
       if (!address.startsWith(prefix, slash + 1)) continue;
       if (!this.#shards.has(shardOfAddress(address))) continue;
       const instance = source.store.get(address);
       if (instance === undefined) {
         const summary = summaryAt(source.store, address)!;
-        if (context === undefined && matchesFilter(summary, this.#query as AdminFilter))
+        const missingLabel = labelOf(
+          JSON.stringify({ status: summary.status, value: summary.value }),
+        );
+        if (context === undefined && this.match(missingLabel, summary.condition))
           this.instances.push({ address, summary });
         continue;
       }
@@ -282,27 +264,32 @@ class Scan {
       const condition = conditionOf(instance);
       const match = this.match(label, condition);
       if (match === undefined) continue;
-      if (context !== undefined) {
-        workSpent += instance.text.length / parsedLengthPerWork;
-        if (!this.#matchesContext(instance, context)) continue;
+      const isFiltered = context !== undefined || ranges.length > 0;
+      if (isFiltered || (sort && this.#query.isSummary))
+        workSpent += instance.text.length / scanLimits.parsedLengthPerWork;
+      if (isFiltered && !this.#matchesContext(instance, context ?? {}, ranges)) continue;
+      if (scan === 'count') {
+        this.count(address.slice(0, slash), label, condition, 1);
+        continue;
       }
-      if (scan === 'count') this.count(address.slice(0, slash), label, condition, 1);
-      else if (this.#query.isSummary === true) {
+      if (sort) this.positions.push(position);
+      if (this.#query.isSummary === true) {
+        const summary = summaryAt(source.store, address, match as PackedState)!;
         this.instances.push({
           address,
-          summary: summaryAt(source.store, address, match as PackedState)!,
+          summary: sort ? { ...summary, ...orderValueOf(instance, sort) } : summary,
         });
-      } else {
-        if (source.needsMigration(instance.release) && !isStored) {
-          const snapshot = source.stateOf(instance, true);
-          this.instances.push({ address, snapshot, ...source.releaseTag });
-          workSpent += source.nowMs() > endMs ? workBudget : migrationCost;
-        } else {
-          const snapshot = source.storedStateOf(instance);
-          this.instances.push({ address, snapshot, ...source.storedTagOf(instance) });
-        }
-        length += instance.text.length;
+        continue;
       }
+      if (source.needsMigration(instance.release) && !isStored) {
+        const snapshot = source.stateOf(instance, true);
+        this.instances.push({ address, snapshot, ...source.releaseTag });
+        workSpent += source.nowMs() > endMs ? scanLimits.workPerScanMax : migrationCost;
+      } else {
+        const snapshot = source.storedStateOf(instance);
+        this.instances.push({ address, snapshot, ...source.storedTagOf(instance) });
+      }
+      length += instance.text.length;
     }
     return undefined;
   }

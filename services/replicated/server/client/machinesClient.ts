@@ -36,7 +36,7 @@ export interface MachinesClient<Ms extends MachinesByName = MachinesByName>
     machine: K,
     key: string,
   ): ReplicatedLogic<Ms[K], ChartlessSnapshot<Ms[K]>>;
-  /** Returns a page of the instances that match, ordered by machine and key. */
+  /** Returns a page of the instances that match, by default ordered by machine and key. */
   list<K extends keyof Ms & string = keyof Ms & string>(
     options?: ListOptions<K>,
   ): Promise<{ readonly instances: readonly Listed<Ms, K>[]; readonly cursor: string | undefined }>;

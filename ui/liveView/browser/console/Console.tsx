@@ -125,7 +125,7 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
   const { name, chart, total, byState, troubledByState } = props.machine;
   const layout = useMemo(() => columnLayout(chart, countsWidth), [JSON.stringify(chart)]);
   const isSelected = props.selection.machine === name;
-  const { state: selected, fields }: Selection = isSelected ? props.selection : {};
+  const { state: selected, fields, orderBy, order }: Selection = isSelected ? props.selection : {};
   return (
     <section class={`card ${isSelected ? 'selected' : ''}`}>
       <h2>
@@ -148,7 +148,13 @@ function MachineCard(props: { machine: MachineSummary; selection: Selection }): 
               alerts={troubledByState}
               selected={selected}
               onSelect={(state) =>
-                select({ machine: name, fields, state: state === selected ? '' : state })
+                select({
+                  machine: name,
+                  fields,
+                  orderBy,
+                  order,
+                  state: state === selected ? '' : state,
+                })
               }
             />
           </div>

@@ -1,4 +1,4 @@
-/** The instances of a machine or of one of its states, a page at a time, the failed ones first. */
+/** The instances of a machine or of one of its states, a page at a time. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type {
@@ -12,6 +12,10 @@ import { hashOf, type Selection, select } from './selection.js';
 import { usePoll } from './usePoll.js';
 
 const pageSize = 50;
+const directions = [
+  { order: 'asc', arrow: '↑', name: 'ascending' },
+  { order: 'desc', arrow: '↓', name: 'descending' },
+] as const;
 
 export function InstanceList(props: {
   readonly machine: MachineSummary;
@@ -88,6 +92,26 @@ export function InstanceList(props: {
               refine({ fields: values.toString() });
             }}
           />
+          {directions.map(({ order, arrow, name }) => {
+            const isActive = filter.orderBy === field && filter.order === order;
+            const next = isActive
+              ? { orderBy: undefined, order: undefined }
+              : { orderBy: field, order };
+            return (
+              <button
+                key={order}
+                type="button"
+                class="chip"
+                title={`Sort by ${field}, ${name}`}
+                aria-label={`Sort by ${field}, ${name}`}
+                aria-pressed={isActive}
+                disabled={filter.deadLetters === true}
+                onClick={() => select({ ...selection, ...next })}
+              >
+                {arrow}
+              </button>
+            );
+          })}
         </div>
       ))}
       <ul key={subject} aria-label="Instances">
@@ -100,6 +124,11 @@ export function InstanceList(props: {
               <b class="mono">{instance.key}</b>
               <ConditionTag {...instance} />
               <span class="muted">{stateText(instance.value)}</span>
+              {filter.orderBy && (
+                <small class="ordered">
+                  {filter.orderBy}: {instance.orderValue ?? 'no value'}
+                </small>
+              )}
               {instance.error && <small>{instance.error}</small>}
               {instance.deadLetters && (
                 <small>dead letters: {countText(instance.deadLetters)}</small>

@@ -2,9 +2,10 @@
 import {
   type InstanceCondition,
   instanceConditions,
+  type ListOrder,
 } from '../../../../services/operations/admin/actorAdmin.js';
 
-export interface Selection {
+export interface Selection extends ListOrder {
   readonly machine?: string | undefined;
   readonly state?: string | undefined;
   readonly condition?: InstanceCondition | undefined;
@@ -18,9 +19,8 @@ export interface Selection {
 /** Returns undefined unless the address is that of the console. */
 export function selectionOf(hash: string): Selection | undefined {
   if (!/^#actors(?:\?|$)/u.test(hash)) return undefined;
-  const { machine, state, prefix, fields, key, condition, deadLetters } = Object.fromEntries(
-    new URLSearchParams(hash.slice('#actors'.length)),
-  );
+  const { machine, state, prefix, fields, key, condition, deadLetters, orderBy, order } =
+    Object.fromEntries(new URLSearchParams(hash.slice('#actors'.length)));
   const known = instanceConditions.find((name) => name === condition);
   return {
     machine,
@@ -30,6 +30,7 @@ export function selectionOf(hash: string): Selection | undefined {
     key,
     condition: known,
     deadLetters: deadLetters ? true : undefined,
+    ...(orderBy && !deadLetters && { orderBy, order: order === 'desc' ? 'desc' : 'asc' }),
   };
 }
 

@@ -30,6 +30,7 @@ import { recipeWorkload } from './recipes.js';
 import { replyWorkload } from './replies.js';
 import { restartWorkload } from './restarts.js';
 import { resultWorkload } from './results.js';
+import { sortedListWorkload } from './sortedLists.js';
 import { pubSubWorkload, themeWorkload } from './store.js';
 import { timeoutWorkload } from './timeouts.js';
 import { timerWorkload } from './timers.js';
@@ -234,6 +235,7 @@ const rows = {
     keepsBudgets: true,
   },
   restarts: { draw: restartWorkload, ...scripted, servers: [3], needsRaft: true },
+  sortedLists: { draw: sortedListWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;
