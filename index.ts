@@ -140,6 +140,7 @@ export {
   type UnfitInstance,
 } from './services/replicated/admin/findUnfitInstances.js';
 export type { EventOptions } from './services/replicated/client/eventOptions.js';
+export type { FeedChange, FeedOptions, FeedPage } from './services/replicated/client/feedTypes.js';
 export type { ActorConnection } from './services/replicated/client/followChanges.js';
 export type {
   CompactedEvent,

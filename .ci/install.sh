@@ -28,6 +28,12 @@ download_programs() {
       echo 'they are not available: continuing without them'
   fi
 
+  step 'PostgreSQL, for the test of the guide on feeds'
+  if [ ! -x "$(pg_config --bindir 2>/dev/null)/initdb" ] && [ "$(id -u)" -eq 0 ] && command -v apt-get >/dev/null; then
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends postgresql >/dev/null 2>&1 ||
+      echo 'PostgreSQL is not available: continuing without it'
+  fi
+
   step 'redis-py, for the tests that use it'
   # Debian's build is too old: it predates the retries that the manual describes.
   micromamba create -y -q -p "$scratch/redis-py" -c conda-forge redis-py >/dev/null 2>&1 ||

@@ -112,6 +112,8 @@ export const capabilities = {
   rateLimits: 9,
   /** A deploy enters the states that it adds, and compares timers by their transitions. */
   enteredStates: 9,
+  /** Feeds of changes: the command `feeds`, and their records in snapshots and moves. */
+  feeds: 9,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -9,6 +9,7 @@ export type RaftErrorCode = `RAFT_${
   | 'ABORTED'
   | 'OVERLOADED'
   | 'SESSION_EXPIRED'
+  | 'CURSOR_EXPIRED'
   | 'STOPPED'
   | 'TOO_LARGE'
   | 'APPLY_THREW'

@@ -5,6 +5,9 @@
 
 export { RaftError, type RaftErrorCode } from '../actors/raftError.js';
 export { tlsFiles } from '../actors/transport/tcp/nodeTls.js';
-export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
+export type {
+  ConnectedClient,
+  MachinesClient,
+} from '../services/replicated/server/client/machinesClient.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';

@@ -29,7 +29,10 @@ export {
   type MonitoringOptions,
 } from '../services/operations/monitoring/nodeMonitoringHandler.js';
 export type { Monitorable } from '../services/operations/monitoring/source.js';
-export type { MachinesClient } from '../services/replicated/server/client/machinesClient.js';
+export type {
+  ConnectedClient,
+  MachinesClient,
+} from '../services/replicated/server/client/machinesClient.js';
 export { connect } from '../services/replicated/server/client/nodeConnect.js';
 export type { ConnectOptions } from '../services/replicated/server/client/nodeOpenClient.js';
 export {

@@ -289,6 +289,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
 
   #beginCall(command: unknown, index: number): Entries {
     this.#lastIndex = index;
+    const { feeds } = this.#context.store;
+    if (feeds && this.#log) feeds.entry = this.#log.entryAt(index)!;
     if (this.#gates !== undefined) this.#context.runner = this.#gates.beginCall(command);
     return this.#replica.chooseSemantics();
   }
@@ -311,6 +313,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #reconcile(): void {
     this.#serverWorker?.reconcile(this.#context.store);
     this.#workerFeed.reconcile();
+    this.#queries.feeds.reconcile();
     this.#deployment?.reconcile();
     this.#leaderTasks?.reconcile();
   }
@@ -379,6 +382,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       this.#replica.upgrader.rescan();
       this.#replica.install(store);
       dropDisabledHistories(store, this.#options.history);
+      this.#queries.feeds.reconcile();
       this.#deployment?.onEntry(0);
       this.#deployment?.reconcile();
     };
@@ -649,7 +653,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     this.#gates?.onOtherChange();
     const { store, watchers } = this.#context;
     const { machinesVersion } = store;
-    const arrival = importShards(store, chunk, index);
+    const arrival = importShards(store, chunk, index, this.#log?.entryAt(index));
     this.#versionUse.update(store, index);
     this.#fitIntoBudget();
     this.#replica.upgrader.rescan();

@@ -13,6 +13,7 @@ import type { InstanceQuery, RequestOptions } from './model/state/instanceComman
 import type { ClaimsQuery } from './model/workerProtocol.js';
 import { ChangeFeed, validateAfter } from './reads/changes/changeFeed.js';
 import type { Unsubscribe } from './reads/changes/watchable.js';
+import { type FeedQuery, FeedReads } from './reads/feeds/readFeed.js';
 import { type ScanQuery, scanInstances } from './reads/listing/scanInstances.js';
 import type { UpgradeQuery } from './step/adapting/fitCheck.js';
 
@@ -21,6 +22,7 @@ export type WireQuery = RequestOptions &
   (
     | InstanceQuery
     | ScanQuery
+    | FeedQuery
     | ClaimsQuery
     | UpgradeQuery
     | InspectQuery
@@ -31,6 +33,7 @@ export type WireQuery = RequestOptions &
 type Query =
   | { readonly kind: 'instance' | 'changes'; readonly request: InstanceQuery }
   | { readonly kind: 'scan'; readonly request: ScanQuery }
+  | { readonly kind: 'feed'; readonly request: FeedQuery }
   | { readonly kind: 'claims'; readonly request: ClaimsQuery }
   | { readonly kind: 'upgrade'; readonly request: UpgradeQuery }
   | { readonly kind: 'inspect'; readonly request: InspectQuery }
@@ -39,6 +42,7 @@ type Query =
 function decodeQuery(request: WireQuery): Query {
   if ('upgrade' in request) return { kind: 'upgrade', request };
   if ('scan' in request) return { kind: 'scan', request };
+  if ('feed' in request) return { kind: 'feed', request };
   if ('claimsOf' in request) return { kind: 'claims', request };
   if ('inspect' in request)
     return request.inspect === 'workers' || request.inspect === 'deploy'
@@ -59,11 +63,13 @@ export interface QuerySources {
 }
 
 export class Queries {
+  readonly feeds: FeedReads;
   readonly #sources: QuerySources;
   readonly #changeFeed: ChangeFeed;
 
   constructor(sources: QuerySources) {
     this.#sources = sources;
+    this.feeds = new FeedReads(sources.replica.context);
     this.#changeFeed = new ChangeFeed(sources.replica.context);
   }
 
@@ -80,6 +86,7 @@ export class Queries {
     const { replica, workerFeed, isReplaying } = this.#sources;
     const query = decodeQuery(request);
     if (query.kind !== 'changes') replica.context.assertReadable();
+    if (query.kind === 'feed') return this.feeds.watch(query.request, respond);
     if (query.kind === 'claims') return workerFeed.watch(query.request, respond);
     const log = query.kind === 'deploy' && this.#sources.getLog();
     if (log) return reportDeploy(log, () => replica.context.store, isReplaying, respond);
@@ -108,6 +115,8 @@ export class Queries {
       }
       case 'scan':
         return scanInstances(views, query.request);
+      case 'feed':
+        return this.feeds.read(query.request);
       case 'claims':
         return workerFeed.read(query.request);
       case 'upgrade':

@@ -36,6 +36,7 @@ import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { ListOrder } from '../operations/admin/actorAdmin.js';
 import type { Shardable } from '../sharding/shardable/shardable.js';
+import type { FeedOptions, FeedPage } from './client/feedTypes.js';
 import type { ActorConnection } from './client/followChanges.js';
 import { MachineAccess } from './client/machineAccess.js';
 import type { ReplicatedLogic } from './client/replicatedLogic.js';
@@ -56,6 +57,7 @@ import { callListener } from './model/callListener.js';
 import { limits } from './model/limits.js';
 import { NotPackable } from './model/packing/pack.js';
 import { versionsMax } from './model/semanticsVersions.js';
+import type { FeedSettings } from './model/state/feeds.js';
 import { fieldProblemOf } from './model/state/fieldIndex.js';
 import { idKeptMsDefault } from './model/state/ids/idExpiry.js';
 import { receiptLimits } from './model/state/ids/receipts.js';
@@ -121,6 +123,12 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `version`.
    */
   readonly indexes?: { readonly [K in keyof Ms]?: readonly FieldPath<Ms[K]>[] };
+  /**
+   * The machines whose changes `changes` can read. `keptBytes` is the memory in which each group
+   * keeps the latest removals for readers that are away, by default 16 MiB. The leader's value
+   * counts, and it may change without a new `version`.
+   */
+  readonly feeds?: { readonly [K in keyof Ms]?: boolean | { readonly keptBytes?: number } };
   /**
    * How long an instance is retained after it reaches a final state, in ms: one value, or one for
    * each machine. Default: one hour.
@@ -259,6 +267,14 @@ export interface Replicated<Ms extends MachinesByName> {
     options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
   ): Promise<InstanceCounts>;
   /**
+   * Follows the latest states and the removals of a machine's instances, without end. It throws
+   * RAFT_CURSOR_EXPIRED if it cannot continue from `cursor` without missing a change.
+   */
+  changes<K extends keyof Ms & string>(
+    connection: ActorConnection,
+    options: FeedOptions<K>,
+  ): AsyncIterableIterator<FeedPage<SnapshotFrom<Ms[K]>>>;
+  /**
    * Returns actor logic for the instance with this key, to pass to `createActor`. The connection
    * may be a server, a cluster or a client. Throws for an unknown machine or an invalid key.
    */
@@ -301,6 +317,7 @@ const knownOptions: KnownOptions<ReplicateOptions<MachinesByName>> = {
   input: true,
   create: true,
   indexes: true,
+  feeds: true,
   finalKeptMs: true,
   idKeptMs: true,
   effects: true,
@@ -427,6 +444,7 @@ export function replicate<Ms extends MachinesByName>(
     upgrade,
     list: access.list.bind(access),
     count: access.count.bind(access),
+    changes: access.changes.bind(access),
     version: newest.version,
     ...sharding,
   };
@@ -486,7 +504,17 @@ function createRelease<Ms extends MachinesByName>(
   const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
   const explicitMachines = explicitMachinesOf(options.create, Object.keys(machines), storedNames);
   const stepOptions = { explicitMachines, migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
-  return { version, machines: hosted, indexes, storedNames, earlier, autoUpgrade, ...stepOptions };
+  const feeds = feedsOf(options.feeds, Object.keys(machines), storedNames);
+  return {
+    version,
+    machines: hosted,
+    indexes,
+    feeds,
+    storedNames,
+    earlier,
+    autoUpgrade,
+    ...stepOptions,
+  };
 }
 
 /** Validates the option `finalKeptMs`. */
@@ -524,6 +552,29 @@ function explicitMachinesOf(
     if (!creates) explicit.add(storedNames.get(name) ?? name);
   }
   return explicit;
+}
+
+const keptBytesDefault = 16 * 1024 * 1024;
+
+/** Validates the option `feeds`. */
+function feedsOf(
+  option: ReplicateOptions<MachinesByName>['feeds'] = {},
+  names: readonly string[],
+  storedNames: ReadonlyMap<string, string>,
+): FeedSettings {
+  if (typeof option !== 'object' || option === null || Array.isArray(option))
+    throw new RangeError(`feeds must name machines, as in { ${names[0]}: true }`);
+  return Object.entries(option).flatMap(([name, feed = false]) => {
+    if (!names.includes(name)) throw new RangeError(`feeds: there is no machine ${name}`);
+    if (feed === false) return [];
+    const settings = feed === true ? {} : feed;
+    if (Object(settings) !== settings)
+      throw new RangeError(`feeds.${name} must be true, false or { keptBytes }`);
+    warnOfUnknownOptions(`replicate: feeds.${name}`, settings, { keptBytes: true });
+    const { keptBytes = keptBytesDefault } = settings;
+    assertIntegerInRange(`feeds.${name}.keptBytes`, keptBytes, 1_024, 2 ** 28);
+    return [[storedNames.get(name) ?? name, keptBytes] as const];
+  });
 }
 
 const indexedFieldsMax = 8;

@@ -106,7 +106,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
   'raftchart/client': {
     runsIn: 'Node',
     guide: '2-guides/actors/clients.md',
-    topics: [topic('connect', 'ConnectOptions', 'MachinesClient RaftError')],
+    topics: [topic('connect', 'ConnectOptions', 'ConnectedClient MachinesClient RaftError')],
   },
   'raftchart/kv': {
     runsIn: 'Node',

@@ -30,7 +30,7 @@ const statements = {
   swap: 'update actors set state = $2, version = version + 1 where key = $1 and version = $3',
 };
 
-function programPath(name: string): string {
+export function programPath(name: string): string {
   const folder =
     process.env['POSTGRES_BIN'] ?? String(spawnSync('pg_config', ['--bindir']).stdout).trim();
   return join(folder, name);
@@ -41,7 +41,7 @@ export function hasPostgres(): boolean {
 }
 
 /** PostgreSQL refuses to run as root. Returns the prefix that runs a command as its own user. */
-function handOver(folder: string): string[] {
+export function handOver(folder: string): string[] {
   if (process.getuid!() !== 0) return [];
   const [uid, gid] = ['-u', '-g'].map((flag) => Number(execFileSync('id', [flag, 'postgres'])));
   chownSync(folder, uid!, gid!);

@@ -15,6 +15,7 @@ const optionsByMethod = {
   result: call,
   forget: call,
   upgrade: call,
+  changes: { machine: true, cursor: true, limit: true, signal: true },
   list,
   count: list,
 };
@@ -23,7 +24,7 @@ export function checkCallOptions(method: keyof typeof optionsByMethod, options: 
   if (options !== undefined) warnOfUnknownOptions(method, options, optionsByMethod[method]);
 }
 
-export function checkListOptions(method: 'list' | 'count', options: unknown): void {
+export function checkListOptions(method: 'list' | 'count' | 'changes', options: unknown): void {
   if (typeof options !== 'object' || options === null)
     throw new TypeError(`${method} takes an object of options, such as { machine: 'order' }`);
   checkCallOptions(method, options);

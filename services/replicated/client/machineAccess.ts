@@ -1,4 +1,4 @@
-/** `actor`, `list` and `count`, for a client with the machines' code or with only their names. */
+/** `actor`, `list`, `count` and `changes`, for a client with or without the machines' code. */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { copyValue } from '../../../actors/basics/copyValue.js';
@@ -7,8 +7,10 @@ import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { sleep } from '../../../actors/time/retry.js';
 import type { ListOrder } from '../../operations/admin/actorAdmin.js';
+import { keyHashOf } from '../model/state/feeds.js';
 import { parseAddress } from '../model/state/instance.js';
 import { type InstanceView, resolveAddress } from '../model/state/instanceCommand.js';
+import type { WireChange } from '../reads/feeds/readFeed.js';
 import {
   type InstanceFilter,
   type ScanFilter,
@@ -23,7 +25,9 @@ import {
 } from '../step/machineVersions.js';
 import { checkListOptions } from './checkOptions.js';
 import { type BatchingConnection, withBatching } from './directConnection.js';
+import type { FeedChange, FeedOptions, FeedPage } from './feedTypes.js';
 import type { ActorConnection } from './followChanges.js';
+import { FeedReader } from './followFeed.js';
 import { decodeCursor, encodeCursor } from './listCursor.js';
 import { countInstances, type ListedState, listInstances } from './listInstances.js';
 import {
@@ -71,6 +75,11 @@ async function withMigrations(
   return [...byAddress.values()];
 }
 
+function assertPageLimit(limit: number): void {
+  if (!Number.isInteger(limit) || limit < 1 || limit > listLimitMax)
+    throw new RangeError(`limit: ${limit} is not an integer from 1 to ${listLimitMax}`);
+}
+
 export class MachineAccess {
   readonly #release: Migrations;
   readonly #machines: KnownMachines;
@@ -93,8 +102,7 @@ export class MachineAccess {
   async list(connection: ActorConnection, options: PageOptions = {}) {
     checkListOptions('list', options);
     const { limit = 100, cursor, ...rest } = options;
-    if (!Number.isInteger(limit) || limit < 1 || limit > listLimitMax)
-      throw new RangeError(`limit: ${limit} is not an integer from 1 to ${listLimitMax}`);
+    assertPageLimit(limit);
     if (cursor !== undefined && typeof cursor !== 'string')
       throw new RangeError('cursor must come from the previous page');
     const [filter, readOptions] = this.#toStoredFilter(rest);
@@ -130,6 +138,24 @@ export class MachineAccess {
       ([name, count]) => [publicNameOf(this.#release, name), count] as const,
     );
     return { ...counts, byMachine: Object.fromEntries(byMachine) };
+  }
+
+  async *changes(
+    connection: ActorConnection,
+    options: FeedOptions,
+  ): AsyncGenerator<FeedPage<AnyMachineSnapshot>, void> {
+    checkListOptions('changes', options);
+    const { machine: name, limit = 100 } = options;
+    assertPageLimit(limit);
+    const { hosted } = resolveAddress({ machine: name, key: 'any' }, this.#machines).machine;
+    const resolve = ({ state, release = 1, ...change }: WireChange) => {
+      const { key = '', keyHash = keyHashOf(key) } = change;
+      const snapshot = state && this.actor(connection, name, key, true).resolve(state, { release });
+      const stateFields = snapshot && { snapshot, machinesVersion: release };
+      return { ...change, keyHash, ...stateFields } as FeedChange<AnyMachineSnapshot>;
+    };
+    const reader = new FeedReader(connection, { ...options, machine: hosted.name, limit });
+    for await (const page of reader.pages()) yield { ...page, changes: page.changes.map(resolve) };
   }
 
   #toStoredFilter(given: PageOptions): readonly [ScanFilter, ReadOptions] {

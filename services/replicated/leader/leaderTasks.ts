@@ -20,6 +20,7 @@ import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
 import type { Diagnostics } from './diagnostics.js';
+import { FeedSwitch } from './feedSwitch.js';
 import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
 import type { SearchHooks } from './searchHooks.js';
 import type { MemoryGuard } from './speculation/memoryGuard.js';
@@ -56,6 +57,7 @@ export class LeaderTasks {
   readonly #rateExpiry: RateExpiry;
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
+  readonly #feedSwitch: FeedSwitch;
   /** The active code with which each worker was last compared. */
   readonly #comparedWorkers = new Map<string, string>();
   readonly #stopAdopting: () => void;
@@ -120,6 +122,7 @@ export class LeaderTasks {
       getStore,
       onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
     });
+    this.#feedSwitch = new FeedSwitch(leaderContext, views);
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
     this.#scheduleWaitCheck();
@@ -132,6 +135,7 @@ export class LeaderTasks {
     this.#rateExpiry.reconcile();
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
+    this.#feedSwitch.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
     this.#scheduleWaitCheck();
@@ -191,6 +195,7 @@ export class LeaderTasks {
     this.#options.memoryGuard.reset();
     this.#outboxSender.stop();
     this.#idExpiry.stop();
+    this.#feedSwitch.stop();
   }
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */

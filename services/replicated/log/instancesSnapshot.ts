@@ -13,6 +13,7 @@
  * - from feature level 5 on, one such line per history, which depends on the option `history`
  * - from feature level 7 on, lines with the packed receipts of each shard (`ids/receipts.ts`)
  * - from feature level 9 on, one line per key of a rate limit (`rateLedger.ts`)
+ * - from feature level 9 on, the records of feeds of changes (`state/feeds.ts`)
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 
@@ -22,6 +23,7 @@ import { encoder } from '../../../actors/wire/utf8.js';
 import type { Packed } from '../model/packing/pack.js';
 import { asBuffer } from '../model/packing/platformBuffer.js';
 import { decodeRelease, encodeRelease } from '../model/semanticsVersions.js';
+import { Feeds } from '../model/state/feeds.js';
 import { isStoredHistory } from '../model/state/histories.js';
 import { IdleInstance, recentLengthMax } from '../model/state/idleInstances.js';
 import {
@@ -126,6 +128,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
   for (const rate of store.rates) yield `${JSON.stringify({ rate })}\n`;
   for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
   for (const history of store.histories) yield `${JSON.stringify({ history })}\n`;
+  for (const record of store.feeds ?? []) yield `${JSON.stringify(record)}\n`;
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
 }
 
@@ -149,14 +152,14 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   return parseInstance(line.slice(0, tab), line.slice(tab + 1));
 }
 
-/** Restores a receipt, message, watermark, rate or history. Returns false for any other line. */
+/** Restores a receipt, message, watermark, rate, history or part of a feed, or returns false. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
   const { message, rate, watermark, history } = record as Readonly<Record<string, unknown>>;
   if (isNumberedMessage(message)) store.outbox.restore(message);
   else if (isRateRecord(rate)) store.rates.set(rate);
   else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
   else if (isStoredHistory(history)) store.histories.set(history[0], history[1]);
-  else return store.receipts.restore(record);
+  else return store.receipts.restore(record) || Feeds.restore(store, record);
   return true;
 }
 

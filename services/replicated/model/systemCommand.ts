@@ -12,6 +12,7 @@ import {
 import type { Packed } from './packing/pack.js';
 import { Rejection } from './rejection.js';
 import { fromStored } from './state/commandCodec.js';
+import type { FeedSettings } from './state/feeds.js';
 import type { ExpireIdsCommand } from './state/ids/receipts.js';
 import { isCount, type RateCharge } from './state/instance.js';
 import {
@@ -82,6 +83,8 @@ export type SystemCommand =
   | CatchUpCommand
   /** Has no effect. A move sends it first, because a group below feature level 9 rejects it. */
   | { readonly kind: 'keepsMessages' }
+  /** Sets the machines that have a feed of changes. It needs level 9. */
+  | { readonly kind: 'feeds'; readonly settings: FeedSettings }
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -318,6 +321,11 @@ const parsers: {
   flush: (command) => command,
   catchUp: (command) => command,
   keepsMessages: (command) => command,
+  feeds: (command) =>
+    Array.isArray(command.settings) &&
+    command.settings.every((it) => Array.isArray(it) && typeof it[0] === 'string' && isCount(it[1]))
+      ? command
+      : undefined,
   erase: (command) =>
     typeof command.machine === 'string' && typeof command.key === 'string' ? command : undefined,
   purge: (command) =>

@@ -14,6 +14,7 @@ import {
   parseState,
   sessionIdOf,
 } from '../model/packing/packedState.js';
+import type { FeedSettings } from '../model/state/feeds.js';
 import { type Instance, parseAddress } from '../model/state/instance.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
@@ -102,6 +103,7 @@ export interface MachineRelease extends Migrations {
   readonly earlier?: MachineRelease | undefined;
   /** The indexed fields of the contexts, by the stored name of their machine. */
   readonly indexes?: ReadonlyMap<string, readonly string[]>;
+  readonly feeds?: FeedSettings;
   /** The stored names of the machines whose instances no event or message creates. */
   readonly explicitMachines?: ReadonlySet<string> | undefined;
   /** The machines by their stored names, which commands and addresses use. */

@@ -168,6 +168,7 @@ function dataOf(store: InstanceStore) {
       Array.from(store.receipts.linesOfShard(shard), (line) => line()),
     ).flat(),
     messages: sortedJson(store.outbox.messages()),
+    tombstones: sortedJson(store.feeds?.freeze().filter((it) => it.tombstone) ?? []),
     watermarks: sortedJson(store.outbox.watermarks()),
     sizes: [store.histories.length, store.receipts.bytes, store.outbox.length],
   };
@@ -180,12 +181,13 @@ export function beginSnapshotCheck(
 ): () => string | undefined {
   const stateOf = (it: InstanceStore) => ({
     ...dataOf(it),
+    feeds: copyJson(it.feeds?.freeze() ?? []),
     idShortage: it.receipts.shortage,
     counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
     // The two stores differ in which instances are idle, and so are counted exactly.
     bytes: instancesOf(it).reduce(
       (sum, instance) => sum + bytesOf(instance) - roughBytesOf(instance),
-      it.bytes - (it.fieldIndex?.bytes ?? 0),
+      it.bytes - (it.fieldIndex?.bytes ?? 0) - (it.feeds?.bytes ?? 0),
     ),
   });
   const expected = stateOf(store);
@@ -225,7 +227,9 @@ export function checkPrerequisites(store: InstanceStore): string | undefined {
   return differenceOf(
     'the shards that need feature level 7 to 9',
     shards.filter((it) => prerequisiteOf(store, { first: it, last: it })),
-    shards.filter((it) => newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0),
+    shards.filter(
+      (it) => store.feeds || newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0,
+    ),
   );
 }
 
@@ -249,7 +253,7 @@ export function checkMove(store: InstanceStore, dice: Dice): string | undefined 
     let from: Uint8Array | undefined;
     do {
       const { piece, next } = exportShards(store, 0, { shards: range, from, bytesMax });
-      importShards(twin, piece, 0);
+      importShards(twin, piece, 0, { index: 0, term: 0, stampMs: 0 });
       from = next;
     } while (from !== undefined);
   }

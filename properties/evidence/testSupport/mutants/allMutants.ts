@@ -20,6 +20,7 @@ import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
 import { deployMutants } from './deploys.js';
+import { feedMutants } from './feeds.js';
 import { jobMutants } from './jobs.js';
 import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
@@ -52,6 +53,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Replicated actors': replicatedMutants,
   'Deploys and work in flight': deployMutants,
   'Rejected messages and events': rejectionMutants,
+  'Feeds of changes': feedMutants,
   'Needless disruptions': causeMutants,
   MapReduce: jobMutants,
   Backups: backupMutants,

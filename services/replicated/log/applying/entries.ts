@@ -14,6 +14,7 @@ import { withBareTags, withBuffers } from '../../model/packing/tagPaths.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import { newestSemantics, type StoredVersions, versionsOf } from '../../model/semanticsVersions.js';
+import { Feeds } from '../../model/state/feeds.js';
 import { addressOf } from '../../model/state/instance.js';
 import type { InstanceCommand, RequestOptions } from '../../model/state/instanceCommand.js';
 import { watermarksOf } from '../../model/state/outbox.js';
@@ -173,6 +174,10 @@ export class Entries {
         return command.key === undefined ? undefined : repairs.continueRepair(command);
       case 'keepsMessages':
         return undefined;
+      case 'feeds': {
+        const { index, term, at: stampMs } = entry;
+        return Feeds.configure(store, command.settings, { index, term, stampMs });
+      }
       case 'flush':
         return messages.flush();
       case 'expireIds':
@@ -181,6 +186,9 @@ export class Entries {
         const address = addressOf(command.machine, command.key);
         if (store.get(address)) return { exists: true };
         this.parts.deadLetters.drop(address, 'discarded');
+        // The version rises without a feed too, because a speculation does not know the feeds.
+        if (supports(store.semanticsLevel, 'feeds')) store.reserveVersion();
+        store.feeds?.onErasure(address);
         return store.receipts.erase(address) ? undefined : { isPartial: true };
       }
       case 'purge':
@@ -221,5 +229,6 @@ function capabilityOf(command: SystemCommand): Capability {
   const name = command.kind === 'repair' ? command.operation : command.kind;
   if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
+  if (name === 'feeds') return 'feeds';
   return name === 'catchUp' ? 'inboxes' : 'basics';
 }

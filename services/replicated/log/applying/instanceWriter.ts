@@ -59,7 +59,7 @@ export class InstanceWriter {
   }
 
   /** Removes an instance in any state. The next event for its key creates a new one. */
-  forget(instance: Instance): void {
+  forget(instance: Instance, cause: 'expired' | 'forgotten' = 'forgotten'): void {
     const { store } = this.context;
     const { address } = instance;
     const isFinal = hasEnded(instance);
@@ -71,6 +71,7 @@ export class InstanceWriter {
       });
     }
     store.remove(instance);
+    store.feeds?.onRemoval(instance, isFinal ? cause : 'forgotten');
     this.#outgoing.declineFailedEvent(instance);
     this.#inbox.discard(instance);
     this.#deadLetters.drop(address, isFinal ? 'expired' : 'discarded');

@@ -79,7 +79,7 @@ export class Timers {
   protected expire(instance: Instance): void {
     const { writer } = this.parts;
     const { error: reason = null, ...state } = parseState(instance.text);
-    if (state.status !== 'error') return writer.forget(instance);
+    if (state.status !== 'error') return writer.forget(instance, 'expired');
     const failure = { timers: [], activities: [] };
     writer.update({ ...instance, text: JSON.stringify(state), timers: [], failure, reason });
   }

@@ -22,7 +22,7 @@ export function upgraderHostOf(parts: StepsParts, steps: InstanceSteps): Upgrade
       outgoing.withOutboxLimit(Number.POSITIVE_INFINITY, () => writer.store(draft));
       writer.record(draft.address, 'upgrade');
     },
-    forget: (instance) => writer.forget(instance),
+    forget: (instance) => writer.forget(instance, 'expired'),
     runCheck: (release, instance, compute) => context.runCheck(release, instance, compute),
     runStep: (step, compute) => steps.run(step, compute),
     restore: (instance) => restoreRefused(parts, instance),

@@ -1,7 +1,7 @@
 /**
  * Exports, imports and drops the data of shards: their instances, receipts, waiting messages,
- * message watermarks and histories. A chunk holds lines in the format of snapshots, after a header
- * with the source group's counters.
+ * message watermarks, histories and feeds. A chunk holds lines in the format of snapshots, after a
+ * header with the source group's counters.
  *
  * Each group has its own counters, and the destination raises them to the source's. So an
  * instance's versions, activity numbers and fencing tokens keep rising when it moves.
@@ -18,6 +18,7 @@ import type {
 } from '../../../sharding/shardable/shardable.js';
 import type { Shards } from '../../../sharding/shardable/shardRanges.js';
 import { type Stored, toStored } from '../../model/state/commandCodec.js';
+import { type FeedEntry, type FeedSettings, Feeds } from '../../model/state/feeds.js';
 import { Receipts } from '../../model/state/ids/receipts.js';
 import {
   type Activity,
@@ -59,6 +60,7 @@ interface ChunkHeader {
   readonly upgradedFrom: number;
   /** The source's charts. Of the earlier ones, only those that the chunk's instances follow. */
   readonly charts?: PackedCharts | undefined;
+  readonly feeds?: FeedSettings | undefined;
 }
 
 /** A position in an export: a section, and how many of its lines were sent in earlier chunks. */
@@ -94,6 +96,7 @@ export function exportShards(
     // Each group switches to logged results by itself, once all its own servers can.
     rules: Math.min(rules, capabilities.boundedSteps),
     upgradedFrom,
+    feeds: store.feeds?.settings,
   };
   const header = { ...counters, lastMessage: outbox.lastNumber, token: lastIndex + tokenOffset };
   const lines: string[] = [];
@@ -146,7 +149,14 @@ function sectionsOf(
       );
     });
   }
-  sections.push(() => records('watermark', store.outbox.watermarks(isIncluded)));
+  // The feeds share this section, because the packed receipts must stay last.
+  sections.push(function* () {
+    yield* records('watermark', store.outbox.watermarks(isIncluded));
+    for (let shard = first; shard <= last; shard++) {
+      for (const record of store.feeds?.recordsOfShard(shard, 'move') ?? [])
+        yield () => JSON.stringify(record);
+    }
+  });
   // Export receipts newest first, because the oldest may expire between two chunks.
   sections.push(() => {
     const receipts = [...store.receipts.texts.freeze()].toReversed();
@@ -194,6 +204,7 @@ export function prerequisiteOf(
   const messages = store.outbox.messages((from) => first <= from && from <= last);
   if (messages.some((it) => it.isDeadLetter ?? it.isKept ?? it.isDeclined ?? it.original))
     return prerequisite(capabilities.keptMessages, { kind: 'keepsMessages' });
+  if (store.feeds !== undefined) return prerequisite(capabilities.feeds, { kind: 'keepsMessages' });
   if (messages.some(usesInbox)) return prerequisite(capabilities.inboxes, { kind: 'catchUp' });
   if (!hasNewerData(store, shards)) return undefined;
   return prerequisite(capabilities.packedIds, { kind: 'expireIds', keptMs: 0, count: 0 });
@@ -224,6 +235,7 @@ export function measureShards(store: InstanceStore, { first, last }: Shards) {
       bytes += roughBytesOf(instance);
     }
     bytes += bytesPerCharacter * store.histories.lengthOfShard(shard);
+    bytes += store.feeds?.bytesOfShard(shard) ?? 0;
   }
   return { keys, bytes };
 }
@@ -232,12 +244,17 @@ export function importShards(
   store: InstanceStore,
   chunk: Uint8Array,
   index: number,
+  entry?: FeedEntry,
 ): Omit<ShardArrival, 'version'> {
   const [headerLine, ...lines] = decodeLines(chunk);
   const header = JSON.parse(headerLine!) as ChunkHeader;
   const source = header.charts && new StoredCharts(header.charts);
   adoptCharts(store, header);
   adoptCounters(store, header, index);
+  // The leader of a new group may not have switched its feeds on yet.
+  if (header.feeds && entry && supports(store.semanticsLevel, 'feeds'))
+    Feeds.configure(store, [...header.feeds, ...(store.feeds?.settings ?? [])], entry);
+  store.feeds?.onMove();
   const { charts } = store;
   const sourceVersions = new Map<string, number>();
   for (const line of lines) {
@@ -332,6 +349,7 @@ export function dropShards(store: InstanceStore, { first, last }: Shards): void 
   for (let shard = first; shard <= last; shard++) {
     for (const instance of store.table.instancesOfShard(shard)) store.remove(instance);
   }
+  store.feeds?.dropShards(first, last);
   store.outbox.drop(isDropped);
   store.receipts.dropShards(isDropped);
 }

@@ -9,6 +9,7 @@ import { supports } from '../../../../actors/capabilities.js';
 import type { DropReason } from '../../../../actors/failedActors.js';
 import { pushAll } from '../../../../machines/basics/arrays.js';
 import { limits } from '../limits.js';
+import type { FeedRecord, Feeds } from './feeds.js';
 import { FieldIndex, type IndexedFields } from './fieldIndex.js';
 import { Histories, type StoredHistory } from './histories.js';
 import { IdleInstances } from './idleInstances.js';
@@ -270,6 +271,7 @@ export interface FrozenInstanceStore extends StoreCounters {
   readonly watermarks: readonly Watermark[];
   readonly rates: Iterable<RateRecord>;
   readonly histories: Iterable<StoredHistory>;
+  readonly feeds?: readonly FeedRecord[] | undefined;
 }
 
 export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
@@ -298,6 +300,8 @@ export class InstanceStore {
   #index: InstanceIndex | undefined;
   /** Undefined if no machine has an indexed field. */
   fieldIndex: FieldIndex | undefined;
+  /** Undefined if no machine has a feed of changes. */
+  feeds: Feeds | undefined;
   #idle: IdleInstances | undefined;
   #rates: RateLedger | undefined;
   #instanceHeapBytes = 0;
@@ -469,7 +473,7 @@ export class InstanceStore {
   }
 
   get #objectBytes(): number {
-    const indexBytes = this.fieldIndex?.bytes ?? 0;
+    const indexBytes = (this.fieldIndex?.bytes ?? 0) + (this.feeds?.bytes ?? 0);
     const { length, parkedLength } = this.outbox;
     const rateBytes = this.#rates?.bytes ?? 0;
     return (
@@ -564,6 +568,7 @@ export class InstanceStore {
     this.#instanceHeapBytes += heapBytesOf(instance) - heapBytesOf(before);
     this.inboxBytes += inboxBytesOf(instance.pause) - inboxBytesOf(before?.pause);
     this.finishedBytes += finishedBytesOf(instance) - finishedBytesOf(before);
+    this.feeds?.onChange(instance);
     this.idle.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
@@ -602,7 +607,7 @@ export class InstanceStore {
     };
   }
 
-  /** Returns an immutable view of the store for a snapshot. Only the outbox has to be copied. */
+  /** Returns an immutable view of the store for a snapshot. It copies the outbox and the feeds. */
   freeze(): FrozenInstanceStore {
     return {
       ...this.counters,
@@ -612,6 +617,7 @@ export class InstanceStore {
       watermarks: this.outbox.watermarks(),
       rates: this.rates.freeze(),
       histories: this.histories.freeze(),
+      feeds: this.feeds?.freeze(),
     };
   }
 }

@@ -42,13 +42,15 @@ export function isHeapShort(memory: ProcessMemory | undefined): boolean {
 /** Says what takes the most memory in a group, and how to free it. */
 export function describeUsage(store: InstanceStore, memory: ProcessMemory | undefined): string {
   const { heldBytes, finishedBytes, backlogBytes, receipts } = store;
-  const unfinishedBytes = heldBytes - finishedBytes - backlogBytes - receipts.bytes;
+  const feedBytes = store.feeds?.bytes ?? 0;
+  const unfinishedBytes = heldBytes - finishedBytes - backlogBytes - receipts.bytes - feedBytes;
   const idBytes = isHeapShort(memory) ? receipts.heapBytes : receipts.bytes;
   const holders: [bytes: number, name: string, remedy: string][] = [
     [unfinishedBytes, 'unfinished instances', 'end or forget instances'],
     [finishedBytes, 'finished instances', 'forget them and lower finalKeptMs'],
     [backlogBytes, 'waiting messages', 'check their receivers'],
     [idBytes, 'event ids', 'send fewer ids or shorter replies'],
+    [feedBytes, 'feeds of changes', 'lower their keptBytes'],
   ];
   const [bytes, name, remedy] = holders.reduce((a, b) => (b[0] > a[0] ? b : a));
   const percent = Math.min(100, Math.round((100 * bytes) / (heldBytes || 1)));

@@ -5,6 +5,7 @@ import { type CallOptions } from '../../../../actors/client/asyncClient.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
+import type { FeedOptions, FeedPage } from '../../client/feedTypes.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import { MachineAccess } from '../../client/machineAccess.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
@@ -48,6 +49,18 @@ export interface MachinesClient<Ms extends MachinesByName = MachinesByName>
   stop(): Promise<void>;
 }
 
+/** What `connect` returns: a {@link MachinesClient} that also reads feeds of changes. */
+export interface ConnectedClient<Ms extends MachinesByName = MachinesByName>
+  extends MachinesClient<Ms> {
+  /**
+   * Follows the latest states and the removals of a machine's instances, without end. It throws
+   * RAFT_CURSOR_EXPIRED if it cannot continue from `cursor` without missing a change.
+   */
+  changes<K extends keyof Ms & string>(
+    options: FeedOptions<K>,
+  ): AsyncIterableIterator<FeedPage<ChartlessSnapshot<Ms[K]>>>;
+}
+
 /** How often the client reads the names of the machines, which a deploy may change, in ms. */
 const catalogIntervalMs = 5_000;
 
@@ -55,7 +68,7 @@ export async function machinesClient(
   groups: RemoteGroups,
   connectOptions: CallOptions,
   version?: number,
-): Promise<MachinesClient> {
+): Promise<ConnectedClient> {
   const { clock } = groups;
   const connecting = new Deadline(clock, connectOptions);
   const connection = await groups.connect(connectOptions);
@@ -98,7 +111,7 @@ export async function machinesClient(
   };
   await readNames(connecting.nextOptions());
   readNamesLater();
-  const client: MachinesClient = {
+  const client: ConnectedClient = {
     clock,
     isTolerant: true,
     isDirect: connection.isDirect === true,
@@ -110,6 +123,10 @@ export async function machinesClient(
     actor: (name, key) => accessFor(name).actor(client, name, key, true) as never,
     list: async (options) => access.list(client, await prepare(options)) as never,
     count: async (options) => access.count(client, await prepare(options)),
+    async *changes(options) {
+      await prepare({ machine: options?.machine, signal: options?.signal });
+      yield* access.changes(client, options);
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };

@@ -2,7 +2,7 @@
 
 import { type KnownOptions, warnOfUnknownOptions } from '../../../../actors/basics/warnings.js';
 import type { MachinesByName } from '../../replicate.js';
-import type { MachinesClient } from './machinesClient.js';
+import type { ConnectedClient } from './machinesClient.js';
 import { type ConnectOptions, openClient } from './nodeOpenClient.js';
 
 interface HasMachines {
@@ -54,7 +54,7 @@ const knownOptions: KnownOptions<ConnectOptions> = {
 export async function connect<R extends HasMachines = HasMachines>(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
-): Promise<MachinesClient<NonNullable<R['types']>['machines']>> {
+): Promise<ConnectedClient<NonNullable<R['types']>['machines']>> {
   warnOfUnknownOptions('connect', options, knownOptions);
   const [seeds, ownOptions] = [[addresses].flat(), { ...options }];
   return openClient(seeds, ownOptions) as never;

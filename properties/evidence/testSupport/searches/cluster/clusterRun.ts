@@ -4,7 +4,7 @@ import {
   interrupterOption,
   type Replicated,
 } from '../../../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../../../services/replicated/server/client/machinesClient.js';
+import type { ConnectedClient } from '../../../../../services/replicated/server/client/machinesClient.js';
 import { sitesOf } from '../../../../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../../../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../../../../sim/run.js';
@@ -162,7 +162,7 @@ export class ClusterRun {
   }
 
   #createWorld(
-    client: MachinesClient | undefined,
+    client: ConnectedClient | undefined,
     healed: Promise<unknown>,
     hasFaults: boolean,
   ): FaultContext {

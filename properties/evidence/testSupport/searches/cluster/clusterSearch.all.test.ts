@@ -10,6 +10,7 @@ import type { ClusterSchedule } from './clusterRun.js';
 import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
 import { creditSituations } from './workloads/credits.js';
+import { feedSituations } from './workloads/feeds.js';
 import { restartEndings } from './workloads/restarts.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs } from './world.js';
@@ -43,6 +44,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
   const wanted: (readonly [WorkloadName, readonly string[]])[] = [
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['peers', ofPeers],
+    ['feeds', feedSituations],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
     ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],

@@ -10,7 +10,7 @@ import {
   type Replicated,
   replicate,
 } from '../../../../../services/replicated/replicate.js';
-import type { MachinesClient } from '../../../../../services/replicated/server/client/machinesClient.js';
+import type { ConnectedClient } from '../../../../../services/replicated/server/client/machinesClient.js';
 import {
   type ActivityWorkerOptions,
   startWorker,
@@ -35,7 +35,7 @@ export function nearBurst(dice: Dice, ms: number): number {
 export interface World {
   readonly cluster: HostCluster;
   /** The client of `connect`, which all workloads share. A run of the store has none. */
-  readonly client: MachinesClient;
+  readonly client: ConnectedClient;
   /** The same client. Its calls outlast the faults, and wait while a fault fills the memory. */
   readonly connection: ActorConnection;
   readonly faults: {
@@ -139,7 +139,7 @@ export async function spawnWorker(
 }
 
 const optionsByMachine = [
-  ...(['input', 'create', 'indexes', 'storedAs', 'history'] as const),
+  ...(['input', 'create', 'indexes', 'feeds', 'storedAs', 'history'] as const),
   ...(['finalKeptMs', 'migratePayloads'] as const),
 ];
 

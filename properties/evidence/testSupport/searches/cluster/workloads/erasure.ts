@@ -43,7 +43,7 @@ function neighbourKey(): string {
 }
 
 export function erasureWorkload(dice: Dice, isAlone: boolean): Workload {
-  const machines = replicate({ user });
+  const machines = replicate({ user }, { feeds: { user: !isAlone } });
   const keys = dice.oneIn(2) ? [secret] : [secret, `${secret}-2`];
   let onErased: () => void;
   const erased = new Promise<void>((resolve) => (onErased = resolve));

@@ -13,6 +13,7 @@ import { deskWorkload } from './deploys/desks.js';
 import { refactoringWorkload } from './deploys/refactorings.js';
 import { erasureWorkload } from './erasure.js';
 import { failoverWorkload } from './failover.js';
+import { feedWorkload } from './feeds.js';
 import { handOverWorkload } from './handOvers.js';
 import { idWorkload } from './ids.js';
 import { lastingOverloadWorkload, overloadMs } from './lastingOverload.js';
@@ -135,6 +136,7 @@ const rows = {
   rates: { draw: rateWorkload, tolerates: ['deploy', 'fullMemory'] },
   watches: { draw: watchWorkload, tolerates: ['fullMemory', 'wrongClocks'], groups: 1 },
   results: { draw: resultWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
+  feeds: { draw: feedWorkload, tolerates: usual },
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
   web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },

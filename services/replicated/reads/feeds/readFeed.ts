@@ -1,0 +1,211 @@
+/**
+ * Serves one group's part of a feed of changes (`client.changes`). The watches of single instances
+ * are in `../changes`.
+ *
+ * A page merges the instances and the tombstones of the served shards in the order of their
+ * versions. The server keeps nothing for a reader. Pages are linearizable reads, so a position that
+ * this group cannot continue is never due to a lagging server. A watch only wakes the reader.
+ *
+ * Invariant: if a position is accepted, the reader has the latest change of each key in that shard,
+ * unless the change has a version above `after`. A move keeps this true, because it gives the
+ * instances new versions above those of both groups.
+ */
+import { VersionedWatches } from '../../../../actors/applying/versionedWatches.js';
+import { placeInHeap } from '../../../../actors/basics/binaryHeap.js';
+import { supports } from '../../../../actors/capabilities.js';
+import type { Cancel } from '../../../../actors/time/clock.js';
+import { partitionPoint } from '../../../../machines/basics/arrays.js';
+import type { InstanceCondition } from '../../../operations/admin/actorAdmin.js';
+import { limits } from '../../model/limits.js';
+import { type PackedState, parseState } from '../../model/packing/packedState.js';
+import { Rejection } from '../../model/rejection.js';
+import type { Feed, Tombstone } from '../../model/state/feeds.js';
+import { conditionOf, parseAddress } from '../../model/state/instance.js';
+import { level9MissingMessage } from '../../model/state/instanceCommand.js';
+import type { IndexEntry } from '../../model/state/versionIndex.js';
+import type { InstanceViews } from '../instanceViews.js';
+import { allShards, listLimitMax } from '../listing/scanInstances.js';
+import { formatCursor, type Position, parseCursor } from './feedCursor.js';
+
+/** `of` is the stored name of the machine. */
+export type FeedQuery = { readonly of: string } & (
+  | { readonly feed: 'page'; readonly cursor: string; readonly limit: number }
+  | { readonly feed: 'wait'; readonly head: number }
+);
+
+export interface WireChange {
+  readonly type: 'changed' | Tombstone['type'];
+  readonly version: number;
+  readonly key?: string;
+  readonly keyHash?: string;
+  readonly state?: PackedState;
+  readonly release?: number;
+  readonly condition?: InstanceCondition;
+}
+
+/** The response to `wait`. */
+export interface FeedStatus {
+  readonly head: number;
+  /** Differs as soon as a reader that has caught up could get another page, or an error. */
+  readonly fingerprint: string;
+}
+
+export interface GroupPage extends FeedStatus {
+  /** The shards that were read. `cursor` has their new positions. */
+  readonly shards: readonly number[];
+  readonly cursor: string;
+  readonly changes: readonly WireChange[];
+  readonly hasMore: boolean;
+  /** Why the feed cannot continue from the cursor. */
+  readonly expiry?: string;
+}
+
+/** How many instances one query may index, and how many entries it may examine. */
+const workMax = 20_000;
+
+export class FeedReads {
+  readonly #views: InstanceViews;
+  readonly #watches = new VersionedWatches<string>();
+
+  constructor(views: InstanceViews) {
+    this.#views = views;
+  }
+
+  read(query: FeedQuery): GroupPage | FeedStatus {
+    const status = this.#statusOf(query.of);
+    if (query.feed === 'wait') return status;
+    const { of: machine, cursor, limit } = query;
+    const { store } = this.#views;
+    const feed = store.feeds?.byMachine.get(machine);
+    const shards = allShards.filter(store.serves);
+    const empty = { ...status, shards: [], cursor, changes: [], hasMore: false };
+    if (feed === undefined) {
+      if (shards.length > 0) this.#assertFeedIsComing(machine);
+      return empty;
+    }
+    const positions = parseCursor(cursor);
+    for (const shard of shards) {
+      const expiry = expiryOf(feed, shard, positions[shard]!);
+      if (expiry !== undefined) return { ...empty, expiry };
+    }
+    if (!feed.index.build(shards, workMax)) return { ...empty, hasMore: true };
+    const { changes, until } = this.#collect(feed, merge(feed, shards, positions), limit);
+    const { epoch, head } = feed;
+    for (const shard of shards) {
+      const before = positions[shard]!;
+      const after = Math.max(before.after, until);
+      const since = before.epoch === '' ? head : Math.max(before.since, after);
+      positions[shard] = { epoch, head, after, since };
+    }
+    return { ...status, shards, cursor: formatCursor(positions), changes, hasMore: until < head };
+  }
+
+  watch(query: FeedQuery, respond: (response: object) => void): Cancel {
+    if (query.feed !== 'wait') throw new Error('a page of a feed cannot be watched');
+    const cancel = this.#watches.wait(query.of, query.head, () =>
+      respond(this.#statusOf(query.of)),
+    );
+    this.reconcile();
+    return cancel;
+  }
+
+  /** Call it whenever the state may have changed. */
+  reconcile(): void {
+    if (this.#watches.topicCount === 0) return;
+    for (const machine of this.#watches.topics())
+      this.#watches.publish(machine, this.#statusOf(machine).head);
+  }
+
+  #statusOf(machine: string): FeedStatus {
+    const { feeds, servedHash } = this.#views.store;
+    const { epoch = '', head = -1 } = feeds?.byMachine.get(machine) ?? {};
+    return { head, fingerprint: `${epoch} ${head} ${servedHash}` };
+  }
+
+  #assertFeedIsComing(machine: string): void {
+    const { store, releases } = this.#views;
+    if (!releases.newest.feeds?.some(([name]) => name === machine)) {
+      const remedy = 'add it to the option `feeds` of `replicate` on all servers';
+      throw new Rejection('invalid', `${machine} has no feed of changes; ${remedy}`);
+    }
+    if (!supports(store.semanticsLevel, 'feeds'))
+      throw new Rejection('unsupported', level9MissingMessage('a feed of changes'));
+  }
+
+  /** Fills a page, which then has all changes up to the version `until`. */
+  #collect(
+    feed: Feed,
+    items: Iterable<Item>,
+    limit: number,
+  ): { changes: WireChange[]; until: number } {
+    const changes: WireChange[] = [];
+    const countMax = Math.min(limit, listLimitMax);
+    let [until, length, work] = [0, 0, 0];
+    for (const item of items) {
+      const isFull =
+        changes.length >= countMax || length >= limits.responseLengthMax || work++ >= workMax;
+      // Tombstones from different groups can share a version, and a position cannot separate them.
+      if (isFull && item.version > until) return { changes, until };
+      until = item.version;
+      const change = 'type' in item ? removalOf(item) : this.#changeOf(feed, item);
+      if (change === undefined) continue;
+      changes.push(change);
+      length += JSON.stringify(change).length;
+    }
+    return { changes, until: feed.head };
+  }
+
+  #changeOf(feed: Feed, entry: IndexEntry): WireChange | undefined {
+    const instance = feed.index.instanceOf(entry);
+    if (instance === undefined) return undefined;
+    const { address, version, release } = instance;
+    const [{ key }, state] = [parseAddress(address), this.#views.storedStateOf(instance)];
+    return { type: 'changed', key, version, state, release, condition: conditionOf(instance) };
+  }
+}
+
+function removalOf(tombstone: Tombstone): WireChange {
+  const { atMs: _, ...removal } = tombstone;
+  if (removal.type !== 'expired') return removal;
+  const { text, ...fields } = removal;
+  return { ...fields, state: parseState(text), condition: 'normal' };
+}
+
+function expiryOf(feed: Feed, shard: number, { epoch, head, since }: Position): string | undefined {
+  if (epoch === '') return undefined;
+  if (!feed.descendsFrom(shard, epoch, head))
+    return 'it is very old, belongs to another feed, or the cluster was restored';
+  if (since < feed.shards[shard]!.floor)
+    return 'the records of later removals are gone (keptBytes)';
+  return undefined;
+}
+
+type Item = IndexEntry | Tombstone;
+
+interface Run {
+  readonly items: readonly Item[];
+  next: number;
+}
+
+const versionOf = ({ items, next }: Run): number => items[next]?.version ?? Infinity;
+const isEarlier = (a: Run, b: Run): boolean => versionOf(a) < versionOf(b);
+
+/** Iterates over the items after each shard's position, in the order of their versions. */
+function* merge(
+  feed: Feed,
+  shards: readonly number[],
+  positions: readonly Position[],
+): Generator<Item> {
+  const heap: Run[] = [];
+  for (const shard of shards) {
+    for (const items of [feed.index.entriesOf(shard), feed.shards[shard]!.tombstones]) {
+      const next = partitionPoint<Item>(items, (it) => it.version <= positions[shard]!.after);
+      if (next < items.length) heap.push({ items, next });
+    }
+  }
+  heap.sort((a, b) => versionOf(a) - versionOf(b));
+  for (let run = heap[0]; run !== undefined && run.next < run.items.length; run = heap[0]) {
+    yield run.items[run.next++]!;
+    placeInHeap(heap, 0, run, isEarlier);
+  }
+}
