@@ -99,13 +99,13 @@ interface Inspector {
 }
 
 const slotExpression = "globalThis[Symbol.for('raftchart.step')]";
-/** The inspector evaluates its expression anew for each run, so the expression is only a call. */
-const request = { expression: 'raftchartStep()' };
-const declaration = `const raftchartStep = () => {
-  const { call } = ${slotExpression};
-  try { call.work(); } catch (thrown) { call.thrown = thrown; }
-  call.isFinished = true;
-};`;
+const request = {
+  expression: `{
+    const { call } = ${slotExpression};
+    try { call.work(); } catch (thrown) { call.thrown = thrown; }
+    call.isFinished = true;
+  }`,
+};
 
 class WatchdogInterrupter implements Interrupter {
   readonly #cells = new Int32Array(new SharedArrayBuffer(12));
@@ -166,10 +166,8 @@ class WatchdogInterrupter implements Interrupter {
     const session = new (process.getBuiltinModule('node:inspector').Session)();
     session.connect();
     // The inspector evaluates in the main context, and a test runner may run this in another one.
-    const { runInThisContext } = process.getBuiltinModule('node:vm');
-    // Another copy of this module may have declared the function already.
-    if (runInThisContext('typeof raftchartStep') === 'undefined') runInThisContext(declaration);
-    return { session, slot: runInThisContext(`${slotExpression} ??= {}`) };
+    const slot = process.getBuiltinModule('node:vm').runInThisContext(`${slotExpression} ??= {}`);
+    return { session, slot };
   }
 }
 
