@@ -87,7 +87,7 @@ it('the table equals the instances after kills and a restore', needs(postgres), 
   const untilEqual = () =>
     eventually(() => {
       reader.assertRunning();
-      const rows = database.select('select key, cents, state, is_expired from orders');
+      const rows = database.select('select key, cents, state, is_finished from orders');
       expect(rows.sort()).toEqual([...expected.values()].sort());
     });
   const duringOrders = async (fault: () => Promise<void>) => {
@@ -134,4 +134,36 @@ it('the table equals the instances after kills and a restore', needs(postgres), 
   reader = startReader();
   await eventually(() => expect(reader.output()).toContain('the cursor has expired'));
   await untilEqual();
+});
+
+it('finished orders stay in the table when the reader starts over', needs(postgres), async () => {
+  const options = 'finalKeptMs: 3_000, feeds: { order: { keptBytes: 1_024 } }';
+  const code = textOf('machines.js').replace('feeds: { order: true }', options);
+  const files = {
+    'machines.js': `${code}\nexport const access = { authorize: () => false };`,
+    'reports.js': textOf('reports.js'),
+  };
+  const project = projectWith(files, ['pg']);
+  const [database, { layout }] = await Promise.all([startDatabase(), machineCluster(project, 1)]);
+  const client = stoppedLater(await connect(layout.raftAddresses, patient));
+  const startReader = () => project.runScript('reports.js', layout.members.join(), database.url);
+  const states = () => database.select('select state from orders order by state');
+  const pay = (key: string) => client.actor('order', key).execute({ type: 'pay' }, patient);
+  const reader = startReader();
+  await client.actor('order', 'paid').start(patient);
+  await eventually(() => expect(states()).toEqual(['open']));
+  await pay('paid');
+  await eventually(() => expect(states()).toEqual(['paid']));
+  await reader.kill();
+
+  // The order expires while the reader is away, and later removals displace its record.
+  await eventually(async () => expect(await client.actor('order', 'paid').exists()).toBe(false));
+  for (let n = 0; n < 10; n++) {
+    await pay(`other-${n}`);
+    await client.actor('order', `other-${n}`).forget(patient);
+  }
+  await client.actor('order', 'open').start(patient);
+  startReader();
+  await eventually(() => expect(states()).toContain('open'));
+  expect(states()).toEqual(['open', 'paid']);
 });
