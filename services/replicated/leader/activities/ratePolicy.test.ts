@@ -21,6 +21,34 @@ it.each([
   expect(policy.shareOf(store)).toEqual(share);
 });
 
+function sharesAmong(groupCount: number, limit: number) {
+  return Array.from({ length: groupCount }, (_, group) => {
+    const store = new InstanceStore();
+    store.setServed((shard) => shard % groupCount === group);
+    return new RatePolicy({ limit, periodMs: 1_000 }, 'm/work', 500).shareOf(store);
+  });
+}
+
+it.each([
+  [3, 2],
+  [3, 10],
+  [5, 2],
+  [6, 3],
+])('%i groups each get %i of a limit that they divide evenly', (groupCount, each) => {
+  const limits = sharesAmong(groupCount, groupCount * each).map((it) => it.limit);
+  expect(limits).toEqual(Array(groupCount).fill(each));
+});
+
+it('the shares together exceed the limit neither in a window nor on average', () => {
+  const sumOf = (values: number[]): number => values.reduce((sum, it) => sum + it);
+  for (let groupCount = 1; groupCount <= 7; groupCount++)
+    for (let limit = 1; limit <= 40; limit++) {
+      const shares = sharesAmong(groupCount, limit);
+      expect(sumOf(shares.map((it) => it.limit))).toBeLessThanOrEqual(Math.max(limit, groupCount));
+      expect(sumOf(shares.map((it) => it.limit / it.windowMs))).toBeLessThan(limit / 1_000);
+    }
+});
+
 it('a backlog starts in tenths, and the ledger drops old starts', () => {
   const store = new InstanceStore();
   const starts = Array.from({ length: 101 }, () => {

@@ -1,8 +1,11 @@
 /**
  * What the option `rate` allows one group to start.
  *
- * A group's share of the limit is its share of the shards, so groups need no coordination. A share
- * below one start becomes one start in a longer window.
+ * A group's share of the limit is its share of the shards, so groups need no coordination. The
+ * share is rounded to whole starts by the Droop quota: a group gets the largest integer below its
+ * fraction of `limit + 1`. These integers add up to at most `limit`, and 85 of 256 shards still get
+ * a third of 6. Every group gets at least one start. A share that is rounded up has a longer
+ * window, so that its average holds.
  *
  * Calls reach a provider after varying delays. So each window is longer by a margin, and only a
  * tenth of the share starts within one margin: one slow commit then shifts few calls.
@@ -47,9 +50,10 @@ export class RatePolicy {
     readonly limit: number;
     readonly windowMs: number;
   } {
-    const share = this.options.limit * servedFraction;
-    const periodMs = this.options.periodMs / Math.min(1, share);
-    return { limit: Math.max(1, Math.floor(share)), windowMs: Math.ceil(periodMs + this.marginMs) };
+    const { limit: total, periodMs } = this.options;
+    const limit = Math.max(1, Math.ceil((total + 1) * servedFraction) - 1);
+    const stretch = Math.max(1, limit / (total * servedFraction));
+    return { limit, windowMs: Math.ceil(periodMs * stretch + this.marginMs) };
   }
 
   /** Returns the log time from which an attempt may start, if `reservedCount` others start too. */
