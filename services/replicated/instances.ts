@@ -203,6 +203,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       workerFeed,
       diagnostics,
       appliedUntilMs,
+      appliedTerm: () => this.#log?.entryAt(this.#lastIndex)?.term,
       isReplaying: () => this.#isReplaying && this.#log?.entryAt(this.#lastIndex + 1) !== undefined,
       getLog: () => this.#log,
     });

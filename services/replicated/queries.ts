@@ -57,6 +57,8 @@ export interface QuerySources {
   readonly diagnostics: Diagnostics;
   /** The time up to which this server has applied the heartbeats of workers. */
   appliedUntilMs(): number;
+  /** The term of the latest entry that this server has applied, if its log still has that entry. */
+  readonly appliedTerm: () => number | undefined;
   /** Whether entries from before this server's start have yet to be applied. */
   readonly isReplaying: () => boolean;
   getLog(): LogAhead<unknown> | undefined;
@@ -133,7 +135,8 @@ export class Queries {
   }
 
   #workerReport(): WorkerReport {
-    const { replica, workerFeed } = this.#sources;
-    return new WorkerReport(replica.context, workerFeed.workers, this.#sources.appliedUntilMs());
+    const { replica, workerFeed, appliedTerm } = this.#sources;
+    const nowMs = this.#sources.appliedUntilMs();
+    return new WorkerReport(replica.context, workerFeed.workers, nowMs, appliedTerm());
   }
 }

@@ -118,6 +118,17 @@ it('a worker that has been full causes no burst, and obeys a pause', async () =>
   expect(jobs.inputs).toBe('a1 a2');
 });
 
+it('the attempt of a lost leader is shown as waiting for the rate', async () => {
+  const jobs = new Jobs();
+  const code = jobs.code({ rate: { limit: 1, periodMs: 3_600_000 } });
+  await (await jobs.serve(code)).start('k');
+  expect((await jobs.admin('describe')).activities).toMatchObject([{ phase: 'running' }]);
+  await jobs.deployment.deploy(code);
+  expect((await jobs.admin('describe')).activities).toMatchObject([
+    { phase: 'waiting', waitsFor: 'rate', attempt: 1 },
+  ]);
+});
+
 it('without a rate, retryAfterMs delays no other job', async () => {
   const jobs = await new Jobs().serve();
   (await jobs.start('a1')).reject({ retryAfterMs: 60_000 });

@@ -28,13 +28,21 @@ export class WorkerReport {
   readonly #views: InstanceViews;
   readonly #known: ReadonlyMap<string, KnownWorker>;
   readonly #nowMs: number;
+  /** The term of the latest applied entry, or 0 if it is unknown. */
+  readonly #term: number;
   readonly #waitsByCase = new Map<string, ActivityWait>();
   readonly #slots = new Map<Heartbeat, WorkerSlots>();
 
-  constructor(views: InstanceViews, known: ReadonlyMap<string, KnownWorker>, nowMs: number) {
+  constructor(
+    views: InstanceViews,
+    known: ReadonlyMap<string, KnownWorker>,
+    nowMs: number,
+    term = 0,
+  ) {
     this.#views = views;
     this.#known = new Map([...known].filter(([, { heartbeat }]) => !heartbeat.isServer));
     this.#nowMs = nowMs;
+    this.#term = term;
   }
 
   /** Lists the workers that have a lease or a claim, except former leaders. */
@@ -86,8 +94,10 @@ export class WorkerReport {
     const { instance, activity } = pending;
     const { claim, checkpoint, source, notBeforeMs = 0 } = activity;
     if (notBeforeMs > this.#nowMs || claim?.isServer) return undefined;
-    if (claim !== undefined && (claim.worker === undefined || !this.#isLost(claim.worker)))
-      return claim.isOffer && 'acceptance';
+    // The claim of a former leader stays until the rate allows the next attempt.
+    if (claim !== undefined && claim.worker === undefined)
+      return claim.term < this.#term ? rateWaits.get(activity) : undefined;
+    if (claim !== undefined && !this.#isLost(claim.worker!)) return claim.isOffer && 'acceptance';
     if (rateWaits.has(activity)) return rateWaits.get(activity);
     const { layout, release } = instance;
     const key = [
