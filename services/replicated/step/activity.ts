@@ -294,7 +294,8 @@ function assertKeyFunction(name: string, key: unknown): void {
 
 function assertInRange(name: string, value: unknown, min: number, max: number): void {
   if (typeof value === 'number' && value >= min && value <= max) return;
-  throw new RangeError(`${name}: ${String(value)} is not a number from ${min} to ${max}`);
+  const text = typeof value === 'string' ? JSON.stringify(value) : String(value);
+  throw new RangeError(`${name}: ${text} is not a number from ${min} to ${max}`);
 }
 
 /**

@@ -111,6 +111,7 @@ it.each([
   [{ rate: { limit: 1, period: 1 } }, 'there is no period; known: limit, periodMs, key'],
   [{ rate: { limit: 1 } }, 'rate.periodMs: undefined'],
   [{ rate: { ...rate, limit: 0 } }, 'rate.limit: 0'],
+  [{ rate: { ...rate, limit: '10' } }, 'rate.limit: "10" is not a number'],
   [{ rate: { ...rate, limit: 1.5 } }, 'not an integer'],
   [{ rate: { ...rate, key: 'tenant' } }, 'rate.key must be a synchronous function'],
   [{ retry: { attempts: 2, jitter: 20 } }, 'retry.jitter: 20'],
