@@ -146,7 +146,7 @@ function intervalsOf(name: string, range: object): Interval[] {
   return intervals;
 }
 
-const isoDate = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:[\d:.]+)(Z|[+-]\d\d:\d\d)?)?$/u;
+const isoDate = /^(\d{4}-\d\d(?:-\d\d)?)(?:[T ](\d\d:[\d:.]+)(Z|[+-]\d\d:\d\d)?)?$/u;
 
 /** JSON and command lines give dates and bigints as text, so such a text bounds numbers too. */
 function keysOf(

@@ -19,7 +19,7 @@ import type { InstanceViews } from '../instanceViews.js';
 import { summaryAt } from './instanceSummary.js';
 import { isExtended, type KeyRange, type ScanFilter } from './listFilter.js';
 import { scanLimits } from './scanLimits.js';
-import { matchesRanges, orderValueOf, planSort } from './sortedScan.js';
+import { matchesRanges, orderValueOf, planSort, rangeProblemOf } from './sortedScan.js';
 
 export interface ScanQuery extends ScanFilter {
   readonly scan: 'list' | 'count';
@@ -114,6 +114,7 @@ export function scanInstances(source: InstanceViews, query: ScanQuery): ScanResu
       return { ...result, unindexedPath: path };
     scan.warning ??= store.fieldIndex.problemOf(machine!, path, 'order');
   }
+  for (const range of ranges) scan.warning ??= rangeProblemOf(store, matchingBuckets, range);
   for (const path in context)
     scan.warning ??= store.fieldIndex?.problemOf(machine!, path, 'equality');
   if (shards.length === 0 || (matchingBuckets.length === 0 && !query.deadLetters)) return result;

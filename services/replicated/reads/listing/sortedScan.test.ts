@@ -55,6 +55,7 @@ it.each([
   [{ gte: '9' }, [10, 8, '10', '91'], 'ad'],
   [{ gte: day }, [day.toISOString(), day, day.getTime(), new Date(0), '2026-03-01'], 'bca'],
   [{ lt: '2026-03-02' }, [day, day.getTime() - 1], 'b'],
+  [{ gte: '2026-03' }, [day, new Date('2026-02-28')], 'a'],
   [{ lte: '2026-03-02T01:00+01:00' }, [day, day.getTime() + 1], 'a'],
   [{ gt: `${long}1`, lt: `${long}3` }, [`${long}1`, `${long}2`, `${long}3`], 'b'],
 ])('lists and counts by a value or a range (%#)', async (at, values, keys) => {
@@ -74,6 +75,19 @@ it('selects any of several states, and does not warn of indexed dates', async ()
   expect(await keysOf({ state: ['open', 'paid'] })).toBe('ac');
   expect(await keysOf({ state: ['open', 'paid'], orderBy: 'at' })).toBe('ca');
   expect([await keysOf({ state: [] }), warn.mock.calls]).toEqual(['', []]);
+});
+
+it.each([
+  [{ gte: 10 }, '19.99', 'holds strings, which a number as a bound never matches'],
+  [{ gte: 'March 1, 2026' }, day, 'holds numbers or dates, but a bound is neither'],
+  [{ gte: 10 }, 9, undefined],
+  [{ gte: day }, '2026-03-01', undefined],
+  [{ gte: 'b' }, 'a', undefined],
+])('warns only if the range %j cannot be compared with %j', async (at, value, warning) => {
+  const { query, keysOf } = await setUp([value, null]);
+  expect(await keysOf({ context: { at } })).toBe('');
+  const response = await query.mock.results.at(-1)!.value;
+  expect(response.warning).toEqual(warning && expect.stringContaining(warning));
 });
 
 it.each([

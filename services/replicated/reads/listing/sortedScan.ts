@@ -149,6 +149,22 @@ export function matchesRanges(context: unknown, ranges: readonly KeyRange[]): bo
   });
 }
 
+/** Returns a message if these states have values with which a range cannot be compared. */
+export function rangeProblemOf(
+  { fieldIndex }: InstanceStore,
+  states: readonly StateBucket[],
+  { path, intervals }: KeyRange,
+): string | undefined {
+  if (intervals.length > 1) return undefined;
+  const isNumeric = intervals[0]![0] < allTexts[0];
+  if (fieldIndex!.positions(states, path, [isNumeric ? allTexts : allNumbers]).next().done)
+    return undefined;
+  const field = `context.${path} of ${states[0]!.machine}`;
+  return isNumeric
+    ? `${field} holds strings, which a number as a bound never matches; store numbers`
+    : `${field} holds numbers or dates, but a bound is neither; write dates in ISO 8601`;
+}
+
 const shownLengthMax = 128;
 
 /** Returns the value by which an instance is ordered, as text for an operator. */
