@@ -37,6 +37,11 @@ async function run(...args: string[]) {
 const defaultAddress = { host: '127.0.0.1', port: 7001 };
 
 describe('the program', () => {
+  it('refuses a comparison in --context, which would match no instance', async () => {
+    const { printed } = await run('actors', 'list', 'bill', '--context', 'total>=9');
+    expect(printed).toContain('Give a comparison to the option --range');
+  });
+
   it('starts three servers from port 7001 on, with their data in ./data', async () => {
     const { action, actionArgs } = await run('start');
     expect(action).toBe('start');

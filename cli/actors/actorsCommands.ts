@@ -145,6 +145,8 @@ function fieldValue(text: string, others: ContextFilter = {}): ContextFilter {
   const [, field, value] = /^([^=]+)=(.*)$/su.exec(text) ?? [];
   if (field === undefined)
     throw new InvalidArgumentError('Give a field and a value: customer=ann.');
+  if (/[<>]$/u.test(field))
+    throw new InvalidArgumentError('Give a comparison to the option --range of actors list.');
   if (Object.hasOwn(others, field)) throw new InvalidArgumentError(`Give ${field} only once.`);
   return { ...others, [field]: value! };
 }
