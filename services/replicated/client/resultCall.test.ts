@@ -143,6 +143,10 @@ it.each([0, -1, Number.NaN, '5'])('refuses the timeout %s', async (timeoutMs) =>
   await expect(scripted().logic.result({ timeoutMs } as never)).rejects.toThrow(RangeError);
 });
 
+it('refuses a number in place of the options, which would otherwise set no limit', async () => {
+  await expect(scripted().logic.result(5_000 as never)).rejects.toThrow('{ timeoutMs: 5000 }');
+});
+
 it('waits while an instance is paused, and rejects when an operator forgets one', async () => {
   const cluster = startCluster();
   const admin = actorAdmin(cluster);

@@ -67,6 +67,8 @@ export class ResultCalls {
   }
 
   async call(options: ResultOptions | undefined): Promise<AnyMachineSnapshot> {
+    if (typeof options === 'number')
+      throw new TypeError('result takes an object of options, such as { timeoutMs: 5000 }');
     checkCallOptions('result', options);
     const { timeoutMs = Infinity, signal } = options ?? {};
     if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
