@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Costs, compareCosts } from './regression.js';
+import { type Costs, compareCosts, inBothOrders } from './regression.js';
 
 const unchanged: Costs = ['reads', [50, 50, 50], [50, 50, 50]];
 
@@ -22,4 +22,12 @@ it('accepts a smaller rise, and one disturbed round', () => {
 
 it('throws if a load was not measured', () => {
   expect(() => compare([0, 0, 0], [0, 0, 0])).toThrow('writes: no processor time was measured');
+});
+
+it('cancels the extra cost of the cluster that was started first', async () => {
+  const microsOf = (checkout: string) => (checkout === 'baseline' ? 100 : 120);
+  const costs = await inBothOrders('baseline', async (first, second) => [
+    ['writes', [1.5 * microsOf(first)], [microsOf(second)]],
+  ]);
+  expect(costs).toEqual([['writes', [150], [125]]]);
 });

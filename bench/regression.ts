@@ -2,6 +2,9 @@
  * Compares the processor time of the README's loads with that of the previous release, or of the
  * built checkout in BENCH_BASELINE. The two clusters take turns, and a ratio is the median over the
  * pairs of rounds. The size argument is a round's length in ms.
+ *
+ * Of two equal clusters, the one that was started first can cost a tenth more throughout. So every
+ * load runs twice, and each release is started first once.
  */
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
@@ -35,7 +38,7 @@ const actorLoads: Readonly<Record<string, Load>> = {
   'one workflow': ['workflow', 1, 2, ['baseline']],
 };
 
-const roundCount = 9;
+const roundCount = 5;
 const storeTurnsPerRound = 10;
 const storeWarmUpMs = 3_000;
 const ratioMax = 1.1;
@@ -46,9 +49,24 @@ export async function run(print: Print, roundMs = 2_500): Promise<boolean> {
   assert(existsSync(join(baseline, 'dist/index.js')), `${baseline} is not a built checkout`);
   print(`The baseline is ${chosen ?? `release ${previousRelease.version}`}.`);
   return compareCosts(print, [
-    ...(await storeCosts(baseline, roundMs)),
-    ...(await actorCosts(baseline, roundMs)),
+    ...(await inBothOrders(baseline, (first, second) => storeCosts(first, second, roundMs))),
+    ...(await inBothOrders(baseline, (first, second) => actorCosts(first, second, roundMs))),
   ]);
+}
+
+/** Measures with each checkout in first place, and returns the mean of the two runs. */
+export async function inBothOrders(
+  baseline: string,
+  costsOf: (first: string, second: string) => Promise<readonly Costs[]>,
+): Promise<Costs[]> {
+  const ownFirst = await costsOf(thisCheckout, baseline);
+  const baselineFirst = await costsOf(baseline, thisCheckout);
+  const meanOf = (a: readonly number[], b: readonly number[]): number[] =>
+    a.map((micros, round) => (micros + b[round]!) / 2);
+  return ownFirst.map(([load, own, other], n) => {
+    const [, otherAgain, ownAgain] = baselineFirst[n]!;
+    return [load, meanOf(own, ownAgain), meanOf(other, otherAgain)];
+  });
 }
 
 /** Prints the costs and their ratios. Returns whether no load costs over a tenth more. */
@@ -69,10 +87,10 @@ export function compareCosts(print: Print, costs: readonly Costs[]): boolean {
 }
 
 /** Measures the servers only, since the load generator is no part of the product. */
-async function storeCosts(baseline: string, roundMs: number): Promise<Costs[]> {
+async function storeCosts(first: string, second: string, roundMs: number): Promise<Costs[]> {
   const contenders = [
-    await raftchartContender(makeBenchFolder()),
-    await raftchartContender(makeBenchFolder(), join(baseline, 'dist/cli/main.js')),
+    await raftchartContender(makeBenchFolder(), join(first, 'dist/cli/main.js')),
+    await raftchartContender(makeBenchFolder(), join(second, 'dist/cli/main.js')),
   ];
   const costs: Costs[] = [];
   try {
@@ -130,11 +148,11 @@ async function measureStores(
 }
 
 /** Measures the servers together with the client, which uses `connect`. */
-async function actorCosts(baseline: string, roundMs: number): Promise<Costs[]> {
+async function actorCosts(first: string, second: string, roundMs: number): Promise<Costs[]> {
   const options = { serverCount: 3, watches: true };
   const systems = [
-    ['raftchart', { ...options, checkout: thisCheckout }],
-    ['baseline', { ...options, checkout: baseline }],
+    ['raftchart', { ...options, checkout: first }],
+    ['baseline', { ...options, checkout: second }],
   ] as const;
   const costs: Costs[] = [];
   await withSystems(systems, async (clients) => {
