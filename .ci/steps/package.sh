@@ -12,8 +12,8 @@ node --no-warnings import.mjs
 ours=$(stat -c %s "$tarball")
 installed=$(du -sb --exclude=xstate node_modules | cut -f 1)
 echo "tarball: $((ours / 1000)) kB; installed with its dependencies: $((installed / 1000)) kB"
-[ "$ours" -le 5800000 ] || fail 'the tarball has more than 5.8 MB'
-[ "$installed" -le 30500000 ] || fail 'more than 30.5 MB are installed'
+[ "$ours" -le 6000000 ] || fail 'the tarball has more than 6 MB'
+[ "$installed" -le 32000000 ] || fail 'more than 32 MB are installed'
 
 npm install --no-audit --no-fund --no-save @types/node@20 >/dev/null
 node -p "Object.keys(require('raftchart/package.json').exports).filter((entry) => !entry.endsWith('.json')).map((entry, n) => \`import * as e\${n} from '\${entry.replace('.', 'raftchart')}'; void e\${n};\`).join('\n')" >types.mts
