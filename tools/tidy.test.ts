@@ -123,6 +123,7 @@ describe('imports', () => {
     cli: [...parts, 'diagram', 'commander', 'tinyglobby', 'xstate'],
     tools: [
       ...parts,
+      'bench',
       'cli',
       'diagram',
       'commander',

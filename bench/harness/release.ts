@@ -49,18 +49,28 @@ export function historyOf(release: Release): { name: string; isInstalled: boolea
 /** Returns a built checkout of the release. Several processes may call it at the same time. */
 export async function buildRelease(release: Release): Promise<BuiltRelease> {
   const folder = path.join(cache, release);
-  if (!existsSync(folder)) await buildInto(folder, commits[release]);
+  if (!existsSync(folder)) await buildInto(folder, release);
   return { folder, mainPath: path.join(folder, 'dist', 'cli', 'main.js') };
 }
 
-async function buildInto(folder: string, commit: string): Promise<void> {
+/** Writes the files of the release into a folder that exists, except those that match `excluded`. */
+export async function extractRelease(
+  release: Release,
+  folder: string,
+  excluded: readonly string[] = [],
+): Promise<void> {
+  const archive = path.join(folder, 'sources.tar');
+  await run('git', ['archive', `--output=${archive}`, commits[release]], { cwd: root });
+  const flags = excluded.map((pattern) => `--exclude=${pattern}`);
+  await run('tar', ['-xf', archive, ...flags], { cwd: folder });
+  await rm(archive);
+}
+
+async function buildInto(folder: string, release: Release): Promise<void> {
   // The compiler and the bundler treat any path with `node_modules` as that of a dependency.
   const staging = await mkdtemp(path.join(root, '.release-'));
   try {
-    const archive = path.join(staging, 'sources.tar');
-    await run('git', ['archive', `--output=${archive}`, commit], { cwd: root });
-    await run('tar', ['-xf', archive, '--exclude=*.test.*', '--exclude=*.md'], { cwd: staging });
-    await rm(archive);
+    await extractRelease(release, staging, ['*.test.*', '*.md']);
     const link = path.join(staging, 'node_modules');
     await symlink(modules, link, 'junction');
     await skipTypeCheck(path.join(staging, 'tsconfig.build.json'));

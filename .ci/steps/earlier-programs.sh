@@ -1,0 +1,9 @@
+# The previous release's examples, and its tests of the public API, against the packed package.
+install_programs
+use_fast_node
+install_package
+
+step 'the programs of the previous release keep working'
+# The tests find their runner and other libraries one folder above the installed package.
+ln -s "$checkout/node_modules" "$scratch/node_modules"
+node "$checkout/.build/tools/earlierPrograms/main.js"
