@@ -65,7 +65,10 @@ export interface Activity {
     /** After a migration of payloads: the version that runs the attempt, and its input there. */
     readonly release?: number;
     readonly input?: Packed;
-    /** Set by its first checkpoint: what the attempt began with, if earlier ones were lost. */
+    /**
+     * The checkpoint's digest and the count of interruptions when this attempt began. The attempt's
+     * first checkpoint sets it. Absent if there were no interruptions.
+     */
     readonly began?: { readonly digest: string; readonly interruptions: number };
   };
   /** What an attempt has saved for the next one; see `step/progress.ts`. */
