@@ -92,7 +92,7 @@ function hashOfTransitions(list: readonly TransitionDefinition[]): string {
   return hashOfConfig(
     list.map(({ target, guard, reenter, actions }) => [
       target?.map(({ key }) => key),
-      hashOfConfig(guard),
+      hashOfPart(guard),
       reenter,
       actions.flatMap(labelsOf),
     ]),
@@ -117,9 +117,9 @@ export function mayBeConfused(a: string, b: string): boolean {
 function labelsOf(action: unknown): string[] {
   if (typeof action !== 'function') {
     const { type: name = action, params } = Object(action);
-    return [params === undefined ? String(name) : `${name}\t${hashOfConfig(params)}`];
+    return [params === undefined ? String(name) : `${name}\t${hashOfPart(params)}`];
   }
-  const inline = (name: string, code: unknown): string => `${name}\n${hashOfConfig(code)}`;
+  const inline = (name: string, code: unknown): string => `${name}\n${hashOfPart(code)}`;
   if (!isBuiltInAction(action)) return [inline(plainFunction, action)];
   const { src, ...parts } = action as BuiltInFunction;
   const { type, to, event, id, sendId, actorRef, assignment } = parts;
@@ -138,6 +138,31 @@ function labelsOf(action: unknown): string[] {
       ...(typeof src === 'object' && { src: hashOfLogic(src as never) }),
     }),
   ];
+}
+
+/** The most fields that the hash of one action or guard reads at any depth. */
+const hashedFieldsMax = 10_000;
+
+const hashOfPart = (value: unknown): string => hashOfConfig(outlineOf(value, hashedFieldsMax));
+
+/**
+ * Copies a value without its getters and its large parts, because `params` may hold a file or the
+ * client of a service. Fields share the limit equally, so a large one does not hide its siblings.
+ */
+function outlineOf(value: unknown, fieldsMax: number): unknown {
+  if (Object(value) !== value || (typeof value === 'function' && !('resolve' in value)))
+    return value;
+  // Listing the keys of a long buffer would be slow.
+  const isLong = ArrayBuffer.isView(value) && value.byteLength > fieldsMax;
+  const names = isLong ? undefined : Object.keys(value as object);
+  if (names === undefined || names.length > fieldsMax) return {};
+  const share = fieldsMax / (names.length + 1);
+  return Object.fromEntries(
+    names.map((name) => [
+      name,
+      outlineOf(Object.getOwnPropertyDescriptor(value, name)?.value, share),
+    ]),
+  );
 }
 
 function callText(name: string, args: readonly unknown[]): string {
