@@ -10,6 +10,7 @@ import { outputOf } from './testSupport/processes.fixture.js';
 import { projectWith } from './testSupport/project.fixture.js';
 
 const openHandle = 'setInterval(() => {}, 60_000);';
+const notice = /raftchart: exiting, although your module still has a timer.*\n/u;
 
 it('`actors check` prints a long report and exits, although its module holds a timer', async () => {
   const project = projectWith({
@@ -24,11 +25,12 @@ it('`actors check` prints a long report and exits, although its module holds a t
   await backupToFile(cluster, path.join(project.folder, 'backup'));
   const check = (file: string) =>
     project.run('actors', 'check', 'm.mjs', '--json', '--backup', file);
-  expect(JSON.parse(await outputOf(check('backup'))).consequences).toHaveLength(4_000);
+  const report = (await outputOf(check('backup'))).replace(notice, '');
+  expect(JSON.parse(report).consequences).toHaveLength(4_000);
   expect(await outputOf(check('m.mjs'), 2)).toContain('not a raftchart backup');
 });
 
-it('MapReduce exits, although its app holds a timer', async () => {
+it('MapReduce exits with a notice, although its app holds a timer', async () => {
   const project = projectWith({
     'in.txt': 'tea\n',
     'app.mjs': `${openHandle}
@@ -36,7 +38,8 @@ it('MapReduce exits, although its app holds a timer', async () => {
   });
   const run = (line: string) =>
     outputOf(project.runLine(`"${process.execPath}" "${mainPath}" mapreduce ${line}`, {}));
-  expect(await run('map --app ./app.mjs < in.txt')).toBe('a\t1\n');
+  expect(await run('map --app ./app.mjs < in.txt 2> errors.txt')).toBe('a\t1\n');
+  expect(await outputOf(project.runLine('cat errors.txt', {}))).toMatch(notice);
   expect(await run('run --app ./app.mjs --workers 1 --out out in.txt && cat out/*')).toMatch(
     /^a\s2$/mu,
   );

@@ -12,14 +12,18 @@ const exitCodes = { failed: 1, badUsage: 2 } as const;
 
 /** How long a user's module may take to finish its pending writes after a command. */
 const drainMs = 3_000;
+const forcedExitNotice =
+  'raftchart: exiting, although your module still has a timer or a connection; ' +
+  'writes that it has not awaited may be lost\n';
 
 /** Exits after a command, because a user's module may have started timers or sockets. */
 async function exitAfter(command: Promise<void>, graceMs = drainMs): Promise<void> {
   // The filters of MapReduce replace `process.stdout` once they are loaded.
   const { stdout, stderr } = process;
   await command.catch(reportError);
-  // The empty writes let a pipe take the last lines first.
-  const exit = (): unknown => stdout.write('', () => stderr.write('', () => process.exit()));
+  const notice = graceMs > 0 && !process.exitCode ? forcedExitNotice : '';
+  // The callbacks let a pipe take the last lines first.
+  const exit = (): unknown => stdout.write('', () => stderr.write(notice, () => process.exit()));
   setTimeout(exit, graceMs).unref();
 }
 
