@@ -39,6 +39,7 @@ export function playBackupReads(dice: Dice): void {
   };
   const { clock, backups, send } = backupsOf({
     lastApplied: 3,
+    featureLevels: { announced: 9 },
     freeze,
     whenApplied: () => () => {},
   });

@@ -7,6 +7,7 @@
  * the client may disappear at any moment.
  */
 
+import type { LogBase } from '../../machines/state/log.js';
 import { jsonCodec } from '../applying/stateMachine.js';
 import { errorMessageOf } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
@@ -24,12 +25,18 @@ export type BackupStep =
   | { readonly type: 'resume' }
   /**
    * Waits up to `ms` for `index` to be applied. `freeze` then also opens a point-in-time view of
-   * the state, and returns the position of the last entry that the view includes.
+   * the state, and returns a {@link FrozenView}.
    */
   | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
   /** Reads the view from `offset`, where the last read ended. An empty result marks the end. */
   | { readonly type: 'read'; readonly offset: number; readonly bytesMax: number }
   | { readonly type: 'close' };
+
+/** The response to `freeze`: the position of the last entry that the view includes. */
+export interface FrozenView extends LogBase {
+  /** The feature level that the view's data may need. Releases before 0.8.0 omit it. */
+  readonly level?: number;
+}
 
 export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
   const kind = request.type === 'pause' || request.type === 'resume' ? 'pause' : 'backup';
@@ -149,7 +156,8 @@ export class BackupRequests {
     const view = { chunks, unreadBytes: noBytes, offset: 0, lastReadMs: 0, cancelExpiry: () => {} };
     this.#views.set(id, view);
     this.#keepAlive(id, view);
-    return { type: 'done', index: base.index, bytes: jsonCodec.encode(base) };
+    const frozen: FrozenView = { ...base, level: this.#actor.featureLevels.announced };
+    return { type: 'done', index: base.index, bytes: jsonCodec.encode(frozen) };
   }
 
   #read({ id, offset, bytesMax }: RequestOf<'read'>): ForwardAnswer {

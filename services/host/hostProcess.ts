@@ -29,7 +29,6 @@ import type { RequestTimer } from '../../actors/observing/requestTimer.js';
 import type { Status } from '../../actors/observing/status.js';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 import { scheduleRetry } from '../../actors/time/retry.js';
-import { maxOf } from '../../machines/basics/arrays.js';
 import type { ServerId } from '../../machines/state/entry.js';
 import type { LogLevel, LogRecord } from '../operations/monitoring/logger.js';
 import type { KvObservation } from '../operations/monitoring/observation.js';
@@ -221,7 +220,6 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       ...access,
       service,
       hosted: verifiedGroup,
-      level: () => maxOf(this.#groups.map(({ actor }) => actor.featureLevels.announced)),
       connect: (group, servers) => connections.connect(group, servers),
       obstacle,
     });

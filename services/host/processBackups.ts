@@ -24,8 +24,6 @@ export interface ProcessBackupsOptions {
   readonly connect: (group: string, servers: readonly string[]) => GroupConnection | undefined;
   /** Returns why this process must not contact other groups, if there is a reason. */
   readonly obstacle: () => string | undefined;
-  /** Returns the highest feature level that a hosted server announces. */
-  readonly level?: () => number;
   readonly randomId: () => string;
 }
 
@@ -86,12 +84,12 @@ export class ProcessBackups {
   }
 
   #start(client: BackupClient): RunningBackup {
-    const { clock, service, randomId, level } = this.#options;
+    const { clock, service, randomId } = this.#options;
     this.#end(client.id);
     this.#sweep();
     const connections = new Map<string, GroupConnection>();
     const groups = () => this.#portsOfGroups(connections);
-    const reader = new BackupReader({ id: randomId(), ...service.backup, clock, groups, level });
+    const reader = new BackupReader({ id: randomId(), ...service.backup, clock, groups });
     const backup = { client, reader, connections, offset: 0, lastReadMs: clock.monotonicMs() };
     this.#backups.set(client.id, backup);
     this.#scheduleSweep();

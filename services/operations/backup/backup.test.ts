@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
+import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import { createClient } from '../../../actors/client/createClient.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { encodeBackupRequest } from '../../../actors/routing/backupRequests.js';
@@ -36,11 +37,23 @@ const settings = {
 const identity = { id: 's1', cluster: 'test', servers: { s1: 's1' } };
 const timeoutMs = 100_000;
 
-async function start(stateMachine: Machine, store: LogStore): Promise<AnyServer> {
+async function start(
+  stateMachine: Machine,
+  store: LogStore,
+  holdLevel?: number,
+): Promise<AnyServer> {
   // Programs bootstrap at every start, which must not fail in a restored store.
   await bootstrapServer({ ...identity, store });
   const transport = memoryNetwork({ defer }).transport('s1');
-  const server = createServer({ ...identity, stateMachine, store, transport, settings, timeoutMs });
+  const server = createServer({
+    ...identity,
+    stateMachine,
+    store,
+    transport,
+    settings,
+    timeoutMs,
+    ...(holdLevel && { holdLevel }),
+  });
   onTestFinished(() => server.stop());
   await server.start();
   return server;
@@ -100,6 +113,21 @@ describe('the backup of one group', () => {
     expect(chunks.length).toBeGreaterThan(1);
     const copy = await start(texts, await restored(Buffer.concat(chunks)));
     expect(await copy.execute('y')).toBe(700_001);
+  });
+
+  it.each([
+    [ownFeatureLevel - 1, ownFeatureLevel - 1],
+    [undefined, ownFeatureLevel],
+  ])('with the held level %s needs level %i', async (holdLevel, level) => {
+    const server = await start(texts, memoryStore({ defer }), holdLevel);
+    const { port } = internalsOf(server);
+    const client = createClient({ port: { request: port.request.bind(port), close: defer } });
+    onTestFinished(() => client.stop());
+    await server.execute('hello');
+    for (const source of [server, client]) {
+      const bytes = await bytesOf(source);
+      expect(await verifyBackup(() => [bytes])).toMatchObject({ level });
+    }
   });
 
   it('is refused before the store is opened if any byte is changed or missing', async () => {

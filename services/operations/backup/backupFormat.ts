@@ -32,7 +32,7 @@ export interface BackupHeader {
   readonly service: 'kv' | 'program';
   /** Set if `raftchart serve --machines` or `serveMachines` ran the program. */
   readonly hasMachines?: true;
-  /** The feature level of the release that made the backup. */
+  /** The feature level that a release needs to read the backup. A held level counts. */
   readonly level: number;
   /** When the state was captured, in ms since 1970. */
   readonly createdMs: number;

@@ -32,14 +32,14 @@
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import { ownFeatureLevel } from '../../../actors/capabilities.js';
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { pauseMsMax } from '../../../actors/pending/writePause.js';
+import type { FrozenView } from '../../../actors/routing/backupRequests.js';
 import { FrameWriter } from '../../../actors/snapshots/snapshotFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { backoffMs } from '../../../actors/time/retry.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
-import type { LogBase } from '../../../machines/state/log.js';
+import { maxOf } from '../../../machines/basics/arrays.js';
 import {
   BackupError,
   type BackupHeader,
@@ -55,8 +55,6 @@ export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service'
   readonly clock: Clock;
   /** Returns the groups to back up in the next attempt, or an error message. */
   readonly groups: () => ReadonlyMap<string, RequestPort> | string;
-  /** Returns the feature level that the data may need. Default: that of this release. */
-  readonly level?: (() => number) | undefined;
   /** How long to retry capturing a consistent state, in ms. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -78,6 +76,8 @@ const writePauses = { firstMs: 125, maxMs: pauseMsMax };
 const roundBytes = 512 * 1024;
 const chunkBytesMin = 64 * 1024;
 const outputBytesMax = 1024 * 1024;
+/** The highest feature level of the releases whose servers do not report the level of a view. */
+const unreportedLevel = 8;
 
 export class BackupReader {
   readonly #options: BackupReaderOptions;
@@ -151,22 +151,27 @@ export class BackupReader {
       // Wait before retrying, so that the cluster is not paused for more than half of the time.
       this.#cancelRetry = clock.schedule(pauseMs, () => this.#attempt(done));
     };
-    captureCut(links, pauseMs, (bases) => {
-      if (bases instanceof BackupError) return onEnd(bases);
-      this.#writeHeader(bases, links);
+    captureCut(links, pauseMs, (views) => {
+      if (views instanceof BackupError) return onEnd(views);
+      this.#writeHeader(views, links);
       this.#readMetadata(onEnd);
     });
   }
 
-  #writeHeader(bases: readonly LogBase[], links: readonly GroupLink[]): void {
+  #writeHeader(views: readonly FrozenView[], links: readonly GroupLink[]): void {
     const { id, service, hasMachines, clock } = this.#options;
     const header: BackupHeader = {
       id,
       service,
       ...(hasMachines && { hasMachines }),
-      level: this.#options.level?.() ?? ownFeatureLevel,
+      level: maxOf(views.map(({ level = unreportedLevel }) => level)),
       createdMs: Math.floor(clock.wallMs()),
-      groups: bases.map((base, position) => ({ name: links[position]!.name, ...base })),
+      groups: views.map(({ index, term, stampMs }, position) => ({
+        name: links[position]!.name,
+        index,
+        term,
+        stampMs,
+      })),
     };
     this.#frames = new FrameWriter();
     this.#output = new ByteWriter();

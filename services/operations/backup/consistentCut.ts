@@ -1,10 +1,10 @@
 /** Captures a consistent cut: a frozen view of each group's state, all as of the same instant. */
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { LogBase } from '../../../machines/state/log.js';
+import type { FrozenView } from '../../../actors/routing/backupRequests.js';
 import { BackupError } from './backupFormat.js';
 import { type GroupLink, gather, type StepResult } from './groupLink.js';
 
-type OnCut = (bases: readonly LogBase[] | BackupError) => void;
+type OnCut = (views: readonly FrozenView[] | BackupError) => void;
 
 /** How long a server may take to apply the entries that its leader has, in ms. */
 const catchUpMs = 5_000;
@@ -20,7 +20,7 @@ export function captureCut(links: readonly GroupLink[], pauseMs: number, done: O
       link.sendBoth({ type: 'resume' }, (index) => ({ type, index, ms: catchUpMs }), onResult),
     (results) => {
       if (results instanceof BackupError) done(results);
-      else if (type === 'freeze') done(results.map(baseOf));
+      else if (type === 'freeze') done(results.map(viewOf));
       else freezeAll(links, pauseMs, done);
     },
   );
@@ -48,13 +48,13 @@ function validate(
       if (views instanceof BackupError) return done(views);
       if (logEnds instanceof BackupError) return done(logEnds);
       const changedGroup = links.find((_, group) => logEnds[group]!.index !== views[group]!.index);
-      if (changedGroup === undefined) return done(views.map(baseOf));
+      if (changedGroup === undefined) return done(views.map(viewOf));
       const reason = `group ${changedGroup.name} changed before all groups were captured`;
       done(new BackupError('BACKUP_INTERRUPTED', reason));
     },
   );
 }
 
-function baseOf({ bytes }: StepResult): LogBase {
-  return jsonCodec.decode(bytes) as LogBase;
+function viewOf({ bytes }: StepResult): FrozenView {
+  return jsonCodec.decode(bytes) as FrozenView;
 }
