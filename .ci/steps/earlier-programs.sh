@@ -6,4 +6,4 @@ install_package
 step 'the programs of the previous release keep working'
 # The tests find their runner and other libraries one folder above the installed package.
 ln -s "$checkout/node_modules" "$scratch/node_modules"
-node "$checkout/.build/tools/earlierPrograms/main.js"
+CHROMIUM=${CHROMIUM:-$(command -v chromium)} node "$checkout/.build/tools/earlierPrograms/main.js"

@@ -15,7 +15,16 @@ export interface ExpectedFailure {
   readonly programs: readonly string[];
 }
 
-export const expectedFailures: readonly ExpectedFailure[] = [];
+export const expectedFailures: readonly ExpectedFailure[] = [
+  {
+    reason:
+      'In 0.7.0, a call could overtake the messages of the call before it. This test expects a ' +
+      "search to find that race. A call's first 64 messages are applied before the next call.",
+    programs: [
+      'properties/actors/assertActorLaws.all.test.ts: the search of replicated actors finds what only calls that share an entry',
+    ],
+  },
+];
 
 /** Returns a report, and whether exactly the expected programs have failed. */
 export function judge(

@@ -49,7 +49,8 @@ async function portFile(
   entryOf: EntryFinder,
 ): Promise<PortedFile | undefined> {
   let text = readFileSync(path.join(root, file), 'utf8');
-  if (/\bimport\(\s*['`]\./u.test(text)) return undefined;
+  // A dynamic import may load a private source, unless it names a package.
+  if (/\bimport\((?!'\w)/u.test(text)) return undefined;
   const helpers: string[] = [];
   let usesPackage = false;
   // Replacing from the end keeps the positions of the other statements valid.
