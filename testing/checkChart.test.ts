@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createMachine } from 'xstate';
+import { assign, createMachine, fromPromise, raise, sendParent } from 'xstate';
 import { slow } from '../properties/evidence/testSupport/sampling.js';
 import { checkChart } from './checkChart.js';
 
@@ -65,22 +65,9 @@ describe('checkChart', () => {
       sent: {},
     },
   });
-  // The outer timer wins only if `work` is sent late.
-  const racing = createMachine({
-    initial: 'open',
-    states: {
-      open: {
-        after: { 100: 'sent' },
-        initial: 'idle',
-        states: { idle: { on: { work: 'busy' } }, busy: { after: { 10: 'idle' } } },
-      },
-      sent: {},
-    },
-  });
   it.each([
     [upload(Number.POSITIVE_INFINITY), 'stopped at 50 states'],
     [needsPayload, 'needs a payload'],
-    [racing, 'not every order'],
   ])(
     'neither passes nor invents a counterexample if the search is incomplete (%#)',
     (machine: any, reason) => {
@@ -93,6 +80,108 @@ describe('checkChart', () => {
       expect(() => checkChart(machine, { ...options, strict: true })).toThrow(reason);
     },
   );
+
+  it('reports a hang in a state that lacks no payload', () => {
+    const onDone = { target: 'sent', actions: assign({ user: ({ event }: any) => event.output }) };
+    const states = {
+      loading: {
+        invoke: { id: 'load', src: fromPromise(async () => 1), onDone, onError: 'asking' },
+      },
+      asking: {
+        invoke: { src: createMachine({ entry: sendParent({ type: 'failed' }) }) },
+        on: { failure: 'sent' },
+      },
+      sent: {},
+    };
+    const machine = createMachine({ initial: 'loading', states } as never);
+    expect(
+      checkChart(machine, { canReach, children: true, events: () => [], onWarning }),
+    ).toMatchObject({
+      isComplete: false,
+      counterexample: { message: 'Sent is out of reach after xstate.error.actor.load' },
+    });
+  });
+
+  it('sends an event without its payload to the states that do not read it', () => {
+    const open = {
+      on: { pay: { guard: ({ event }: any) => event.amount > 0, target: 'sent' }, hold: 'held' },
+    };
+    const counterexampleWith = (target: string) => {
+      const states = { open, held: { on: { pay: target } }, sent: {}, lost: {} };
+      return checkChart(createMachine({ initial: 'open', states } as never), {
+        canReach,
+        onWarning,
+      }).counterexample;
+    };
+    expect(counterexampleWith('sent')).toBeUndefined();
+    expect(counterexampleWith('lost')?.events).toEqual([{ type: 'hold' }]);
+  });
+
+  describe('a state name in a condition', () => {
+    const cart = createMachine({
+      initial: 'open',
+      states: {
+        open: { initial: 'empty', states: { empty: {} }, on: { ship: 'v1\\.0' } },
+        'v1.0': {},
+      },
+    });
+    const warningsOf = (value: unknown, kind = 'invariants') =>
+      checkChart(cart, { [kind]: { Named: (snapshot: any) => snapshot.matches(value) }, onWarning })
+        .warnings;
+
+    it.each(['open', 'open.empty', { open: 'empty' }, { open: {} }, 'v1\\.0'])(
+      'may be %j',
+      (value) => {
+        expect(warningsOf(value)).toEqual([]);
+      },
+    );
+
+    it.each(['invariants', 'canReach'])('causes a warning in %s if the chart lacks it', (kind) => {
+      for (const value of ['open.emty', { open: 'emty' }])
+        expect(warningsOf(value, kind)).toEqual([
+          'Named names open.emty, which is not a state; did you mean open.empty?',
+        ]);
+    });
+  });
+
+  describe.each([
+    { after: { patience: 'sent' } },
+    { entry: raise({ type: 'late' }, { delay: 'patience' as never }), on: { late: 'sent' } },
+  ])('a delay without an implementation (%#)', (timer) => {
+    const chart = (open: object) =>
+      createMachine({
+        initial: 'open',
+        states: { open: { ...timer, ...open }, sent: {} },
+      } as never);
+    const invariants = { Alive: ({ status }: { status: string }) => status !== 'error' };
+
+    it.each([false, true])('is a timer (in a child: %s)', (children) => {
+      const saving = chart({ invoke: { id: 'save', src: fromPromise(async () => {}) } });
+      const machine = children ? createMachine({ invoke: { src: saving } }) : saving;
+      const { counterexample, assumptions } = checkChart(machine, {
+        invariants,
+        children,
+        events: () => [],
+        onWarning,
+      });
+      expect(counterexample?.message).toBe('Alive does not hold after xstate.error.actor.save');
+      expect(assumptions).toContain('the delay patience has no implementation');
+      expect(saving.implementations.delays['patience']).toBeUndefined();
+    });
+
+    it('may be shorter or longer than another', () => {
+      const machine = chart({
+        initial: 'early',
+        states: { early: { after: { 5: 'late' } }, late: {} },
+      });
+      const seen = new Set<string>();
+      const Any = ({ value }: { value: unknown }) => seen.add(JSON.stringify(value)).size > 0;
+      expect(checkChart(machine, { invariants: { Any }, events: () => [], strict: true }).ok).toBe(
+        true,
+      );
+      expect(seen.size).toBe(3);
+    });
+  });
 
   it('refuses conditions that cannot fail', () => {
     expect(() => checkChart(upload(1), {})).toThrow('name a condition');

@@ -9,12 +9,15 @@
  * is incomplete. A state that was not explored therefore counts as able to reach every goal.
  */
 
-import type {
-  AnyStateMachine,
-  AnyStateNode,
-  EventFromLogic,
-  EventObject,
-  SnapshotFrom,
+import {
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  type AnyStateNode,
+  type EventFromLogic,
+  type EventObject,
+  isMachineSnapshot,
+  type SnapshotFrom,
+  type StateValue,
 } from 'xstate';
 import { statesIn } from '../machines/xstate/stateNodes.js';
 import { activeStateNodes } from '../machines/xstate/xstateInternals.js';
@@ -27,6 +30,8 @@ import {
   guardsReadChance,
   recursWithOtherSeeds,
 } from './audit/chance.js';
+import { type SupplyDelays, withMissingDelays } from './audit/missingDelays.js';
+import { scheduleOf, timesThatMiss, type Zone } from './audit/zones.js';
 import { CoverageCounter } from './coverage.js';
 import type { Edge, PathStep, SearchPath } from './explore.js';
 import { eventsText, messageOf } from './formatState.js';
@@ -39,7 +44,7 @@ import {
   searchModel,
   searchOptionNames,
 } from './modelSearch.js';
-import { replayOf } from './replay.js';
+import { auditStateName } from './stateHandlers.js';
 import type { TestEvent } from './systemUnderTest.js';
 
 type Conditions<M extends AnyStateMachine> = Readonly<
@@ -84,9 +89,9 @@ export interface ChartVerdict<M extends AnyStateMachine> {
   readonly counterexample: Counterexample<M> | undefined;
   readonly warnings: readonly string[];
   /**
-   * What the verdict takes for granted. It names each action and actor that did not run or has no
-   * implementation, and each of the chart's own events that needs an outside sender. Absent if
-   * there is nothing.
+   * What the verdict takes for granted. It names each action, actor and delay that did not run or
+   * has no implementation, each opaque value, and each of the chart's own events that needs an
+   * outside sender. Absent if there is nothing.
    */
   readonly assumptions?: readonly string[];
 }
@@ -96,6 +101,8 @@ interface Failure {
   readonly property: string;
   readonly condition: Condition;
   readonly path: SearchPath;
+  /** The times at which the state fails, if it does not fail at all of its times. */
+  readonly times?: Zone;
   readonly problem: 'does not hold' | 'is out of reach';
 }
 
@@ -130,12 +137,15 @@ export function checkChart<M extends AnyStateMachine, const E extends readonly T
   machine: M,
   options: CheckChartOptions<NoInfer<M>, E>,
 ): ChartVerdict<M> {
-  return withVirtualGlobals(undefined, () => verdictOf(machine, options as never));
+  return withVirtualGlobals(undefined, () =>
+    withMissingDelays((supplyDelays) => verdictOf(machine, options as never, supplyDelays)),
+  );
 }
 
 function verdictOf(
   machine: AnyStateMachine,
   options: CheckChartOptions<AnyStateMachine>,
+  supplyDelays: SupplyDelays,
 ): ChartVerdict<any> {
   const warnings = new Warnings(options, optionNames);
   const {
@@ -150,20 +160,18 @@ function verdictOf(
     Object.keys({ ...invariants, ...canReach }).length === 0
   )
     throw new TypeError('name a condition, as in { invariants: { Name: (snapshot) => … } }');
-  const model = new AuditedModel(machine, options);
+  const model = new AuditedModel(machine, options, supplyDelays);
   const { assumptions, sources } = model;
   const explored = searchModel(machine, { ...options, limit }, warnings, model);
   const { graph, shortestPaths, isTruncated, inferred, search, states } = explored;
   // Under an abstraction, an edge can end in another state than the one that stands for its key.
   const arrivals = [...shortestPaths].map(([target, path]) => ({ target, path }));
   for (const edges of graph.values()) for (const edge of edges) arrivals.push(edge);
-  const racing = arrivals.filter(({ path }) => startsRace(path)).map(({ target }) => target);
-  if (racing.length > 0)
-    warnings.add(
-      'a timer can start while another runs, and not every order of their expiry was tried',
-    );
+  if (model.hasOverlap) assumptions.messages.add('timers expire on time, and a step takes no time');
   for (const { state } of shortestPaths.values()) {
     model.checkUnchanged(state);
+    for (const { context } of options.abstract ? [] : [state.snapshot, ...(state.children ?? [])])
+      assumptions.onContext(context);
     assumptions.onChildren(state.pending, state.children?.map((child) => child.machine) ?? []);
   }
   const addChanceGap = (source: string): unknown =>
@@ -171,10 +179,14 @@ function verdictOf(
       `the chart reads ${source}, which the search does not vary; pass it in an event`,
     );
   const platform = new ModelPlatform({ onRead: addChanceGap });
-  const arrivalsWhere = (property: string, condition: Condition, result: boolean) =>
-    platform.runStep(0, () =>
-      arrivals.filter(({ path }) => holds(property, condition, path) === result),
+  const arrivalsWhere = (property: string, condition: Condition, result: boolean) => {
+    const names = new Set<string>();
+    const found = platform.runStep(0, () =>
+      arrivals.filter(({ path }) => holds(property, condition, path, names) === result),
     );
+    for (const name of names) auditStateName(machine, property, name, warnings);
+    return found;
+  };
   const violations = Object.entries(invariants).flatMap(([property, condition]) =>
     arrivalsWhere(property, condition, false).map(({ path }) => ({
       property,
@@ -194,7 +206,7 @@ function verdictOf(
     options.abstract === undefined ? model.keyOf(state).text : search.keyOf(state);
   if (
     sources.size > 0 &&
-    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, sources, keyOf))
+    (guardsReadChance(explored) || !agreesAtExtremes(subject, explored, conditions, model, keyOf))
   )
     for (const source of sources) addChanceGap(source);
   else if (model.gaps.size === 0)
@@ -204,17 +216,22 @@ function verdictOf(
   const hasGaps = model.gaps.size + inferred.gaps.size > 0;
   const open = [
     ...arrivals.map(({ target }) => target).filter((key) => !graph.has(key)),
-    ...(hasGaps ? [...graph.keys()] : racing).filter(
-      (key) => graph.has(key) && mayLackSuccessor(shortestPaths.get(key)!),
-    ),
+    ...[...shortestPaths]
+      .filter(
+        ([, path]) =>
+          model.untriedTypes.has(path.state) || (model.gaps.size > 0 && mayLackSuccessor(path)),
+      )
+      .map(([key]) => key),
   ];
-  const deadEnds = goals.flatMap(({ keys, ...goal }) =>
-    statesThatMiss(graph, [...keys, ...open]).map((key) => ({
-      ...goal,
-      path: shortestPaths.get(key)!,
-      problem: 'is out of reach' as const,
-    })),
-  );
+  const deadEnds = goals.flatMap(({ keys, ...goal }) => {
+    const ends = [...keys, ...open];
+    const certain = statesThatMiss(graph, ends).map((key) => ({ path: shortestPaths.get(key)! }));
+    const found =
+      model.hasOverlap && certain.length === 0 ? timesThatMiss(explored, ends) : certain;
+    if (found === undefined)
+      assumptions.messages.add(`${goal.property} is in reach at any time, if it is at some time`);
+    return (found ?? []).map((end) => ({ ...goal, ...end, problem: 'is out of reach' as const }));
+  });
   const candidates: Failure[] = [...violations, ...deadEnds].sort(
     (a, b) => a.path.length - b.path.length,
   );
@@ -248,7 +265,7 @@ function verdictOf(
   );
   if (untaken.length > 0) warnings.add(`these transitions were never taken: ${namesText(untaken)}`);
   if (failure === undefined) warnings.assertNone();
-  const isComplete = !isTruncated && !hasGaps && racing.length === 0;
+  const isComplete = !isTruncated && !hasGaps;
   return {
     ok: isComplete && failure === undefined,
     isComplete,
@@ -299,10 +316,16 @@ function whenText({ steps }: SearchPath): string {
     : `after ${eventsText(steps.map(({ event }) => event))}`;
 }
 
-function holds(name: string, condition: Condition, path: SearchPath): boolean {
+/** Evaluates a condition, and adds the states that it asks for with `matches` to `asked`. */
+function holds(name: string, condition: Condition, path: SearchPath, asked: Set<string>): boolean {
+  const { snapshot } = path.state;
+  const matches: AnyMachineSnapshot['matches'] = (value: StateValue) => {
+    if (!isMachineSnapshot(value)) for (const state of namesIn(value)) asked.add(state);
+    return snapshot.matches(value);
+  };
   let result: unknown;
   try {
-    result = condition(path.state.snapshot);
+    result = condition({ ...snapshot, matches });
   } catch (cause) {
     throw new Error(`${name} threw ${whenText(path)}: ${messageOf(cause)}`, { cause });
   }
@@ -312,11 +335,13 @@ function holds(name: string, condition: Condition, path: SearchPath): boolean {
   );
 }
 
-/** Whether the last step starts a timer beside an older one. Their order then depends on time. */
-function startsRace({ state, previous }: SearchPath): boolean {
-  const { timers } = state.clock;
-  const kept = timers.filter((timer) => previous?.state.clock.timers.includes(timer));
-  return kept.length > 0 && kept.length < timers.length;
+/** Returns the states of a state value, as in `cart.empty`. */
+function namesIn(value: StateValue | undefined): string[] {
+  if (typeof value === 'string') return [value];
+  return Object.entries(value ?? {}).flatMap(([key, inner]) => {
+    const names = namesIn(inner);
+    return names.length === 0 ? [key] : names.map((name) => `${key}.${name}`);
+  });
 }
 
 type StepTest = (step: PathStep, before: ModelState) => boolean;
@@ -366,7 +391,7 @@ function counterexampleOf(
   return {
     property,
     message: failureText(failure),
-    events: replayOf(path),
+    events: scheduleOf(path, failure.times),
     snapshot,
     transitions: counter.result(transitionNames, 0, true).transitions,
     active: activeStateNodes(snapshot)

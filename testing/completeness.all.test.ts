@@ -35,14 +35,14 @@ describe('a complete search', () => {
   const invariants = { Unsent: (snapshot: any) => !canReach.Sent(snapshot) };
   class Counter {
     #count = 0;
-    next = () => ++this.#count;
+    next() {
+      return ++this.#count;
+    }
   }
   let outside = 0;
 
-  it.each<[string, object]>([
-    ['a random id', { exit: assign({ id: () => randomUUID() }) }],
-    ['a counter', { exit: assign({ id: () => outside++ }) }],
-  ])('is not needed for a counterexample behind %s', (_, open) => {
+  it('is not needed for a counterexample behind a counter', () => {
+    const open = { exit: assign({ id: () => outside++ }) };
     const states = { open: { ...open, on: { go: 'lost' } }, lost: { on: { go: 'lost' } } };
     const machine = createMachine({ context: { cart: [] }, initial: 'open', states } as never);
     const Open = ({ value }: { value: unknown }) => value === 'open';
@@ -204,9 +204,7 @@ describe('a complete search', () => {
       ['needs a payload', guarded(({ event }) => 'force' in event)],
       ['needs a payload', acting(assign(({ event }) => ({ ...event })))],
       ['needs a payload', acting(assign(({ event }) => ({ event })))],
-      ['instance of Counter', acting(assign({ counter: () => new Counter() }))],
-      ['instance of WeakSet', acting(assign({ seen: () => new WeakSet() }))],
-      ['creates a function', acting(assign(() => ({ undo: () => 1 })))],
+      ['different results', acting(assign({ side: () => (++outside % 2 ? 'heads' : 'tails') }))],
       ['in place', guarded(({ context }) => context.list.push(1) > 0), { list: [] }],
       [
         'snapshot of the actor job is read',
@@ -317,16 +315,56 @@ describe('a complete search', () => {
         acting(assign({ id: () => crypto.randomUUID() })),
       ],
       ['the events that only * matches behave alike', { on: { '*': guarded(() => true).on.go } }],
-      [
-        'the hidden state of the objects in the context stays the same',
-        acting([]),
-        () => ({ counter: new Counter(), format: () => '' }),
-      ],
+      ['an instance of Counter is opaque', acting([]), () => ({ counter: new Counter() })],
+      ['objects with the same contents behave alike', acting([]), { list: [] }],
     ])('passes, and says that %s (%#)', (assumption, open, context) => {
       const machine = chart(open, context).provide({ actions: { save: effect } });
       const verdict = checkChart(machine, { canReach, children, strict: true });
       expect(verdict).toMatchObject({ ok: true, assumptions: [assumption] });
       expect(effect).not.toHaveBeenCalled();
+    });
+
+    it.each<[string, () => unknown]>([
+      ['an instance of AbortController', () => new AbortController()],
+      ['an instance of Blob', () => new Blob(['a'])],
+      ['an instance of WeakSet', () => new WeakSet()],
+      ['a function', () => () => 1],
+      ['a symbol', () => Symbol('request')],
+      ['a random id', () => randomUUID()],
+      ['a random id', () => `request-${outside++}`],
+    ])('passes a chart that keeps storing %s (%#)', (name, create) => {
+      const machine = chart(staying(({ latest }) => ({ previous: latest, latest: create() })));
+      expect(checkChart(machine, { canReach, children, strict: true })).toMatchObject({
+        ok: true,
+        assumptions: [`${name} is opaque`],
+      });
+    });
+
+    it('invents no dead end if an event must carry a random id', () => {
+      const open = guarded(({ context, event }) => context.id === event.id);
+      const events = ({ context }: any) => [{ type: 'go', id: context.id }];
+      const machine = chart(open, () => ({ id: randomUUID() }));
+      expect(checkChart(machine, { canReach, children, events, onWarning })).toMatchObject({
+        ok: !children,
+        counterexample: undefined,
+      });
+    });
+
+    it('ignores that a guard of an unreachable transition reads an actor', () => {
+      const { go: peek } = guarded(({ context }) => context.job.getSnapshot().status === 'done').on;
+      const entry = assign({ job: ({ spawn }) => spawn(fromCallback(effect)) });
+      const machine = chart({ entry, on: { go: 'sent', peek } });
+      const events = () => [{ type: 'go' }];
+      expect(checkChart(machine, { canReach, children, events, onWarning }).ok).toBe(true);
+    });
+
+    it('tells opaque values apart by what a guard makes of them', () => {
+      const answering = (answer: boolean) => ({ actions: assign({ ask: () => () => answer }) });
+      const { on } = guarded(({ context }) => context.ask?.() === true);
+      const machine = chart({ on: { ...on, no: answering(false), yes: answering(true) } });
+      expect(checkChart(machine, { invariants, children }).counterexample?.message).toBe(
+        'Unsent does not hold after yes → go',
+      );
     });
 
     it('resolves a promise that has the id of an earlier callback', () => {

@@ -10,7 +10,7 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { withVirtualGlobals } from '../properties/protocols/virtualGlobals.js';
 import { eventsText, messageOf } from './formatState.js';
-import { clockBeforeNextTimer, type Model, type ModelState } from './model/model.js';
+import { canBeNext, clockBeforeNextTimer, type Model, type ModelState } from './model/model.js';
 
 /** An event and the state that it leads to. */
 export interface PathStep extends ModelState {
@@ -94,8 +94,8 @@ export interface ExploreModelOptions {
   readonly events: (snapshot: AnyMachineSnapshot) => readonly EventObject[];
   /** Maps a state to a key. States with the same key and the same timers count as one state. */
   readonly keyOf: (state: ModelState) => string;
-  /** Tells apart states with the same key. All are explored, but they count as one for `limit`. */
-  readonly variantOf?: (state: ModelState) => string;
+  /** Extends the key of a state by its zone. */
+  readonly withZone?: ((key: string, state: ModelState) => string) | undefined;
   readonly limit: number;
 }
 
@@ -104,22 +104,17 @@ export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): st
   return state.clock.timers.reduce((key, { event }) => `${key} ${event.type}`, keyOf(state));
 }
 
-/** The most variants that a search explores for each state of its limit. */
-const variantsMax = 10;
-
 /** `onState` is called for each state, before the search asks for its events. */
 export function exploreModel(
   options: ExploreModelOptions,
   onState?: (state: ModelState) => void,
 ): ExploredPaths {
-  const { model, events, limit } = options;
-  const stateKey = (state: ModelState) =>
-    searchKey(state, options) + (options.variantOf?.(state) ?? '');
+  const { model, events, limit, withZone = (key) => key } = options;
+  const stateKey = (state: ModelState) => withZone(searchKey(state, options), state);
   const graph = new Map<string, Edge[]>();
   const start = new SearchPath(model.initialState());
   // The map is also the queue, because iteration visits the entries that are added meanwhile.
   const shortestPaths = new Map([[stateKey(start.state), start]]);
-  const counted = new Set([searchKey(start.state, options)]);
   const isKnown = (last: PathStep) => shortestPaths.has(stateKey(last));
   const paths: ModelPath[] = [];
   let isTruncated = false;
@@ -132,16 +127,14 @@ export function exploreModel(
       const extendedPath = prefix.extendedBy(move);
       const target = stateKey(extendedPath.state);
       edges.push({ path: extendedPath, target });
-      const repeated = shortestPaths.has(target)
-        ? repeatUntilNewState(model, extendedPath, move, isKnown)
-        : undefined;
+      const repeated =
+        shortestPaths.has(target) && prefix.state.zone === undefined
+          ? repeatUntilNewState(model, extendedPath, move, isKnown)
+          : undefined;
       const path = repeated ?? extendedPath;
       const pathEndKey = repeated === undefined ? target : stateKey(repeated.state);
       const isNew = !shortestPaths.has(pathEndKey);
-      const countedKey = isNew && options.variantOf ? searchKey(path.state, options) : pathEndKey;
-      const hasRoom = counted.size < limit || (counted.has(countedKey) && !isTruncated);
-      if (isNew && hasRoom && shortestPaths.size < limit * variantsMax) {
-        counted.add(countedKey);
+      if (isNew && shortestPaths.size < limit) {
         shortestPaths.set(pathEndKey, path);
         continue;
       }
@@ -153,7 +146,7 @@ export function exploreModel(
     if (moves.length === 0) paths.push(prefix);
   };
   withVirtualGlobals(undefined, () => shortestPaths.forEach(visit));
-  return { graph, shortestPaths, states: counted.size, paths, isTruncated };
+  return { graph, shortestPaths, states: shortestPaths.size, paths, isTruncated };
 }
 
 /** A possible next step: sending an event, or firing the next timer. */
@@ -163,7 +156,7 @@ export interface Move {
   readonly step: (before: ModelState) => ModelState;
 }
 
-/** Returns the moves that are possible in a state: each event, and the next timer. */
+/** Returns the moves that are possible in a state: each event, and each timer that can be next. */
 export function possibleMoves(
   model: Model,
   state: ModelState,
@@ -174,12 +167,14 @@ export function possibleMoves(
   const moves: Move[] = events(snapshot)
     .filter((event) => model.canReceive(state, event))
     .map((event) => eventMove(model, event));
-  const fireTimerMove: Move = {
-    isTimer: true,
-    eventAt: (before) => before.clock.timers[0]!.event,
-    step: (before) => model.fireNextTimer(before),
-  };
-  return clock.timers.length === 0 ? moves : [...moves, fireTimerMove];
+  for (const index of clock.timers.keys())
+    if (canBeNext(state, index))
+      moves.push({
+        isTimer: true,
+        eventAt: (before) => before.clock.timers[index]!.event,
+        step: (before) => model.fireNextTimer(before, index),
+      });
+  return moves;
 }
 
 /** The maximum number of times that `repeatUntilNewState` repeats a move. */

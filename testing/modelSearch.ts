@@ -18,6 +18,7 @@ import { eventDescriptorsIn, isDescribed } from '../properties/search/eventDescr
 import { type OptionNames, suggestion, type Warnings } from '../properties/search/warnings.js';
 import type { AuditedModel, AuditedState } from './audit/auditedModel.js';
 import { InferredEvents } from './audit/inferredEvents.js';
+import { zoneKeys } from './audit/zones.js';
 import { type ExploredPaths, type ExploreModelOptions, exploreModel } from './explore.js';
 import { historyText, stateKeyText } from './formatState.js';
 import { toChildType } from './model/actorTreeModel.js';
@@ -115,11 +116,11 @@ export function searchModel(
     const decided = decidedIn(snapshot, listed);
     return [...listed, ...unlisted.filter(({ type }) => !decided.includes(type))];
   };
-  const keys =
-    audited === undefined
-      ? { keyOf: stateKeyFunction(options, warnings) }
-      : exactKeys(options, warnings);
-  const search = { model, events, limit, ...keys };
+  const keyOf =
+    audited === undefined || options.abstract !== undefined
+      ? stateKeyFunction(options, warnings)
+      : (state: ModelState) => (state as AuditedState).text;
+  const search = { model, events, limit, keyOf };
   const onState = (state: ModelState): void => {
     const listed =
       audited !== undefined && state.pending.length > 0 ? listedIn(state.snapshot) : [];
@@ -131,6 +132,9 @@ export function searchModel(
     countBefore = inferred.withdrawnCount;
     explored = exploreModel(search, onState);
   } while (inferred.withdrawnCount > countBefore);
+  // Zones tell more states apart, which only a chart with overlapping timers needs.
+  if (audited?.hasOverlap === true)
+    explored = exploreModel({ ...search, withZone: zoneKeys() }, onState);
   for (const message of inferred.gaps.values()) warnings.add(message);
   for (const edges of explored.graph.values())
     for (const { path } of edges) audit.onSent(path.last!.event);
@@ -219,16 +223,4 @@ function stateKeyFunction(
       historyText(snapshot),
       ...children.map((child) => childText(child) + historyText(child)),
     ].join(' ');
-}
-
-/** Returns the keys of a proof, which merges states only if no guard can tell them apart. */
-function exactKeys(
-  options: AnySearchOptions,
-  warnings: Warnings,
-): Pick<ExploreModelOptions, 'keyOf' | 'variantOf'> {
-  if (options.abstract !== undefined) return { keyOf: stateKeyFunction(options, warnings) };
-  return {
-    keyOf: (state) => (state as AuditedState).text,
-    variantOf: (state) => (state as AuditedState).identities,
-  };
 }

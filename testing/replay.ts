@@ -162,11 +162,3 @@ export function stepOf(model: Model, state: ModelState, event: EventObject): Pat
 export function lateStep(state: ModelState, event: EventObject): PathStep {
   return { ...state, lines: [], event, isTimer: false, isLate: true };
 }
-
-/** Returns the events and waits of a path, in the form that `testEvents` replays. */
-export function replayOf({ initial, steps }: ModelPath): EventObject[] {
-  return steps.flatMap(({ event, clock, isTimer }, index) => {
-    const afterMs = clock.nowMs - (steps[index - 1] ?? initial).clock.nowMs;
-    return afterMs > 0 && isTimer !== true ? [waitOf(afterMs), event] : [event];
-  });
-}

@@ -95,16 +95,26 @@ export function perform(
   return undefined;
 }
 
+/** Warns if `user` names a state that the machine lacks. */
+export function auditStateName(
+  machine: AnyStateMachine,
+  user: string,
+  name: string,
+  warnings: Warnings,
+): void {
+  const names = statesIn(machine.root).map(({ path }) => path.join('.'));
+  if (!names.includes(name.replaceAll('\\.', '.')))
+    warnings.add(`${user} names ${name}, which is not a state${suggestion(name, names)}`);
+}
+
 /** Warns of handlers that can never be called. */
 export function auditHandlers(
   machine: AnyStateMachine,
   { states = {}, events = {} }: AnyHandlers,
   warnings: Warnings,
 ): void {
-  const names = statesIn(machine.root).map(({ path }) => path.join('.'));
   for (const key of Object.keys(states))
-    if (key !== '*' && !key.startsWith('#') && !names.includes(key.replaceAll('\\.', '.')))
-      warnings.add(`\`states\` names ${key}, which is not a state${suggestion(key, names)}`);
+    if (key !== '*' && !key.startsWith('#')) auditStateName(machine, '`states`', key, warnings);
   const types = eventDescriptorsIn(machine.root);
   for (const type of Object.keys(events))
     if (!type.startsWith('xstate.') && !isDescribed(type, types))

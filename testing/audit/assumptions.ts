@@ -1,4 +1,4 @@
-/** Names what a search takes for granted: the actions and actors that it met, but did not run. */
+/** Names what a search takes for granted: what it did not run, and what it cannot compare. */
 
 import type { AnyActorRef, AnyStateMachine } from 'xstate';
 import { statesIn } from '../../machines/xstate/stateNodes.js';
@@ -12,7 +12,8 @@ import {
   implementationsOf,
   isIdleParent,
 } from '../../machines/xstate/xstateInternals.js';
-import { childName, isMachine, type PendingChild } from '../model/childActors.js';
+import { isOpaque, valueKey } from '../../sim/valueKey.js';
+import { childName, isActor, isMachine, type PendingChild } from '../model/childActors.js';
 
 const { raise, sendTo } = builtInActionTypes;
 
@@ -47,6 +48,19 @@ export class Assumptions {
       const owners = statesIn(machine.root).filter((state) => actionsOf(state).includes(exec));
       for (const { id } of owners) this.messages.add(`an inline action of ${id} did not run`);
       if (owners.length === 0) this.messages.add(`an enqueued action of ${machine.id} did not run`);
+    }
+  }
+
+  /** Notes the values of a context that have more to them than a key shows. */
+  onContext(context: unknown): void {
+    const isOwn = (item: unknown): boolean => !isActor(Object(item)) && !isMachine(item);
+    for (const item of valueKey(context, (part) => (isOwn(part) ? undefined : 0)).references) {
+      if (item === context || !isOwn(item)) continue;
+      const kind =
+        typeof item === 'object' ? `an instance of ${item!.constructor?.name}` : `a ${typeof item}`;
+      this.messages.add(
+        isOpaque(item) ? `${kind} is opaque` : 'objects with the same contents behave alike',
+      );
     }
   }
 

@@ -1,15 +1,15 @@
 /**
  * A model that observes its own steps. It reads no source code, and records a gap if a step:
  *
- * - changes the previous state, or gives another result when it is repeated;
- * - creates a function, or an object whose state `valueKey` cannot show;
+ * - changes the previous state, or gives another result when it is repeated, except for ids;
  * - needs an actor that the model does not run, as when it reads that actor's snapshot.
  *
- * A search is complete only if it met no gap. Side effects are no gaps, but assumptions.
+ * A search is complete only if it met no gap. Side effects are no gaps, but assumptions. So are
+ * opaque values, such as functions and random ids: only the results of guards tell them apart.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { hostedActor, isCallbackLogic } from '../../machines/xstate/xstateInternals.js';
-import { isOpaque, type ValueKey, valueKey } from '../../sim/valueKey.js';
+import { type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText } from '../formatState.js';
 import {
   childName,
@@ -23,6 +23,9 @@ import { type ChildrenOptions, createModel } from '../model/createModel.js';
 import type { Model, ModelStart, ModelState } from '../model/model.js';
 import { ModelPlatform } from '../model/modelPlatform.js';
 import { Assumptions } from './assumptions.js';
+import { guardResults } from './guardResults.js';
+import type { SupplyDelays } from './missingDelays.js';
+import { withZones } from './zones.js';
 
 interface AuditOptions extends ModelStart, ChildrenOptions {
   readonly events?: unknown;
@@ -31,9 +34,9 @@ interface AuditOptions extends ModelStart, ChildrenOptions {
 
 export interface AuditedState extends ModelState {
   /** The structure of everything that decides the state's future. */
+  readonly structure: string;
+  /** The key of the state: its structure without random ids, and what the guards make of it. */
   readonly text: string;
-  /** Which of the state's objects are the same, or are constants, as `===` would show. */
-  readonly identities: string;
 }
 
 /** The result of a step, with its key if that was needed. */
@@ -46,6 +49,9 @@ interface Probe {
 /** The most promises without an id that a key counts for a machine. A loop may spawn any number. */
 const unnamedMax = 3;
 
+/** Matches a string, or a number that is too long for a count. */
+export const tokenPattern = /"(?:\\.|[^"\\])*"|[\d.]{7,}/gu;
+
 export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
   readonly assumptions: Assumptions;
@@ -53,6 +59,10 @@ export class AuditedModel implements Model {
   readonly sources = new Set<string>();
   /** The types of the events that the test lists. */
   readonly listedTypes = new Set<string>();
+  /** The types of the events that each state was not given, because it reads their payload. */
+  readonly untriedTypes = new Map<ModelState, readonly string[]>();
+  /** Whether the order of two timers can depend on when they start, or on an unknown delay. */
+  hasOverlap = false;
   /** The same model, without the comparison of repeated steps. */
   readonly #inner: Model;
   /** Whether a step may have read a wrong value, so that no path is a counterexample. */
@@ -60,19 +70,25 @@ export class AuditedModel implements Model {
   /** Whether a step was no pure function of its state. */
   #isImpure = false;
   readonly #options: AuditOptions;
-  /** The references that states have held. A constant has a positive number, any other has 0. */
-  readonly #references = new Map<unknown, number>();
+  /** The random ids that steps have created, as they appear in a key. */
+  readonly #ids = new Set<string>();
+  readonly #guardPlatform = new ModelPlatform();
+  /** Whether guards run only for a key. The search may never take their transitions. */
+  #isKeying = false;
   readonly #stubs = new WeakSet<AnyActorRef>();
   readonly #countsByTransitions = new Map<string, number>();
-  /** The opaque values of the first initial context. */
-  #originals: readonly unknown[] | undefined;
   readonly #probes = new Map<EventObject, Probe>();
   #initial: AuditedState | undefined;
 
-  constructor(machine: AnyStateMachine, options: AuditOptions) {
+  constructor(machine: AnyStateMachine, options: AuditOptions, supplyDelays: SupplyDelays) {
     this.#options = options;
     this.assumptions = new Assumptions(machine);
-    this.#inner = createModel(machine, options, {
+    const onMachine = (own: AnyStateMachine): void =>
+      supplyDelays(own, (name) =>
+        this.assumptions.messages.add(`the delay ${name} has no implementation`),
+      );
+    onMachine(machine);
+    const model = createModel(machine, options, {
       platform: new ModelPlatform({ onRead: (source) => this.sources.add(source) }),
       allowsCrash: true,
       onGap: (message) => this.#distrust(message),
@@ -80,9 +96,10 @@ export class AuditedModel implements Model {
         this.assumptions.messages.add(`${childName({ id })} sends nothing once it is replaced`),
       onAction: (action) => this.assumptions.onAction(action),
       sendOutside() {},
-      onRebuilt: (snapshot) => this.#adoptCopies(snapshot),
+      onMachine,
       onStub: (actor) => this.#watchSnapshot(actor),
     });
+    this.#inner = withZones(model, () => (this.hasOverlap = true));
   }
 
   get lines(): readonly string[] {
@@ -101,14 +118,21 @@ export class AuditedModel implements Model {
       ({ id, logic }) => event.type === `xstate.done.actor.${id}` && isCallbackLogic(logic),
     );
     if (endsCallback && !this.listedTypes.has(event.type)) return false;
-    return this.#inner.canReceive(state, event);
+    return (
+      this.untriedTypes.get(state)?.includes(event.type) !== true &&
+      this.#inner.canReceive(state, event)
+    );
   }
 
   step(state: ModelState, event: EventObject): ModelState {
-    // A function may create its payloads anew for each state, so they are no constants.
-    if (typeof this.#options.events === 'function')
-      for (const item of valueKey(event, withoutActors).references)
-        if (typeof item === 'object' && !this.#references.has(item)) this.#references.set(item, 0);
+    // With `children`, each step replays its path, and so creates the ids anew.
+    if (this.#options.children === true && this.#ids.size > 0)
+      if (
+        valueKey(event)
+          .text.match(tokenPattern)
+          ?.some((token) => this.#ids.has(token)) === true
+      )
+        this.#distrust(`${event.type} carries a random id, which \`children\` cannot replay`);
     const probe = this.#probes.get(event);
     const step = (): ModelState => this.#inner.step(state, event);
     return this.#audit(
@@ -128,21 +152,21 @@ export class AuditedModel implements Model {
     return probe;
   }
 
-  fireNextTimer(state: ModelState): ModelState {
-    const { type } = state.clock.timers[0]!.event;
-    return this.#audit(type, state as AuditedState, () => this.#inner.fireNextTimer(state));
+  fireNextTimer(state: ModelState, index = 0): ModelState {
+    const { type } = state.clock.timers[index]!.event;
+    return this.#audit(type, state as AuditedState, () => this.#inner.fireNextTimer(state, index));
   }
 
   /** Returns the key of a whole state: its machines, its timers and its pending children. */
   keyOf({ snapshot, children = [], clock, pending, actors = [] }: ModelState): ValueKey {
     const [header, ...values] = partsOf(snapshot);
     for (const child of children) for (const part of partsOf(child)) values.push(part);
-    values.push(pending.length === 0 ? '' : this.#idsOf(pending, children).join());
+    const ids = pending.length === 0 ? '' : this.#idsOf(pending, children).join();
     for (const timer of clock.timers) {
       const id = clock.uncancellable?.includes(timer) === true ? undefined : timer.id;
       values.push(timer.event, id, actors[timer.owner ?? 0], actors[timer.target ?? 0]);
     }
-    const hasOnlyContext = values.length + pending.length === 3 && snapshot.output === undefined;
+    const hasOnlyContext = values.length + pending.length === 2 && snapshot.output === undefined;
     const parts = hasOnlyContext ? snapshot.context : values;
     const key = valueKey(parts, (value) => {
       if (isMachine(value)) return value.id;
@@ -155,7 +179,7 @@ export class AuditedModel implements Model {
       return [id, logic, hostedActor.isRunning(value) ? children.indexOf(own) : partsOf(own)];
     });
     const references = key.references.filter((item) => item !== parts && item !== snapshot.context);
-    return { text: `${header as string} ${key.text}`, opaque: key.opaque, references };
+    return { text: `${header as string} ${ids} ${key.text}`, opaque: key.opaque, references };
   }
 
   /** Returns what stands for the pending children in a key. */
@@ -177,7 +201,7 @@ export class AuditedModel implements Model {
 
   /** Records a gap if a later step has changed `state`. */
   checkUnchanged(state: ModelState): void {
-    if (this.keyOf(state).text !== (state as AuditedState).text)
+    if (this.keyOf(state).text !== (state as AuditedState).structure)
       this.#distrust('the chart changes its context in place; return new values from `assign`');
   }
 
@@ -193,67 +217,54 @@ export class AuditedModel implements Model {
     this.#countsByTransitions.set(name, count);
     const isSampled = Number.isInteger(Math.log2(count) / 2);
     if (!isSampled && before !== undefined && isSameState(before, state))
-      return Object.assign(state, { text: before.text, identities: before.identities });
+      return Object.assign(state, { structure: before.structure, text: before.text });
     const key = probe?.key ?? this.keyOf(state);
-    const isRepeated =
-      isSampled || key.references.some((item) => !this.#references.has(item) && isOpaque(item));
-    const again = isRepeated && !this.#isImpure ? step() : undefined;
-    const repeated = again && this.keyOf(again);
-    if (again !== undefined && repeated!.text !== key.text && !this.#areMerged(state, again)) {
-      if (before !== undefined) this.checkUnchanged(before);
-      if (!this.#isImpure)
-        this.gaps.add(`${cause} gives different results, so it depends on more than the state`);
-      this.#isImpure = true;
-    }
-    for (const [index, item] of key.references.entries()) {
-      if (this.#references.has(item)) continue;
-      const isConstant =
-        repeated?.references[index] === item || (before === undefined && isOpaque(item));
-      this.#references.set(item, isConstant ? this.#references.size + 1 : 0);
-      // A transition that stores one constant may store others, so its next step is repeated too.
-      if (isConstant) this.#countsByTransitions.delete(name);
-    }
-    const identities = this.#options.abstract === undefined ? this.#identitiesOf(key) : '';
-    return Object.assign(state, { text: key.text, identities });
+    const own = this.#audited(state, key);
+    // Once a chart has created an id, any of its steps may create another.
+    if (this.#isImpure || !(isSampled || this.#ids.size > 0)) return own;
+    const again = this.#audited(step());
+    if (again.text === own.text || this.#areMerged(own, again)) return own;
+    if (before !== undefined) this.checkUnchanged(before);
+    if (!this.#isImpure && this.#differOnlyInIds([own, again, this.#audited(step())]))
+      return this.#audited(state, key);
+    if (!this.#isImpure)
+      this.gaps.add(`${cause} gives different results, so it depends on more than the state`);
+    this.#isImpure = true;
+    return own;
   }
 
-  /** With `children`, each step creates the initial context anew. Its copies count as the same. */
-  #adoptCopies({ context }: AnyMachineSnapshot): void {
-    if (this.#originals?.length === 0) return;
-    const copies = valueKey(context, withoutActors).references.filter(isOpaque);
-    this.#originals ??= copies;
-    for (const [index, item] of copies.entries())
-      this.#references.set(
-        item,
-        this.#references.get(this.#originals[index]) ?? this.#references.size + 1,
+  #audited(state: ModelState, { text: structure, references } = this.keyOf(state)): AuditedState {
+    const { events, abstract } = this.#options;
+    const ids: string[] = [];
+    const numbered = (token: string): string =>
+      this.#ids.has(token) ? `#${ids.indexOf(token) + 1 || ids.push(token)}` : token;
+    let text = this.#ids.size === 0 ? structure : structure.replace(tokenPattern, numbered);
+    this.#isKeying = true;
+    if (abstract === undefined && !this.#isImpure && references.length + ids.length > 0)
+      text += this.#guardPlatform.runStep(0, () =>
+        guardResults(state, Array.isArray(events) ? events : []),
       );
+    this.#isKeying = false;
+    return Object.assign(state, { structure, text });
+  }
+
+  /** Whether a step's results are equal but for ids: strings or long numbers that all differ. */
+  #differOnlyInIds(results: readonly AuditedState[]): boolean {
+    const tokens = results.map(({ structure }) => structure.match(tokenPattern) ?? []);
+    const ids = tokens[0]!
+      .map((_, index) => new Set(tokens.map((own) => own[index]!)))
+      .flatMap((values) => (values.size === results.length ? [...values] : []));
+    for (const id of ids) this.#ids.add(id);
+    if (new Set(results.map((state) => this.#audited(state).text + state.lines.join())).size > 1)
+      return false;
+    this.assumptions.messages.add('a random id is opaque');
+    return true;
   }
 
   /** Whether two results of a step differ only in what `abstract` leaves out. */
   #areMerged(a: ModelState, b: ModelState): boolean {
     const [first, second] = [a, b].map(({ snapshot }) => this.#options.abstract?.(snapshot));
     return first !== undefined && first === second && a.lines.join() === b.lines.join();
-  }
-
-  #identitiesOf({ references, opaque }: ValueKey): string {
-    if (references.length === 0) return '';
-    const cannotCompare = (what: string): unknown =>
-      this.gaps.add(`a step creates ${what}, which cannot be compared; use \`abstract\``);
-    if (opaque.length > 0)
-      this.assumptions.messages.add(
-        'the hidden state of the objects in the context stays the same',
-      );
-    const numbers = new Map<unknown, number>();
-    const numberOf = (item: unknown): number => {
-      const constant = this.#references.get(item)!;
-      if (constant > 0) return constant;
-      if (typeof item === 'function') cannotCompare('a function');
-      else if (opaque.length > 0 && typeof item === 'object' && isOpaque(item) && !isActor(item!))
-        cannotCompare(`an instance of ${item!.constructor?.name}`);
-      if (!numbers.has(item)) numbers.set(item, -numbers.size);
-      return numbers.get(item)!;
-    };
-    return this.#isImpure ? '' : ` ${references.map(numberOf).join()}`;
   }
 
   #distrust(message: string): void {
@@ -268,17 +279,13 @@ export class AuditedModel implements Model {
     const snapshot = new Proxy(actor.getSnapshot(), {
       get: (target, name) => {
         // XState itself reads the children of an actor that it stops.
-        if (name !== 'children')
+        if (name !== 'children' && !this.#isKeying)
           this.#distrust(`the snapshot of ${childName(actor)} is read, but it does not run`);
         return Reflect.get(target, name);
       },
     });
     actor.getSnapshot = () => snapshot;
   }
-}
-
-function withoutActors(part: object): 0 | undefined {
-  return isActor(part) || isMachine(part) ? 0 : undefined;
 }
 
 function partsOf(machine: AnyMachineSnapshot): unknown[] {

@@ -4,15 +4,17 @@
  */
 
 import type { AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
-import { statesIn } from '../../machines/xstate/stateNodes.js';
-import { activeStateNodes, evaluateGuard } from '../../machines/xstate/xstateInternals.js';
+import { activeStateNodes } from '../../machines/xstate/xstateInternals.js';
 import { isDescribed } from '../../properties/search/eventDescriptors.js';
 import { type Edge, possibleMoves, type SearchPath } from '../explore.js';
 import { createModel } from '../model/createModel.js';
-import { type Model, type ModelState, transitionsOf } from '../model/model.js';
+import type { Model, ModelState } from '../model/model.js';
 import { ModelPlatform, type PlatformOptions } from '../model/modelPlatform.js';
 import type { ModelSearch, SearchOptions } from '../modelSearch.js';
-import { replayOf, stepOf } from '../replay.js';
+import { stepOf } from '../replay.js';
+import { type AuditedModel, tokenPattern } from './auditedModel.js';
+import { guardResults } from './guardResults.js';
+import { scheduleOf, withZones } from './zones.js';
 
 export type Condition = (snapshot: any) => unknown;
 
@@ -30,29 +32,12 @@ const seeds = Array.from({ length: 32 }, (_, index) => index + 1);
 /** Whether a guard of a machine, given the states and events of a search, reads either source. */
 export function guardsReadChance({ graph, shortestPaths }: ModelSearch): boolean {
   let hasRead = false;
-  const guarded = new Map<AnyStateMachine, ReturnType<typeof transitionsOf>>();
   new ModelPlatform({ onRead: () => (hasRead = true) }).runStep(0, () => {
     for (const [key, { state }] of shortestPaths)
-      for (const snapshot of [state.snapshot, ...(state.children ?? [])]) {
-        const { machine } = snapshot;
-        if (!guarded.has(machine))
-          guarded.set(
-            machine,
-            statesIn(machine.root)
-              .flatMap(transitionsOf)
-              .filter(({ guard }) => guard !== undefined),
-          );
-        const events = graph.get(key)!.map(({ path }) => path.last!.event);
-        for (const { guard, eventType } of guarded.get(machine)!) {
-          const own = events.filter(({ type }) => type === eventType);
-          for (const event of own.length > 0 ? own : [{ type: eventType }])
-            try {
-              evaluateGuard(guard, snapshot, event);
-            } catch {
-              // The guard belongs to another state, and needs data that this one lacks.
-            }
-        }
-      }
+      guardResults(
+        state,
+        graph.get(key)!.map(({ path }) => path.last!.event),
+      );
   });
   return hasRead;
 }
@@ -68,7 +53,7 @@ export function agreesAtExtremes(
   subject: Subject,
   { graph, shortestPaths, search }: ModelSearch,
   conditions: readonly Condition[],
-  sources: ReadonlySet<string>,
+  { sources, untriedTypes }: AuditedModel,
   keyOf: (state: ModelState) => string,
 ): boolean {
   const agrees = (model: Model): boolean => {
@@ -87,8 +72,10 @@ export function agreesAtExtremes(
       if (edges && mayVisit && !alike.some(({ stamps }) => stamps === shape.stamps)) {
         if (alike.length > 0) spareSteps -= edges.filter(takesTransition).length;
         else if (known.length > 0) spareVisits--;
+        // A later arrival may have a smaller zone than the state that stands for it.
+        const { zone } = known.length === 0 ? twin : shortestPaths.get(target)!.state;
         known.push(shape);
-        visits.push([target, twin]);
+        visits.push([target, { ...twin, zone }]);
       }
       const { lines, snapshot } = path.state;
       return (
@@ -100,7 +87,10 @@ export function agreesAtExtremes(
     if (!arrive({ target, path }, model.initialState())) return false;
     for (const [key, twin] of visits) {
       const edges = graph.get(key)!;
-      const moves = possibleMoves(model, twin, search.events);
+      const { state } = shortestPaths.get(key)!;
+      const moves = possibleMoves(model, twin, search.events).filter(
+        (move) => untriedTypes.get(state)?.includes(move.eventAt(twin).type) !== true,
+      );
       if (edges.length !== moves.length) return false;
       for (const [index, edge] of edges.entries()) {
         const move = moves[index]!;
@@ -112,7 +102,8 @@ export function agreesAtExtremes(
     }
     return true;
   };
-  const agreesAt = (extreme: 'low' | 'high'): boolean => holdsOn(subject, { extreme }, agrees);
+  const agreesAt = (extreme: 'low' | 'high'): boolean =>
+    holdsOn(subject, { extreme }, (model) => agrees(withZones(model)));
   // The clock of the search, which stands still, is the low extreme. A UUID has no extremes.
   return agreesAt('high') && (!sources.has('a random number') || agreesAt('low'));
 }
@@ -127,9 +118,6 @@ function mayHandle({ snapshot }: ModelState, { type }: EventObject): boolean {
     always !== undefined || isDescribed(type, [...transitions.keys()]);
   return /^(?:xstate|raftchart)\./u.test(type) || activeStateNodes(snapshot).some(handles);
 }
-
-/** Matches a string, or a number that is too long for a count. */
-const tokenPattern = /"(?:\\.|[^"\\])*"|[\d.]{7,}/gu;
 
 /** A twin's key without the values of its stamps: its timestamps, durations and random ids. */
 interface Shape {
@@ -163,7 +151,7 @@ export function recursWithOtherSeeds(
   return seeds.every((seed) =>
     holdsOn(subject, { seed }, (model) => {
       let state = model.initialState();
-      for (const event of replayOf(path)) state = stepOf(model, state, event);
+      for (const event of scheduleOf(path)) state = stepOf(model, state, event);
       return state.snapshot.matches(path.state.snapshot.value) && !condition(state.snapshot);
     }),
   );

@@ -66,8 +66,8 @@ export class InferredEvents {
   }
 
   /**
-   * Adds the results of a state's promises, and withdraws the events whose payload it reads. The
-   * test itself decides on the `decided` types in this state.
+   * Adds the results of a state's promises, and withdraws the events whose payload it reads: from
+   * this state in a proof, and otherwise from all. The test itself decides on the `decided` types.
    */
   onState(state: ModelState, decided: readonly string[]): void {
     if (state.snapshot.status !== 'active') return;
@@ -83,15 +83,17 @@ export class InferredEvents {
         this.#model.canReceive(state, event) &&
         this.#readsPayload(state, event)
       )
-        this.#dropForPayload(event.type);
+        this.#dropForPayload(state, event.type);
   }
 
   #add(type: string): void {
     if (!this.#excluded.has(type) && !this.#events.has(type)) this.#events.set(type, { type });
   }
 
-  #dropForPayload(type: string): void {
-    this.exclude(type);
+  #dropForPayload(state: ModelState, type: string): void {
+    const untried = this.#audited?.untriedTypes;
+    if (untried === undefined) this.exclude(type);
+    else untried.set(state, [...(untried.get(state) ?? []), type]);
     const name = type.replace(unnamedType, '*');
     const need = name === type ? 'a payload' : 'a type or a payload';
     this.gaps.set(

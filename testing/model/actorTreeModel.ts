@@ -128,7 +128,6 @@ export class ActorTreeModel implements Model {
     const tree = this.#platform.runStep(0, () => {
       this.#platform.nowMs = 0;
       const rebuilt = new ActorTree(this.#machine, this.#input, this.#names, this.#hooks);
-      this.#hooks.onRebuilt?.(rebuilt.actors[0]!.getSnapshot());
       for (const delivery of deliveries) {
         // A chart that depends on chance may leave the path of the previous replay.
         if (!rebuilt.canDeliver(delivery)) break;
@@ -325,6 +324,7 @@ class ActorTree implements SystemHost {
     const logic = hostedActor.logicOf(actor);
     if (isMachine(logic)) {
       this.#names.add(logic, `${logic.id} > `);
+      this.#hooks.onMachine?.(logic);
       allowMissingChildren(actor);
     } else {
       this.#stubs.set(actor, logic);

@@ -139,6 +139,15 @@ export interface ModelState {
   readonly started?: readonly string[];
   /** The children that have delivered their result or were stopped. */
   readonly finished?: readonly Child[];
+  /** The times at which a proof can be in this state (audit/zones.ts). */
+  readonly zone?: readonly (readonly number[])[] | undefined;
+  /** With a zone, the index of the previous state's timer that led here, or -1. */
+  readonly fired?: number;
+}
+
+/** Whether the timer at `index` can expire next. Without a zone, only the first can. */
+export function canBeNext({ zone }: ModelState, index: number): boolean {
+  return zone?.slice(1).every((row, i) => row[index + 1]! >= (i < index ? 1 : 0)) ?? index === 0;
 }
 
 /** What a checker can set and observe in a model. */
@@ -150,8 +159,8 @@ export interface ModelHooks {
   onGap?(message: string): void;
   /** Called when a child takes the id of one that still runs. */
   onReplaced?(id: string): void;
-  /** Called with the initial state whenever a tree of actors is created for a step. */
-  onRebuilt?(snapshot: AnyMachineSnapshot): void;
+  /** Called before a machine in a tree of actors starts. */
+  onMachine?(machine: AnyStateMachine): void;
   onAction?(action: BoundAction): void;
   /** Called, perhaps repeatedly, for each child that does not run. */
   onStub?(actor: AnyActorRef): void;
@@ -181,8 +190,8 @@ export interface Model {
   canReceive(state: ModelState, event: EventObject): boolean;
   /** Returns the state after `event`, without advancing time. */
   step(state: ModelState, event: EventObject): ModelState;
-  /** Advances time to the next timer and fires it. */
-  fireNextTimer(state: ModelState): ModelState;
+  /** Advances time to the next timer and fires it. With a zone, `index` says which is next. */
+  fireNextTimer(state: ModelState, index?: number): ModelState;
 }
 
 /** Where a model starts: the machine's input, and optionally a state to start in. */

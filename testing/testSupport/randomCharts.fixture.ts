@@ -125,12 +125,10 @@ export function describeState(
   const machines = Object.values<any>(isDeep && status === 'active' ? children : {}).filter(
     ({ logic }) => 'root' in logic,
   );
-  const position = oddValues.flat().findIndex((item) => Object.is(item, context.value));
   return [
     status,
     value,
     inspect(context.value),
-    position,
     ...machines.map((child) => describeState(child.getSnapshot(), true)),
   ].join(' ');
 }
