@@ -29,7 +29,7 @@ export interface Hooks {
   test(value: unknown, line: number, isStructural: boolean): unknown;
   /** Returns the result of `run`, or a placeholder named `name` if it throws. */
   attempt(run: () => unknown, name: string, line: number, isStructural: boolean): unknown;
-  unknown(name: string, reason: string): unknown;
+  unknown(name: string, reason: string, compute?: () => unknown): unknown;
   /** Returns a computed key of `after`, or its source text if the value is unknown. */
   delay(value: unknown, text: string): unknown;
   /** Records the line of an object literal and of its keys, given as JSON. Returns the object. */
@@ -326,13 +326,28 @@ class Instrumenter {
     }
     // The loop gives a `break` or `continue` among the statements something to refer to.
     const code = '() => (async function () { do { %%body%% } while (false); }).call(%%self%%)';
-    const self = this.#unknown('this', 'it belongs to an object of the application');
+    const reason = 'it belongs to an object of the application';
+    const self = this.#unknown('this', reason, this.#fieldsAround(ancestors));
     const slice = this.#babel.types.cloneNode(this.#expression(code, { body, self }));
     this.#babel.types.traverseFast(slice, (node) => {
       if (node.type === 'Super') node.type = 'ThisExpression';
       if (node.property?.type === 'PrivateName') node.property = node.property.id!;
     });
     return slice;
+  }
+
+  /** Returns an object with a getter for each field of the enclosing class that is a new object. */
+  #fieldsAround(ancestors: readonly Node[]): Node {
+    const members = (ancestors.find(({ type }) => type === 'ClassBody')?.body ?? []) as Node[];
+    const properties = members.flatMap(({ key, computed, value }) => {
+      const init = value as Node | null | undefined;
+      // A test such as `#field in other` compiles only inside its class.
+      if (computed || init?.type !== 'NewExpression' || /#\S+\s+in\b/u.test(this.#textOf(init)))
+        return [];
+      const body = this.#statement('{ return %%init%%; }', { init });
+      return { type: 'ObjectMethod', kind: 'get', key: key!.id ?? key, params: [], body };
+    });
+    return { type: 'ObjectExpression', properties } as unknown as Node;
   }
 
   /** Returns the statements before `last` that declare or may change a needed local name. */
@@ -443,8 +458,10 @@ class Instrumenter {
     return names;
   }
 
-  #unknown(name: string, reason: string): Node {
+  /** `value` is evaluated only if the real value is asked for. */
+  #unknown(name: string, reason: string, value?: Node): Node {
     const args = [name.slice(0, 60), reason].map((text) => this.#babel.types.valueToNode(text));
+    if (value !== undefined) args.push(this.#expression('() => %%value%%', { value }));
     return this.#expression('HOOKS.unknown(%%args%%)', { args });
   }
 

@@ -15,6 +15,7 @@ export interface Unknown {
 export const parameterReason = 'it is a parameter';
 
 const unknowns = new WeakMap<object, Unknown>();
+const computations = new WeakMap<object, () => unknown>();
 /** The reasons by number. A mark holds the number, which survives changes of case. */
 const reasons: string[] = [];
 /** A mark is delimited by noncharacters, which Unicode reserves for internal use. */
@@ -23,7 +24,8 @@ const markPattern = /\ufdd0(\d+)\ufdd1([^\ufdd2]*)\ufdd2/gu;
 const itemCount = 3;
 const inspectKey = Symbol.for('nodejs.util.inspect.custom');
 
-export function placeholder(name: string, reason: string): unknown {
+/** `compute` may find the real value, if {@link computedValueOf} asks for it or for a property. */
+export function placeholder(name: string, reason: string, compute?: () => unknown): unknown {
   const mark = () => {
     if (!reasons.includes(reason)) reasons.push(reason);
     return `\ufdd0${reasons.indexOf(reason)}\ufdd1${name}\ufdd2`;
@@ -42,7 +44,8 @@ export function placeholder(name: string, reason: string): unknown {
       if (key === 'name') return mark();
       // The callback may add states, which must then carry the mark.
       if (key === 'forEach') return (visit: (...args: unknown[]) => void) => visit(item(), item());
-      return placeholder(`${name}.${withoutMarks(key)}`, reason);
+      const computeProperty = compute && (() => Reflect.get(Object(compute()), key));
+      return placeholder(`${name}.${withoutMarks(key)}`, reason, computeProperty);
     },
     set: () => true,
     apply: () => placeholder(`${name}()`, reason),
@@ -51,7 +54,13 @@ export function placeholder(name: string, reason: string): unknown {
     getOwnPropertyDescriptor: () => ({ value: item(), enumerable: true, configurable: true }),
   });
   unknowns.set(proxy, { name, reason });
+  if (compute !== undefined) computations.set(proxy, compute);
   return proxy;
+}
+
+/** Runs the application's code for the real value of a placeholder, if it has any. May throw. */
+export function computedValueOf(value: object): unknown {
+  return computations.get(value)?.();
 }
 
 export function isPlaceholder(value: unknown): boolean {
