@@ -54,7 +54,7 @@ ${ruleList(failingRules)}
 Rules that warn, or fail with --strict:
 ${ruleList(warningRules)}
 
-Rules that only warn, even with --strict:
+Advice, which warns even with --strict, and fails with --fail-on-advice:
 ${ruleList(advisoryRules)}
 
 A comment "// raftchart-ignore RULE" in or above a finding's line accepts it.
@@ -65,6 +65,7 @@ export function addLint(raftchart: Command, actions: Actions): void {
     .command('lint <files...>')
     .description('check the XState machines of files or patterns for common faults')
     .option('--strict', 'fail for warnings and skipped files too')
+    .option('--fail-on-advice', 'fail for advice too, such as a state that may hang')
     .option('--json', 'print the report as JSON')
     .option('--ignore <rule[:state]>', 'accept these findings; can be repeated', parseIgnored)
     .option('--allow-side-effects', sideEffectsHelp)

@@ -104,6 +104,73 @@ describe('raftchart lint', () => {
   });
 });
 
+describe('a hang between two files', () => {
+  const sources = {
+    'upload.js': `import { createMachine, sendParent } from 'xstate';
+      export const upload = createMachine({ initial: 'trying', states: {
+        trying: { on: { ok: 'sent', fail: 'broken' } },
+        sent: { type: 'final' },
+        // raftchart-ignore dead-end: the parent stops this machine
+        broken: { entry: sendParent({ type: 'FAILED' }) },
+      } });`,
+    'form.js': `import { setup } from 'xstate';
+      import { upload } from './upload.js';
+      export const form = setup({ actors: { upload } }).createMachine({ initial: 'sending', states: {
+        sending: { invoke: { src: 'upload', onDone: 'end' }, on: { FAILURE: 'end' } },
+        end: { type: 'final' },
+      } });`,
+    'Job.js': `import { upload } from './upload.js';
+      export class Job { machine = upload; }`,
+    'Page.js': `import { setup } from 'xstate';
+      import { Job } from './Job.js';
+      export class Page {
+        #job = new Job();
+        machine = setup({ actors: { job: this.#job.machine } }).createMachine({
+          invoke: [{ src: 'job' }, { id: 'inline', src: this.#job.machine }],
+        });
+      }`,
+    'old.js': `import { Machine } from 'xstate';
+      import { upload } from './upload.js';
+      export const old = Machine({ initial: 'sending', states: {
+        // raftchart-ignore ignored-child-event
+        sending: { invoke: { src: 'send', onDone: 'forwarding' } },
+        forwarding: { invoke: { src: 'upload', autoForward: true }, on: { next: 'listening' } },
+        listening: { invoke: { src: () => (send) => send('TICK') }, on: { TOCK: 'end' } },
+        end: { type: 'final' },
+      } }, { services: { upload, send: (context) => upload.withContext(context.file) } });`,
+  };
+  for (const [name, text] of Object.entries(sources)) writeFileSync(path.join(folder, name), text);
+
+  it('is advice, which fails only if it is asked to', () => {
+    const { status, stdout } = lint('form.js', '--strict');
+    expect([status, stdout]).toEqual([
+      0,
+      'form.js:4: warning: sending: upload sends FAILED in broken, but the state cannot receive it; ' +
+        'it waits for FAILURE, so rename one of the two or add a transition (ignored-child-event)\n',
+    ]);
+    expect(lint('form.js', '--fail-on-advice').status).toBe(1);
+    const accepting = ['--ignore', 'ignored-child-event:sending'];
+    expect(lint('form.js', '--fail-on-advice', ...accepting).status).toBe(0);
+  });
+
+  it('is found in the fields of classes', () => {
+    expect(lint('Page.js').stdout.match(/\w+ sends \w+/gu)).toEqual([
+      'job sends FAILED',
+      'inline sends FAILED',
+    ]);
+  });
+
+  it('is found in the services of XState 4', () => {
+    expect(JSON.parse(lint('old.js', '--json').stdout)).toMatchObject({
+      warnings: [
+        { line: 7, state: 'listening', rule: 'ignored-child-event' },
+        { line: 5, state: 'sending', rule: 'stuck-child' },
+      ],
+      accepted: [{ line: 5, state: 'sending', rule: 'ignored-child-event' }],
+    });
+  });
+});
+
 it('an advisory rule warns, and does not fail even a strict run', async () => {
   const source = `import { instance, sendToInstance } from 'raftchart';
     import { createMachine } from 'xstate';

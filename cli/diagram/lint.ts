@@ -1,7 +1,12 @@
 /** `raftchart lint`: finds machines as `raftchart diagram` does, and prints their faults. */
 import path from 'node:path';
 import { oneLine } from '../../actors/basics/sanitizeText.js';
-import { failingRules, type LintRule, warningRules } from '../../diagram/lint/lintRules.js';
+import {
+  advisoryRules,
+  failingRules,
+  type LintRule,
+  warningRules,
+} from '../../diagram/lint/lintRules.js';
 import { readSource } from '../../services/loading/charts/nodeSourceFiles.js';
 import { badInput, CliError } from '../cliError.js';
 import {
@@ -21,6 +26,8 @@ export interface LintOptions {
   readonly json?: boolean;
   /** Whether warnings count as findings, and skipped files as errors. */
   readonly strict?: boolean;
+  /** Whether advice counts as findings. */
+  readonly failOnAdvice?: boolean;
   /** The accepted findings, each as `RULE` or `RULE:STATE`. */
   readonly ignore?: readonly string[];
   readonly allowSideEffects?: boolean;
@@ -72,7 +79,7 @@ export async function lint(args: readonly string[], options: LintOptions): Promi
 
 async function lintReport(
   args: readonly string[],
-  { ignore = [], strict, allowSideEffects }: LintOptions,
+  { ignore = [], strict, failOnAdvice, allowSideEffects }: LintOptions,
 ): Promise<LintReport> {
   const errors: string[] = [];
   const onError = (error: unknown): [] => {
@@ -112,7 +119,9 @@ async function lintReport(
   );
   const open = unique.filter((item) => !accepted.includes(item));
   const fails = ({ rule }: LocatedFinding) =>
-    rule in failingRules || (strict === true && rule in warningRules);
+    rule in failingRules ||
+    (strict === true && rule in warningRules) ||
+    (failOnAdvice === true && rule in advisoryRules);
   const [findings, warnings] = [open.filter(fails), open.filter((item) => !fails(item))];
   return { machines: origins.length, findings, warnings, accepted, errors, skipped };
 }

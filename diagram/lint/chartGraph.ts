@@ -47,8 +47,29 @@ export class ChartGraph {
     return targets.some((id) => !this.lineageOf(id).includes(state));
   }
 
-  /** Returns the states that may become active through the transitions that `canFire` accepts. */
-  reachable(canFire: (transition: ChartTransition) => boolean): ReadonlySet<ChartState> {
+  /** Whether `always` leaves a state in every case, before it can get an event. */
+  isTransient(state: ChartState): boolean {
+    const eventless = state.transitions.filter(({ trigger }) => trigger === 'always');
+    return (
+      state.type === 'atomic' &&
+      eventless.some(({ guard }) => guard === undefined) &&
+      eventless.every((transition) => this.leadsOutOf(state, transition))
+    );
+  }
+
+  /** Whether the machine can end if it reaches these states. */
+  canEnd(reached: ReadonlySet<ChartState> = this.reachable()): boolean {
+    return canFinish(this.states[0]!, reached);
+  }
+
+  /**
+   * Returns the states that may become active through the transitions that `canFire` accepts, if
+   * the machine starts in `start`.
+   */
+  reachable(
+    canFire: (transition: ChartTransition) => boolean = () => true,
+    start: ChartState = this.states[0]!,
+  ): ReadonlySet<ChartState> {
     const reached = new Set<ChartState>();
     const entered = new Set<ChartState>();
     const enter = (state: ChartState): void => {
@@ -70,16 +91,13 @@ export class ChartGraph {
       }
       for (const id of targets) enter(this.lineageOf(id)[0]!);
     };
-    const canFinish = (state: ChartState): boolean =>
-      state.type === 'parallel'
-        ? regionsOf(state).every((region) => region.type === 'final' || canFinish(region))
-        : state.states.some((child) => child.type === 'final' && reached.has(child));
-    enter(this.states[0]!);
+    if (start === this.states[0]) enter(start);
+    else follow(this.states[0]!, [start.id]);
     for (let size = 0; size < reached.size + entered.size; ) {
       size = reached.size + entered.size;
       for (const state of reached) {
         for (const transition of state.transitions.filter(canFire))
-          if (!isOnDone(transition) || canFinish(state)) follow(state, transition.targets);
+          if (!isOnDone(transition) || canFinish(state, reached)) follow(state, transition.targets);
         // Shallow history restores a sibling, which then starts in its initial state.
         const siblings = state.history === 'shallow' ? this.lineageOf(state)[1]?.states : [];
         for (const sibling of siblings ?? []) if (reached.has(sibling)) enter(sibling);
@@ -99,6 +117,12 @@ export function matchesEvent(descriptor: string, type: string): boolean {
   return descriptor.endsWith('*')
     ? `${type}.`.startsWith(descriptor.slice(0, -1))
     : type === descriptor;
+}
+
+function canFinish(state: ChartState, reached: ReadonlySet<ChartState>): boolean {
+  return state.type === 'parallel'
+    ? regionsOf(state).every((region) => region.type === 'final' || canFinish(region, reached))
+    : state.states.some((child) => child.type === 'final' && reached.has(child));
 }
 
 function regionsOf({ type, states }: ChartState): readonly ChartState[] {

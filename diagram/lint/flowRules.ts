@@ -82,11 +82,7 @@ class FlowChecker {
   }
 
   #findUntaken(state: ChartState): void {
-    const eventless = state.transitions.filter(({ trigger }) => trigger === 'always');
-    const isTransient =
-      state.type === 'atomic' &&
-      eventless.some(({ guard }) => guard === undefined) &&
-      eventless.every((transition) => this.#graph.leadsOutOf(state, transition));
+    const isTransient = this.#graph.isTransient(state);
     for (const [i, transition] of state.transitions.entries()) {
       const earlier = state.transitions.slice(0, i).filter(({ type }) => type === transition.type);
       const guard = this.#guardOf(state, transition);

@@ -44,6 +44,8 @@ export interface WrittenMachine {
   readonly isUnknown: (value: unknown) => boolean;
   /** Returns the keys that the literal of an object has more than once. */
   readonly repeatedKeysOf: (value: object) => readonly string[];
+  /** Returns the machine that an unknown actor stands for, or that a function returns. */
+  readonly machineBehind: (actor: unknown) => AnyStateMachine | undefined;
 }
 
 export interface Place {
@@ -129,6 +131,32 @@ export class LintContext {
   logicOf(state: ChartState, actorId: string | undefined): unknown {
     const index = state.invokes.findIndex(({ id }) => id === actorId);
     return this.resolve('actors', invokedSources(this.nodeOf(state))[index]);
+  }
+
+  /** Returns the machine that a state invokes under an id, if its chart is known. */
+  childOf(state: ChartState, actorId: string): LintContext | undefined {
+    const logic = this.logicOf(state, actorId);
+    const found =
+      'transition' in fieldsOf(logic)
+        ? logic
+        : this.written.machineBehind(this.#writtenActor(state, actorId));
+    if (!('root' in fieldsOf(found))) return undefined;
+    const machine = found as AnyStateMachine;
+    try {
+      const { config } = machine;
+      return new LintContext(machine, { ...this.written, config, implementations: {} });
+    } catch {
+      // An invalid child is reported when it is checked itself, and must not fail its parent.
+      return undefined;
+    }
+  }
+
+  #writtenActor(state: ChartState, actorId: string): unknown {
+    const index = state.invokes.findIndex(({ id }) => id === actorId);
+    const { src } = fieldsOf(listOf(fieldsOf(this.configOf(state))['invoke'])[index]);
+    const { actors, services } = this.written.implementations;
+    const name = referencedName(src);
+    return name === undefined ? src : fieldsOf(actors ?? services)[name];
   }
 
   #pathOf(state: ChartState): readonly string[] {

@@ -3,14 +3,16 @@
  *
  * Parts: `flowRules.ts` and `triggerRules.ts` check the chart that XState would run, and
  * `configRules.ts` finds what XState ignores. `implementationRules.ts` reads actions, guards and
- * actors, and `receiverRules.ts` follows their events. `undeliveredRule.ts` is for replicated
- * machines. All report through `lintContext.ts`.
+ * actors, and `receiverRules.ts` follows their events. `hangRules.ts` finds states that wait for
+ * an actor forever. `undeliveredRule.ts` is for replicated machines. All report through
+ * `lintContext.ts`.
  *
  * A rule stays silent about a value that could not be computed.
  */
 import type { AnyStateMachine } from 'xstate';
 import { checkConfig } from './configRules.js';
 import { checkFlow } from './flowRules.js';
+import { checkHangs } from './hangRules.js';
 import { checkImplementations } from './implementationRules.js';
 import { type Finding, LintContext, type WrittenMachine } from './lintContext.js';
 import { checkReceivers } from './receiverRules.js';
@@ -30,6 +32,7 @@ export function lintMachine(
     isExported: true,
     isUnknown: () => false,
     repeatedKeysOf: () => [],
+    machineBehind: () => undefined,
     ...written,
   });
   for (const check of [
@@ -37,6 +40,7 @@ export function lintMachine(
     checkFlow,
     checkImplementations,
     checkReceivers,
+    checkHangs,
     checkUndelivered,
   ])
     check(context);

@@ -25,8 +25,11 @@ export const warningRules = {
   'dead-transition': 'the event of a transition cannot arrive',
 } as const;
 
-/** These rules never fail, because a correct machine may break them. */
+/** These rules fail only with `--fail-on-advice`, because a correct machine may break them. */
 export const advisoryRules = {
+  'ignored-child-event': 'the invoking state cannot receive an event of its child',
+  'stuck-state': 'the result or error of an actor leaves its state without a way out',
+  'stuck-child': 'a child may never end, and its parent waits only for onDone',
   'mixed-undelivered': 'one handler takes returned messages and late outputs',
 } as const;
 

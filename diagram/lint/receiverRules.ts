@@ -1,9 +1,11 @@
-/** The lint rule about events that a machine raises or sends, and that nothing can receive. */
+/** The lint rules about events that a machine or its child sends, and that nothing can receive. */
 import type { AnyStateMachine } from 'xstate';
+import { listOf } from '../../machines/basics/arrays.js';
 import { linkDefinitionOf } from '../../machines/xstate/replicatedParts.js';
 import {
   type BuiltInFunction,
   builtInActionTypes,
+  isCallbackLogic,
   isPromiseLogic,
 } from '../../machines/xstate/xstateInternals.js';
 import { type ChartState, chartOf, statesOf } from '../chart.js';
@@ -23,6 +25,8 @@ const spawnCall = String.raw`\bspawn(?:Child)?\s*[(<][^]{0,600}?`;
 const spawnWithComputedId = new RegExp(String.raw`${spawnCall}\bid\s*(?:[,}]|:\s*[^\s'"])`, 'u');
 /** Matches a function that destructures its argument, and leaves out the event. */
 const omitsEvent = /^[\w\s]*\(\s*\{(?:(?!\bevent\b|\.{3})[^()])*\}\s*\)/u;
+/** Matches a function that returns a function, and captures the first parameter of that one. */
+const callbackService = /^[^=]*=> ?(?:async )?\(?([\w$]+)(?:[,:][^()]*)?\)? ?=>/u;
 
 export function checkReceivers(context: LintContext): void {
   for (const use of context.graph.states.flatMap((state) => context.actionsOf(state))) {
@@ -30,6 +34,8 @@ export function checkReceivers(context: LintContext): void {
     if (action?.type === builtInActionTypes.raise) checkRaise(context, use, action);
     if (action?.type === builtInActionTypes.sendTo) checkSend(context, use, action);
   }
+  for (const state of context.graph.reachable())
+    for (const index of state.invokes.keys()) checkChildEvents(context, state, index);
 }
 
 function eventTypeOf({ written }: LintContext, { event }: BuiltInFunction): string | undefined {
@@ -136,6 +142,78 @@ function checkSend(context: LintContext, use: Use, action: BuiltInFunction): voi
   const type = eventTypeOf(context, action);
   if (type !== undefined && !invokers.some((state) => mayReceive(context.logicOf(state, id), type)))
     report(`the actor ${id} does not handle ${type}`);
+}
+
+/** Reports the events of an invoked actor that no state handles while the actor runs. */
+function checkChildEvents(context: LintContext, state: ChartState, index: number): void {
+  const { graph, written } = context;
+  const { id, actor } = state.invokes[index]!;
+  // The actor of a state that is left at once sends nothing.
+  if (graph.isTransient(state)) return;
+  const child = context.childOf(state, id);
+  const logic = context.logicOf(state, id);
+  // The code of a callback does not show in which of its invoking states it sends an event.
+  const invokers = child
+    ? [state]
+    : graph.states.filter((other) =>
+        other.invokes.some((item) => context.logicOf(other, item.id) === logic),
+      );
+  const listeners = graph.states.filter((item) =>
+    invokers.some((invoker) => graph.coincides(invoker, item)),
+  );
+  const forwards = (item: ChartState) =>
+    listOf(fieldsOf(context.configOf(item))['invoke']).some(
+      (invocation) => written.version !== 5 && fieldsOf(invocation)['autoForward'],
+    );
+  if (listeners.some((item) => seesEveryEvent(context, item) || forwards(item))) return;
+  const sent = child ? eventsForParent(child) : eventsOfCallback(logic);
+  const awaited = state.transitions
+    .filter(({ trigger, type }) => trigger === 'event' && !type.endsWith('*') && !sent.has(type))
+    .map(({ type }) => type);
+  const remedy =
+    new Set(awaited).size === 1
+      ? `it waits for ${awaited[0]}, so rename one of the two or add a transition`
+      : 'add a transition, which may be empty';
+  for (const [type, sender] of sent) {
+    if (handles(listeners, type)) continue;
+    context.report(
+      'ignored-child-event',
+      { state, keys: ['invoke', index] },
+      `${actor} sends ${type}${sender && ` in ${sender}`}, but the state cannot receive it; ${remedy}`,
+    );
+  }
+}
+
+/** Returns the known types of the events for a machine's parent, each with a state that sends it. */
+function eventsForParent(context: LintContext): ReadonlyMap<string, string> {
+  const senders = new Map<string, string>();
+  for (const use of [...context.graph.reachable()].flatMap((state) => context.actionsOf(state))) {
+    const action = context.resolve('actions', use.value);
+    const isSend = action?.type === builtInActionTypes.sendTo && action.to === '#_parent';
+    const types = isSend
+      ? listOf(eventTypeOf(context, action))
+      : eventsPassedTo('sendParent', action?.collect);
+    for (const type of types) if (!senders.has(type)) senders.set(type, context.nameOf(use.state));
+  }
+  return senders;
+}
+
+/** A service of XState 4 returns its callback, whose first parameter sends to the parent. */
+function eventsOfCallback(logic: unknown): ReadonlyMap<string, string> {
+  const isService = typeof logic === 'function';
+  const [, name = 'sendBack'] = (isService && callbackService.exec(sourceOf(logic))) || [];
+  const code = isService ? logic : isCallbackLogic(logic) && fieldsOf(logic)['config'];
+  return new Map(eventsPassedTo(name, code).map((type) => [type, '']));
+}
+
+/** Returns the literal event types in the calls that `code` makes of a function. */
+function eventsPassedTo(name: string, code: unknown): readonly string[] {
+  if (typeof code !== 'function') return [];
+  const call = new RegExp(
+    String.raw`(?<![\w$.])(?:enqueue\.)?${literalPattern(name)}\( ?(?:\{ ?type: ?)?(['"])([^'"\\]+)\1 ?[,})]`,
+    'gu',
+  );
+  return [...sourceOf(code).matchAll(call)].map((match) => match[2]!);
 }
 
 function mayReceive(logic: unknown, type: string): boolean {

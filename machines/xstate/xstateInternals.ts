@@ -246,6 +246,8 @@ export interface BuiltInFunction {
   readonly params?: unknown;
   readonly assignment?: unknown;
   readonly input?: unknown;
+  /** The function of `enqueueActions`. */
+  readonly collect?: unknown;
   /** The operands of `and`, `or` and `not`. */
   readonly guards?: readonly unknown[];
   /** The argument of `stateIn`. */

@@ -1,7 +1,9 @@
 /** Turns the machines of a file into charts and findings. Runs in the loading process. */
 import { type AnyStateMachine, type Chart, chartOf } from '../../../diagram/chart.js';
+import { sourceOf } from '../../../diagram/functionSource.js';
 import { codeOf } from '../../../diagram/hiddenCode.js';
 import { lintMachine } from '../../../diagram/lint/lintMachine.js';
+import { machineBehind } from '../../../services/loading/charts/nodeChildMachines.js';
 import {
   definesMachine,
   type FoundMachine,
@@ -40,6 +42,8 @@ export async function loadFile(
   };
   forgetUnknownNames();
   const found = await searchFile(request, { read: readAndKeep, factories });
+  // The modules that `machineBehind` loads later have not built these machines.
+  const loadedSource = source;
   // A machine with several names has one chart.
   const charts = new Map<AnyStateMachine, Chart>();
   const convert = ({ machine, ...rest }: FoundMachine): LoadedMachine => {
@@ -53,10 +57,11 @@ export async function loadFile(
       const { isExported } = rest;
       const written = {
         ...originalOf(machine.config),
-        source,
+        source: loadedSource,
         isExported,
         isUnknown,
         repeatedKeysOf,
+        machineBehind: (actor: unknown) => machineBehind(actor, sourceOf),
       };
       const findings = lintMachine(machine, written).map((finding) => {
         const place = locationIn(machine.config, finding.keys) ?? { file, line: 1 };
