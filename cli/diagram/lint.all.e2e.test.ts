@@ -115,7 +115,7 @@ describe('a hang between two files', () => {
       } });`,
     'form.js': `import { setup } from 'xstate';
       import { upload } from './upload.js';
-      export const form = setup({ actors: { upload } }).createMachine({ initial: 'sending', states: {
+      setup({ actors: { upload } }).createMachine({ initial: 'sending', states: {
         sending: { invoke: { src: 'upload', onDone: 'end' }, on: { FAILURE: 'end' } },
         end: { type: 'final' },
       } });`,
@@ -145,8 +145,9 @@ describe('a hang between two files', () => {
     const { status, stdout } = lint('form.js', '--strict');
     expect([status, stdout]).toEqual([
       0,
-      'form.js:4: warning: sending: upload sends FAILED in broken, but the state cannot receive it; ' +
-        'it waits for FAILURE, so rename one of the two or add a transition (ignored-child-event)\n',
+      'form.js:4: warning: sending: upload sends FAILED in broken, ' +
+        'but the state cannot receive it; it waits for FAILURE, ' +
+        'so rename one of the two or add a transition (ignored-child-event)\n',
     ]);
     expect(lint('form.js', '--fail-on-advice').status).toBe(1);
     const accepting = ['--ignore', 'ignored-child-event:sending'];

@@ -12,7 +12,7 @@ const machineOf = (states: object, root: object = {}) =>
 const childWith = (broken: object) =>
   machineOf({ trying: { on: { ok: 'end', no: 'broken' } }, broken, end });
 
-/** Returns the messages of a rule for a machine that starts in `state`, and names its actor `job`. */
+/** Returns the messages of a rule for a machine that starts in `state`, and can invoke `job`. */
 function messagesOf(rule: LintRule, job: unknown, state: object, root?: object): string {
   const machine = machineOf({ state, end: { ...end, id: 'end' } }, root);
   return lintMachine(machine.provide({ actors: { job } } as never))

@@ -8,6 +8,7 @@
 import {
   builtInActionTypes,
   implementationsOf,
+  isBuiltInAction,
   isPromiseLogic,
   parseBuiltInEvent,
 } from '../../machines/xstate/xstateInternals.js';
@@ -104,7 +105,7 @@ function mayReachParent(context: LintContext, use: Use): boolean {
 function mayFail(context: LintContext, { value }: Use): boolean {
   const action = context.resolve('actions', value);
   if (typeof action !== 'function') return 'removedCreator' in fieldsOf(action ?? value);
-  return action.type === undefined && /\bthrow\b/u.test(sourceOf(action));
+  return !isBuiltInAction(action) && /\bthrow\b/u.test(sourceOf(action));
 }
 
 /** Reports a result or error after which the machine is still in the state. */

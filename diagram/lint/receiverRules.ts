@@ -176,22 +176,23 @@ function checkChildEvents(context: LintContext, state: ChartState, index: number
       : 'add a transition, which may be empty';
   for (const [type, sender] of sent) {
     if (handles(listeners, type)) continue;
+    const place = sender && ` in ${sender}`;
     context.report(
       'ignored-child-event',
       { state, keys: ['invoke', index] },
-      `${actor} sends ${type}${sender && ` in ${sender}`}, but the state cannot receive it; ${remedy}`,
+      `${actor} sends ${type}${place}, but the state cannot receive it; ${remedy}`,
     );
   }
 }
 
-/** Returns the known types of the events for a machine's parent, each with a state that sends it. */
+/** Returns the known event types that a machine sends its parent, each with a sending state. */
 function eventsForParent(context: LintContext): ReadonlyMap<string, string> {
   const senders = new Map<string, string>();
   for (const use of [...context.graph.reachable()].flatMap((state) => context.actionsOf(state))) {
     const action = context.resolve('actions', use.value);
     const isSend = action?.type === builtInActionTypes.sendTo && action.to === '#_parent';
     const types = isSend
-      ? listOf(eventTypeOf(context, action))
+      ? [eventTypeOf(context, action) ?? []].flat()
       : eventsPassedTo('sendParent', action?.collect);
     for (const type of types) if (!senders.has(type)) senders.set(type, context.nameOf(use.state));
   }
@@ -209,10 +210,9 @@ function eventsOfCallback(logic: unknown): ReadonlyMap<string, string> {
 /** Returns the literal event types in the calls that `code` makes of a function. */
 function eventsPassedTo(name: string, code: unknown): readonly string[] {
   if (typeof code !== 'function') return [];
-  const call = new RegExp(
-    String.raw`(?<![\w$.])(?:enqueue\.)?${literalPattern(name)}\( ?(?:\{ ?type: ?)?(['"])([^'"\\]+)\1 ?[,})]`,
-    'gu',
-  );
+  const callee = String.raw`(?<![\w$.])(?:enqueue\.)?${literalPattern(name)}`;
+  const event = String.raw`(?:\{ ?type: ?)?(['"])([^'"\\]+)\1 ?[,})]`;
+  const call = new RegExp(String.raw`${callee}\( ?${event}`, 'gu');
   return [...sourceOf(code).matchAll(call)].map((match) => match[2]!);
 }
 

@@ -4,7 +4,7 @@ import { isMachine } from './nodeFindMachines.js';
 import { isRestricted } from './nodeRestriction.js';
 import { computedValueOf, isPlaceholder, parameterReason, placeholder } from './placeholder.js';
 
-/** Matches an arrow function whose result is `child`, `child.withContext(…)` or `withConfig(…)`. */
+/** Matches an arrow function that returns a variable, or its `withContext` or `withConfig`. */
 const returnsMachine = /^(?!async)[^=]*=> ?[\w$]+(?:\.with(?:Context|Config)\(.*\))?$/su;
 
 /**
