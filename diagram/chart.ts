@@ -12,6 +12,7 @@
  *   the formats share.
  * - `drawing/` writes SVG. `stateBoxLayout.ts` sizes each state's table, and `edges.ts` merges
  *   transitions into arrows; `detail.ts` does both for pictures without full tables.
+ *   `sharedTargets.ts` chooses the transitions of a large chart that become rows instead.
  *   `layeredLayout.ts` places them with ELK's layered algorithm, `compactLayout.ts` does so state
  *   by state, and `rowLayout.ts` in one row for an overview. `chooseLayout.ts` picks the detail
  *   and layout that fit a screen, and `svg.ts` renders the result. All layouts take the order of
@@ -136,6 +137,8 @@ export interface ChartState {
   readonly isActive?: boolean;
   /** True for the root of a machine that the parent state invokes. */
   readonly isInvoked?: boolean;
+  /** True if the state only stands for a target outside the part of a chart that is shown. */
+  readonly isOutside?: boolean;
   /** The number of instances in this state, if the chart has such counts. */
   readonly instances?: number;
   /** The number of descendants that `withDepth` has left out. */

@@ -4,7 +4,7 @@ import { type Chart, type ChartState, type ChartTransition, statesOf } from './c
 import { changeInside } from './chartDiff.js';
 import { uniqueNames } from './descriptions.js';
 import { conditionText, type GuardCondition } from './names.js';
-import { asFinalState, retargeter } from './topLevelState.js';
+import { asFinalState, asOutsideState, retargeter } from './topLevelState.js';
 import { findState } from './withActive.js';
 
 /**
@@ -52,8 +52,8 @@ export function withDepth(chart: Chart, depth: number): Chart {
 
 /**
  * Returns a chart of one state and its descendants. `name` is the state's id or a suffix of it.
- * Transition targets outside this subtree appear as final states. Throws a RangeError if the name
- * is unknown or ambiguous.
+ * Transition targets outside this subtree get the type `final` and the mark `isOutside`. Throws a
+ * RangeError if the name is unknown or ambiguous.
  */
 export function subtreeOf(chart: Chart, name: string): Chart {
   const subtree = findState(chart, name);
@@ -70,7 +70,7 @@ export function subtreeOf(chart: Chart, name: string): Chart {
     ...asFinalState(chart),
     type: 'compound',
     initial: { rules: [], targets: [subtree.id] },
-    states: [subtree, ...exitTargets.map(asFinalState)],
+    states: [subtree, ...exitTargets.map(asOutsideState)],
   };
 }
 

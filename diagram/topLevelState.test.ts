@@ -3,6 +3,11 @@ import { createMachine } from 'xstate';
 import { type Role, roleMachine, server } from '../machines/server.js';
 import { type Chart, chartOf } from './chart.js';
 import { edgesOf } from './drawing/edges.js';
+import { layoutOf } from './drawing/toSvg.js';
+import { toDot } from './formats/toDot.js';
+import { toMermaid } from './formats/toMermaid.js';
+import { toPlantUml } from './formats/toPlantUml.js';
+import { subtreeOf } from './subtree.js';
 import { partOf } from './topLevelState.js';
 
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
@@ -24,15 +29,34 @@ describe('a part of a chart', () => {
     expect(edgesOf(part).map(({ from, to }) => [from, to])).toEqual([['m.a', 'm.b']]);
   });
 
+  it('draws a state as final only if it is final in the whole chart', async () => {
+    const states = { a: { on: { go: 'b', end: 'c' } }, b: {}, c: { type: 'final' } };
+    const whole = chartOf(createMachine({ id: 'm', initial: 'a', states } as never));
+    for (const part of [partOf(whole, 'a'), subtreeOf(whole, 'a')]) {
+      const drawing = await layoutOf(part);
+      expect(drawing.states.map(({ kind, card }) => [kind, card.texts[0]!.line[0]!.text])).toEqual([
+        ['state', 'a'],
+        ['connector', '→ b'],
+        ['end', 'c'],
+      ]);
+      for (const write of [toMermaid, toPlantUml])
+        expect(write(part).match(/--> \[\*\]/gu)).toHaveLength(1);
+      expect(toDot(part).match(/peripheries/gu)).toHaveLength(1);
+    }
+  });
+
   it('suggests the nearest name for an unknown state', () => {
     const message = 'there is no top-level state leadr in raft; did you mean leader?';
     expect(() => partOf(chartOf(server), 'leadr')).toThrow(message);
   });
 });
 
-/** Drops the unreachable final states, which a role's own chart has for all other roles. */
+/** A role's own chart has a final state for each other role. Marks those that it reaches. */
 function withoutUnreached(chart: Chart): Chart {
   const reached = new Set(edgesOf(chart).map(({ to }) => to));
   const states = chart.states.filter(({ id, type }) => type !== 'final' || reached.has(id));
-  return { ...chart, states };
+  return {
+    ...chart,
+    states: states.map((state) => (state.type === 'final' ? { ...state, isOutside: true } : state)),
+  };
 }

@@ -5,8 +5,8 @@ import { suggestName } from './withActive.js';
 
 /**
  * Returns the chart with only the top-level state `name` in full. Each other top-level state
- * becomes a final state, or is dropped if no edge leads to it. If `name` is unknown, throws a
- * RangeError that suggests the most similar name.
+ * is dropped if no edge leads to it, or else ends the chart: it gets the type `final` and the mark
+ * `isOutside`. If `name` is unknown, throws a RangeError that suggests the most similar name.
  */
 export function partOf(chart: Chart, name: string): Chart {
   const part = chart.states.find((state) => state.name === name);
@@ -31,7 +31,7 @@ export function partOf(chart: Chart, name: string): Chart {
     transitions: chart.transitions.map(retarget),
     ...(chart.initial && { initial: { rules: [], targets: [part.id] } }),
     states: chart.states.map((state) =>
-      state === part ? retargetDeep(part) : asFinalState(state),
+      state === part ? retargetDeep(part) : asOutsideState(state),
     ),
   };
   const targetIds = new Set(edgesOf(reducedChart).map(({ to }) => to));
@@ -47,6 +47,12 @@ export function retargeter(newIds: ReadonlyMap<string, string>) {
     ...transition,
     targets: [...new Set(transition.targets.map((id) => newIds.get(id) ?? id))],
   });
+}
+
+/** Reduces a state to a mere target. Only a state that is final in the whole chart looks final. */
+export function asOutsideState(state: ChartState): ChartState {
+  const isFinal = state.type === 'final' && !state.isOutside;
+  return { ...asFinalState(state), ...(!isFinal && { isOutside: true }) };
 }
 
 export function asFinalState({ id, name, isActive }: ChartState): ChartState {

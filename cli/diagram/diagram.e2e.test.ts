@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
+import { pipelineOf } from '../../diagram/testSupport/largeCharts.fixture.js';
 import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { CliError } from '../cliError.js';
 import { builtInCharts } from './builtInCharts.js';
@@ -45,6 +46,12 @@ const importLine = `import { createMachine } from '${xstate}';\n`;
 const machine = (id: string) => `createMachine({ id: '${id}', initial: 'a', states: { a: {} } })`;
 
 describe('raftchart diagram', () => {
+  it('draws rows for a shared target, unless all arrows are asked for', async () => {
+    const source = file('pipeline.json', JSON.stringify(pipelineOf(11).config));
+    expect(await runDiagram(source)).toContain('also from 10 states');
+    expect(await runDiagram(source, { allArrows: true })).not.toContain('also from');
+  });
+
   it.each(Object.keys(builtInCharts))('draws %s, with and without coverage', async (name) => {
     const coverage = file('none.json', '{}');
     expect(await runDiagram(name)).toContain('<svg');

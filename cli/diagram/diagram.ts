@@ -107,16 +107,15 @@ export async function renderDiagram(
   format: DiagramFormat,
   options: DiagramOptions,
 ): Promise<string> {
-  const { role, detail, direction } = options;
+  const { role, detail, direction, allArrows } = options;
   if (source.isOverview && format !== 'svg' && format !== 'png')
     throw badInput('overview: available only as --format svg or png; use server for other formats');
   const theme = themeOf(format, options);
   const chart = transformedChart(source, options);
   const write = writers[format === 'png' ? 'svg' : format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
-  return Promise.resolve(write(chart, { ...source, title }, { theme, detail, direction })).catch(
-    throwAsCliError,
-  );
+  const style = { theme, detail, direction, allArrows };
+  return Promise.resolve(write(chart, { ...source, title }, style)).catch(throwAsCliError);
 }
 
 /** One picture of `--split`. */

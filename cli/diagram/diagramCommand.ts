@@ -125,6 +125,7 @@ export function withDrawingOptions(command: Command): Command {
         'right',
       ]),
     )
+    .option('--all-arrows', 'in svg, png and html, replace no arrow of a large chart by a row')
     .option('--out <file>', 'output file, or folder for several; default: standard output');
 }
 

@@ -2,10 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { progressMachine } from '../../machines/state/progress.js';
 import { chartOf } from '../chart.js';
+import { diffCharts } from '../chartDiff.js';
+import { pipelineOf } from '../testSupport/largeCharts.fixture.js';
 import { withCoverage } from '../withCoverage.js';
 import { chooseLayout } from './chooseLayout.js';
 import type { Drawing } from './drawing.js';
 import { shippedLayout } from './layeredLayout.js';
+import { svgOf } from './svg.js';
 import type { TextLine } from './textLayout.js';
 
 const joined = (lines: readonly TextLine[]) =>
@@ -73,6 +76,63 @@ it.each([
   const [open, paid] = (await chooseLayout(till, { direction })).states.map(({ box }) => box);
   const length = axis === 'x' ? open!.width : open!.height;
   expect(paid![axis]).toBeGreaterThan(open![axis] + length);
+});
+
+describe('a large chart with a shared target', () => {
+  const pipeline = chartOf(pipelineOf(12));
+  const bandsOf = (drawing: Drawing) => svgOf(drawing, '').match(/(?<=<rect class=")gap[^"]*/gu);
+
+  it.each([
+    ['states', 'step0 […] → failed'],
+    ['events', 'step0 fail [isFatal] → failed'],
+    ['actions', 'step0 fail [isFatal] report → failed'],
+    ['full', 'step0 fail [isFatal] report → failed'],
+  ] as const)('has rows at the detail %s', async (detail, box) => {
+    const drawing = await chooseLayout(pipeline, { detail, direction: 'down' });
+    // The compact layout leaves plain arrows out of its tables.
+    expect(boxesOf(drawing)[0]!.replace(' next → step1', '')).toBe(box);
+    expect(boxesOf(drawing).at(-1)).toBe('failed also from 11 states');
+    expect(drawing.edges.filter(({ to }) => to === 'pipeline.failed')).toHaveLength(1);
+  });
+
+  it('has no rows if all arrows are asked for', async () => {
+    const drawing = await chooseLayout(pipeline, { allArrows: true });
+    expect([boxesOf(drawing)[0], boxesOf(drawing).at(-1)]).toEqual(['step0', 'failed']);
+    expect(drawing.edges.filter(({ to }) => to === 'pipeline.failed')).toHaveLength(12);
+  });
+
+  it.each(['states', 'events', 'actions'] as const)(
+    'colours its rows at the detail %s',
+    async (detail) => {
+      const covered = withCoverage(pipeline, { 'step0: fail line 1': 3 });
+      expect(bandsOf(await chooseLayout(covered, { detail }))).toEqual(Array(10).fill('gap'));
+      const [before, after] = [
+        pipelineOf(12, { 1: { fail: [] } }),
+        pipelineOf(12, { 2: { fail: [] }, 3: { fail: 'failed' } }),
+      ].map((machine) => chartOf(machine));
+      const diff = await chooseLayout(diffCharts(before!, after!).chart, { detail });
+      expect(bandsOf(diff)).toEqual(['gap added', 'gap removed', 'gap changed']);
+      expect(boxesOf(diff).at(-1)).toBe('failed also from 10 states');
+    },
+  );
+
+  it('wraps a long sequence into rows, unless its arrows would cross there', async () => {
+    const skips = Array.from({ length: 30 }, (_, i) => [2 * i, { skip: `step${2 * i + 9}` }]);
+    const plain = await chooseLayout(chartOf(pipelineOf(70)), {});
+    const branched = await chooseLayout(chartOf(pipelineOf(70, Object.fromEntries(skips))), {});
+    expect(plain.arrangements!.get('pipeline')).toBe('rows');
+    expect(branched.arrangements!.get('pipeline')).not.toBe('rows');
+  });
+
+  it.each([12, 45])('of %i steps has each label near its source', async (length) => {
+    const changes = { 1: { skip: 'step10' }, 11: { back: 'step2' } };
+    const drawing = await chooseLayout(chartOf(pipelineOf(length, changes)), { direction: 'down' });
+    for (const { from, label } of drawing.edges.filter(({ lines }) => lines.length > 0)) {
+      const { box } = drawing.states.find(({ state }) => state.id === from)!;
+      const gap = Math.max(label.y - box.y - box.height, box.y - label.y - label.height);
+      expect(gap, from).toBeLessThan(70);
+    }
+  });
 });
 
 it('a wizard of 21 states runs in one direction, and says what it leaves out', async () => {

@@ -1,7 +1,8 @@
 /**
  * Lays out a large chart from the inside out. The children of each state are laid out separately,
  * in layers that follow the flow downwards or to the right, whichever is smaller. Only where layers
- * would make a very long strip, the children are placed in rows, like the words of a text.
+ * would make a very long strip, the children are placed in rows, like the words of a text, unless
+ * many arrows would cross then.
  *
  * An arrow therefore never crosses the border of a state. A transition between states with
  * different parents is drawn between their outermost differing ancestors, and its label names the
@@ -27,7 +28,7 @@ import {
   screenScale,
   textFontSize,
 } from './drawing.js';
-import { changeOf, type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
+import { changeOf, type Edge, edgesOf, isNeverTaken, labelOf, needsRow } from './edges.js';
 import { type Grid, gridLayout } from './gridLayout.js';
 import {
   type ArrangeOptions,
@@ -39,6 +40,7 @@ import {
   initialEdgesOf,
   inReadingOrder,
   kindOf,
+  labelOptionsOf,
   margin,
   paddingOf,
   regionsOf,
@@ -54,13 +56,16 @@ const labelLengthMax = 26;
 const aspectRatios = { best: 1.3, min: 0.55, max: 1.95 } as const;
 /** The ratios of width to height that are tried for the regions of a parallel state. */
 const regionAspectRatios = [0.5, 0.8, 1.1, 1.5, 2.2] as const;
-/** A state with more children is never laid out in layers, which would be slow and too narrow. */
-const layeredChildrenMax = 60;
+/** With more children, rows are tried too. Beyond both numbers, layers would be too slow. */
+const layeredLimits = { children: 60, childrenAndEdges: 250 } as const;
 /** A layout in rows is tried only for a state with at least this many children. */
 const gridChildrenMin = 4;
 
 /** Layers are a strip if they exceed both this ratio of their sides and this number of screens. */
 const stripLimits = { ratio: 5, screens: 3 } as const;
+
+/** Rows replace a strip only if they add at most this many crossings for each child. */
+const addedCrossingsMax = 0.25;
 
 /** The time of a layout grows quickly with its edges. Beyond this many, it makes few attempts. */
 export const thoroughEdgesMax = 60;
@@ -161,7 +166,11 @@ class CompactLayout {
     const edges = this.#edgesByParent.get(state.id)!;
     const order = withConnector(this.#orders.get(state.id)!, connectorId(state), edges);
     const partChoices = choices.map((children) => partsOf(state, children, edges, order));
-    const needsRows = effort === 'rows' || state.states.length > layeredChildrenMax;
+    const childCount = state.states.length;
+    const needsRows =
+      effort === 'rows' ||
+      (childCount > layeredLimits.children &&
+        childCount + edges.length > layeredLimits.childrenAndEdges);
     const given = old?.arrangements?.get(state.id) ?? (needsRows ? 'rows' : direction);
     const noted = (shape: Shape, arrangement: Arrangement): Shape => ({
       ...shape,
@@ -181,14 +190,21 @@ class CompactLayout {
     const shapes: Shape[] = [];
     for (const parts of this.#isQuick ? partChoices.slice(0, 1) : partChoices) {
       for (const [arrangement, options] of attempts) {
-        const allOptions = { ...options, ...(this.#isQuick && quickOptions) };
+        const allOptions = {
+          ...options,
+          ...labelOptionsOf(this.#options),
+          ...(this.#isQuick && quickOptions),
+        };
         const shape = await arrangeInLayers(state, parts, edges, allOptions, order);
         shapes.push(noted(shape, arrangement));
         if (this.#isQuick && !isPacked && isWellProportioned(shape)) break;
       }
     }
-    const mayUseRows = given === undefined && state.states.length >= gridChildrenMin;
-    return mayUseRows && shapes.every(isStrip) ? [...shapes, ...inRows()] : shapes;
+    const mayUseRows = given === undefined && childCount >= gridChildrenMin;
+    const isUnwieldy = childCount > layeredLimits.children || shapes.every(isStrip);
+    if (!mayUseRows || !isUnwieldy) return shapes;
+    const crossingsMax = crossingsOf(shapes[0]!) + addedCrossingsMax * childCount;
+    return [...shapes, ...inRows().filter((shape) => crossingsOf(shape) <= crossingsMax)];
   }
 
   /** Assigns an edge to the innermost state that contains both of its ends. */
@@ -239,7 +255,7 @@ class CompactLayout {
     if (this.#options.content !== undefined) return this.#options.content.cardOf(state);
     const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
     const isSimpleTransition = (transition: ChartState['transitions'][number]): boolean =>
-      !transition.isInternal &&
+      !needsRow(transition) &&
       transition.guard === undefined &&
       transition.taken === undefined &&
       transition.rules.length + notesOf(transition).length === 0 &&
@@ -300,7 +316,7 @@ async function arrangeInLayers(
   order: ReadingOrder,
 ): Promise<Shape> {
   const placement =
-    parts.size * edges.length > simplexSizeMax ? 'BRANDES_KOEPF' : 'NETWORK_SIMPLEX';
+    parts.size * edges.length > simplexSizeMax ? 'LINEAR_SEGMENTS' : 'NETWORK_SIMPLEX';
   const unordered: ElkNode = {
     id: '',
     layoutOptions: { ...baseOptions, 'elk.layered.nodePlacement.strategy': placement, ...options },
@@ -368,7 +384,7 @@ function connectorShape(owner: ChartState): Shape {
   const line: TextLine = [{ text: owner.name, tone: 'hint' }];
   const width = widthOf(line, textFontSize) + 16;
   const texts = [{ line, x: width / 2, y: 14, fontSize: textFontSize, anchor: 'middle' } as const];
-  const card: Card = { width, height: 20, texts, rulers: [], neverTaken: [] };
+  const card: Card = { width, height: 20, texts, rulers: [], rows: [] };
   const box = { x: 0, y: 0, width, height: card.height };
   return { ...emptyShape, ...box, states: [{ state, kind: 'connector', box, card }] };
 }
@@ -384,6 +400,23 @@ function childChoices(options: readonly (readonly Shape[])[]): readonly (readonl
 function isStrip(size: Size): boolean {
   const ratio = Math.max(size.width / size.height, size.height / size.width);
   return ratio > stripLimits.ratio && 1 / screenScale(size) > stripLimits.screens;
+}
+
+/** Counts the points at which a horizontal and a vertical part of the arrows cross. */
+function crossingsOf({ edges }: Drawing): number {
+  const segments = edges.flatMap(({ route }) =>
+    route.slice(1).map((end, i) => [route[i]!, end] as const),
+  );
+  const isBetween = (value: number, a: number, b: number) => (value - a) * (value - b) < 0;
+  const verticals = segments.filter(([a, b]) => a.x === b.x);
+  const points = segments
+    .filter(([a, b]) => a.y === b.y)
+    .flatMap(([a, b]) =>
+      verticals
+        .filter(([c, d]) => isBetween(c.x, a.x, b.x) && isBetween(a.y, c.y, d.y))
+        .map(([c]) => `${c.x} ${a.y}`),
+    );
+  return new Set(points).size;
 }
 
 function isWellProportioned({ width, height }: Size): boolean {

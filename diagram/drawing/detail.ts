@@ -8,8 +8,9 @@ import {
   takenCountText,
   uniqueNames,
 } from '../descriptions.js';
+import { computedPlaceholder } from '../names.js';
 import type { Card, LabelSections } from './drawing.js';
-import type { Edge } from './edges.js';
+import { changeOf, type DrawnState, type Edge, isNeverTaken, needsRow } from './edges.js';
 import { cardOf, commaSeparated } from './stateBoxLayout.js';
 import { type TextLine, type TextSpan, wrap } from './textLayout.js';
 
@@ -47,13 +48,19 @@ export function contentOf(chart: Chart, detail: Exclude<Detail, 'full'>): Conten
     cardOf(state) {
       // A header spans the children of its state, so its lines can be longer.
       const lengthMax = lineLengthMax * Math.min(5, Math.ceil(statesOf(state).length / 4));
-      const internal = state.transitions.filter(({ isInternal }) => isInternal);
-      if (detail === 'actions') {
-        const transitions = internal.map((row) => ({ ...row, guard: guards.get(row) }));
-        return cardOf({ ...state, transitions }, nameOf, { lengthMax });
-      }
-      const lines = detail === 'events' ? summaryLines(state, internal) : [];
-      return cardOf(withoutDetails(state), nameOf, { lengthMax, lines });
+      if (detail === 'states')
+        return cardOf({ ...withoutDetails(state), transitions: rowPerTarget(state) }, nameOf);
+      const rows = state.transitions.filter(needsRow).map((row) => ({
+        ...row,
+        event: row.isInternal ? row.event : shortEvent(state, row),
+        guard: guards.get(row),
+      }));
+      if (detail === 'actions')
+        return cardOf({ ...state, transitions: rows }, nameOf, { lengthMax });
+      const internal = rows.filter(({ isInternal }) => isInternal);
+      const transitions = rows.filter(({ isInternal }) => !isInternal).map(withoutActions);
+      const lines = summaryLines(state, internal);
+      return cardOf({ ...withoutDetails(state), transitions }, nameOf, { lengthMax, lines });
     },
     labelOf({ from, transitions }) {
       if (detail === 'states')
@@ -165,6 +172,27 @@ function isIgnored(transition: ChartTransition): boolean {
 
 function isConditional(transition: ChartTransition): boolean {
   return guardTextOf(transition) !== undefined;
+}
+
+/** Returns the rows of the level `states`, which say as much as an arrow without a label. */
+function rowPerTarget({ transitions: all }: DrawnState): readonly ChartTransition[] {
+  return [...new Set(all.flatMap(({ rowTargets = [] }) => rowTargets))].map((id) => {
+    const transitions = all.filter(({ rowTargets }) => rowTargets?.includes(id));
+    const { isFallback: _isFallback, taken: _taken, change: _change, ...first } = transitions[0]!;
+    const change = changeOf({ transitions });
+    return {
+      ...withoutActions(first),
+      event: '',
+      guard: transitions.some(isConditional) ? computedPlaceholder : undefined,
+      targets: [id],
+      ...(isNeverTaken({ transitions }) && { taken: 0 }),
+      ...(change && { change }),
+    };
+  });
+}
+
+function withoutActions(transition: ChartTransition): ChartTransition {
+  return { ...transition, rules: [], reenters: false, description: undefined, meta: undefined };
 }
 
 function withoutDetails(state: ChartState): ChartState {

@@ -30,8 +30,19 @@ export interface Card extends Size {
   readonly texts: readonly PlacedLine[];
   /** The y offsets of the horizontal separator lines. */
   readonly rulers: readonly number[];
-  /** The top and height of each table row whose transition was never taken. */
-  readonly neverTaken: readonly (readonly [top: number, height: number])[];
+  readonly rows: readonly PlacedRow[];
+}
+
+/** The band that one transition takes in a state's table. */
+export interface PlacedRow {
+  readonly top: number;
+  readonly height: number;
+  /** The ids of the states to which the transition leads. */
+  readonly targets: readonly string[];
+  /** True if there is coverage data and the transition was not taken. */
+  readonly isNeverTaken: boolean;
+  /** In a chart of differences: how the transition differs from the old version. */
+  readonly change: Change | undefined;
 }
 
 export interface PlacedState {
@@ -86,9 +97,6 @@ export interface Drawing extends Size {
   /** Whether the compact layout made the drawing. */
   readonly isCompact?: boolean;
 }
-
-/** The id of a box that stands for a state of another picture starts with this text. */
-export const outsideIdPrefix = 'outside: ';
 
 /** The font sizes of state names and of other text, and the height of a line. */
 export const nameFontSize = 16;

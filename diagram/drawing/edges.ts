@@ -20,14 +20,29 @@ export interface Edge {
   readonly transitions: readonly ChartTransition[];
 }
 
+/** A transition with the mark of `withSharedTargets`. */
+export interface DrawnTransition extends ChartTransition {
+  /** The ids of the targets that get no arrow. A row in the source state names them instead. */
+  readonly rowTargets?: readonly string[];
+}
+
+/** A state with the marks of `withSharedTargets`. */
+export interface DrawnState extends ChartState {
+  readonly transitions: readonly DrawnTransition[];
+  /** The number of states that lead to this one by a row, and not by an arrow. */
+  readonly rowSourceCount?: number;
+}
+
 /** An edge label names up to this many events per guard. Beyond that, it shows their count. */
 export const eventsNamedMax = 2;
 
-/** Returns one edge per pair of source and target state, in source order. */
+/** Returns one edge per pair of source and target state, in source order. Rows are left out. */
 export function edgesOf(chart: Chart): readonly Edge[] {
   const unmergedEdges = statesOf(chart).flatMap((state) =>
     externalTransitions(state).flatMap((transition) =>
-      transition.targets.map((to) => ({ from: state.id, to, transitions: [transition] })),
+      transition.targets
+        .filter((to) => !transition.rowTargets?.includes(to))
+        .map((to) => ({ from: state.id, to, transitions: [transition] })),
     ),
   );
   return mergeEdges(unmergedEdges);
@@ -111,7 +126,12 @@ export function changeOf({ transitions }: Pick<Edge, 'transitions'>): Change | u
   return changes.size > 1 ? 'changed' : transitions[0]?.change;
 }
 
-function externalTransitions(state: ChartState): readonly ChartTransition[] {
+/** Whether a transition can be shown only as a row of its state, because it lacks an arrow. */
+export function needsRow({ isInternal, rowTargets = [] }: DrawnTransition): boolean {
+  return isInternal || rowTargets.length > 0;
+}
+
+function externalTransitions(state: DrawnState): readonly DrawnTransition[] {
   return state.transitions.filter(({ isInternal }) => !isInternal);
 }
 
@@ -122,7 +142,10 @@ function mergeEdges(edges: readonly Edge[]): readonly Edge[] {
   }));
 }
 
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
+export function groupBy<T>(
+  items: readonly T[],
+  keyOf: (item: T) => unknown,
+): readonly (readonly T[])[] {
   const groups = new Map<unknown, T[]>();
   for (const item of items) {
     const key = keyOf(item);

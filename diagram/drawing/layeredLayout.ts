@@ -16,7 +16,6 @@ import {
   type LabelSections,
   labelLengthMax,
   labelSize,
-  outsideIdPrefix,
   type PlacedEdge,
   type PlacedState,
   type Point,
@@ -93,6 +92,14 @@ export interface ArrangeOptions {
   readonly effort?: 'thorough' | 'rows';
   /** For a chart of differences: the drawing of the old version, whose order is kept. */
   readonly old?: Drawing | undefined;
+  /** Whether each label lies at the start of its arrow. Default: in the middle. */
+  readonly hasLabelsAtSource?: boolean;
+}
+
+export function labelOptionsOf({ hasLabelsAtSource }: ArrangeOptions): ElkOptions {
+  return hasLabelsAtSource
+    ? { 'elk.layered.edgeLabels.centerLabelPlacementStrategy': 'TAIL_LAYER' }
+    : {};
 }
 
 /**
@@ -161,11 +168,8 @@ interface LayoutInput {
   readonly positionOptions: ReadonlyMap<string, ElkOptions>;
 }
 
-function layoutInputOf(
-  chart: Chart,
-  hasTables = true,
-  { content, direction = 'down', old }: ArrangeOptions = {},
-): LayoutInput {
+function layoutInputOf(chart: Chart, hasTables = true, options: ArrangeOptions = {}): LayoutInput {
+  const { content, direction = 'down', old } = options;
   const states = new Map(statesOf(chart).map((state) => [state.id, state]));
   const names = uniqueNames(chart);
   const nameOf = (id: string) => names.get(id)!;
@@ -181,6 +185,7 @@ function layoutInputOf(
       ...layoutOptions,
       ...(!hasTables && compactOptions),
       ...(content && tightOptions),
+      ...labelOptionsOf(options),
       'elk.direction': direction.toUpperCase(),
     },
     direction,
@@ -348,12 +353,12 @@ function startBelowCard(
 /** Returns the regions of a parallel state, without history states; empty for other states. */
 export function regionsOf({ type, states }: ChartState): readonly ChartState[] {
   return type === 'parallel'
-    ? states.filter((child) => child.type !== 'history' && !child.id.startsWith(outsideIdPrefix))
+    ? states.filter((child) => child.type !== 'history' && !child.isOutside)
     : [];
 }
 
-export function kindOf({ id, states, type }: ChartState): PlacedState['kind'] {
-  if (id.startsWith(outsideIdPrefix)) return 'connector';
+export function kindOf({ isOutside, states, type }: ChartState): PlacedState['kind'] {
+  if (isOutside) return 'connector';
   if (type === 'final' || type === 'history') return 'end';
   return states.length > 0 ? 'around' : 'state';
 }

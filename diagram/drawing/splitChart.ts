@@ -15,13 +15,8 @@ import { asFinalState, retargeter } from '../topLevelState.js';
 import { chooseLayout, type LayoutOptions, screenShareOf } from './chooseLayout.js';
 import { compactLayout } from './compactLayout.js';
 import { contentOf, type Detail } from './detail.js';
-import {
-  type Drawing,
-  lineHeight,
-  outsideIdPrefix,
-  readableScaleMin,
-  screenScale,
-} from './drawing.js';
+import { type Drawing, lineHeight, readableScaleMin, screenScale } from './drawing.js';
+import { withSharedTargets } from './sharedTargets.js';
 
 export interface ChartPart {
   /** The path of the state that is drawn, and any page. Empty for the overview. */
@@ -29,6 +24,8 @@ export interface ChartPart {
   readonly drawing: Drawing;
 }
 
+/** The id of a box that stands for a state of another picture starts with this text. */
+const outsideIdPrefix = 'outside: ';
 /** A compound state with fewer descendants is collapsed only if nothing else helps. */
 const smallStatesMax = 5;
 /** The share of a screen that boxes and labels fill on a page, and at most in any picture. */
@@ -52,12 +49,14 @@ class Splitter {
   readonly #names: ReadonlyMap<string, string>;
   readonly #detail: Detail;
   readonly #direction: LayoutOptions['direction'];
+  readonly #allArrows: boolean;
 
-  constructor(chart: Chart, { detail = 'auto', direction }: LayoutOptions) {
+  constructor(chart: Chart, { detail = 'auto', direction, allArrows = false }: LayoutOptions) {
     this.#states = new Map(statesOf(chart).map((state) => [state.id, state]));
     this.#names = uniqueNames(chart);
     this.#detail = detail === 'auto' ? 'events' : detail;
     this.#direction = direction;
+    this.#allArrows = allArrows;
   }
 
   async partsOf(state: ChartState, path: readonly string[]): Promise<readonly ChartPart[]> {
@@ -81,7 +80,7 @@ class Splitter {
   }
 
   #captioned(drawing: Drawing, name: string): Drawing {
-    const hasOutside = drawing.states.some(({ state }) => state.id.startsWith(outsideIdPrefix));
+    const hasOutside = drawing.states.some(({ state }) => state.isOutside);
     const caption = [
       `${name}.`,
       ...(hasOutside ? ['→ marks a state of another picture.'] : []),
@@ -101,6 +100,7 @@ class Splitter {
     return chooseLayout(this.#withOutside(view), {
       detail: this.#detail,
       direction: this.#direction,
+      allArrows: this.#allArrows,
     });
   }
 
@@ -116,7 +116,8 @@ class Splitter {
 
   /** Draws all children without events, or else a list of the pages. */
   async #overviewOf(view: ChartState, pages: readonly Page[]): Promise<Drawing> {
-    const chart = this.#withOutside(view);
+    const whole = this.#withOutside(view);
+    const chart = this.#allArrows ? whole : withSharedTargets(whole);
     if (screenShareOf(chart, 'states') <= screenShares.max) {
       for (const effort of ['thorough', 'rows'] as const) {
         const drawing = await compactLayout(chart, { content: contentOf(chart, 'states'), effort });
@@ -136,9 +137,10 @@ class Splitter {
     );
     for (const { id } of shown) missing.delete(id);
     const retarget = retargeter(new Map([...missing].map((id) => [id, outsideIdPrefix + id])));
-    const boxes = [...missing].map((id) =>
-      boxOf(this.#states.get(id)!, outsideIdPrefix + id, `→ ${this.#names.get(id)}`),
-    );
+    const boxes = [...missing].map((id) => ({
+      ...boxOf(this.#states.get(id)!, outsideIdPrefix + id, this.#names.get(id)!),
+      isOutside: true,
+    }));
     const chart = mapTransitions(view, retarget, retarget);
     return { ...chart, states: [...chart.states, ...boxes] };
   }

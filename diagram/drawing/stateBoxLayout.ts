@@ -17,8 +17,10 @@ import {
   lineHeight,
   nameFontSize,
   type PlacedLine,
+  type PlacedRow,
   textFontSize,
 } from './drawing.js';
+import type { DrawnState } from './edges.js';
 import {
   charactersWidth,
   maxLineWidth,
@@ -40,11 +42,10 @@ const cellLengthMax = 40;
 /** The width of the table column that shows how often each transition was taken. */
 const countColumnWidth = charactersWidth(takenTextLengthMax, textFontSize);
 
-interface TransitionRow {
+interface TransitionRow extends Omit<PlacedRow, 'top' | 'height'> {
   /** The row's cells: coverage count, event, guard, actions and target. A cell may wrap. */
   readonly cells: readonly (readonly TextLine[])[];
   readonly isFirstOfEvent: boolean;
-  readonly isNeverTaken: boolean;
 }
 
 export interface CardOptions {
@@ -61,7 +62,7 @@ export function cardOf(
   options: CardOptions = {},
 ): Card {
   const typeLabel = typeLabelsOf(state).map((text): TextSpan => ({ text, tone: 'hint' }));
-  const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
+  const name: TextLine = [{ text: shownName(state), tone: 'name' }, ...typeLabel];
   const properties = propertyLines(state, options);
   const rows = rowsOf(state, nameOf);
   const columns = columnsOf(rows);
@@ -74,18 +75,22 @@ export function cardOf(
   if (state.history !== undefined) return historyCardOf(state, state.history === 'deep');
   if (properties.length + rows.length + state.states.length === 0) {
     const texts = [centred(name, width / 2, 21, nameFontSize)];
-    return { width, height: headerHeight, texts, rulers: [], neverTaken: [] };
+    return { width, height: headerHeight, texts, rulers: [], rows: [] };
   }
   const header = [
     leftAligned(name, padding, 21, nameFontSize),
     ...properties.map((line, i) => leftAligned(line, padding, headerHeight + 11 + i * lineHeight)),
   ];
   const headerEnd = headerHeight + properties.length * lineHeight + (properties.length > 0 ? 5 : 0);
-  const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headerEnd);
+  const { end: height, texts, rulers, placedRows } = tableOf(rows, columns.starts, headerEnd);
   // A horizontal line separates the card from the child states below it.
   const bottomRuler = state.states.length > 0 ? [height] : [];
   const allTexts = [...header, ...texts];
-  return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
+  return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], rows: placedRows };
+}
+
+function shownName({ name, isOutside }: ChartState): string {
+  return isOutside ? `→ ${name}` : name;
 }
 
 /** Lays out a history state: the letter H, around which a circle is drawn later, and the name. */
@@ -108,7 +113,7 @@ function historyCardOf(state: ChartState, isDeep: boolean): Card {
     height: headerHeight + (lines.length - 1) * lineHeight,
     texts,
     rulers: [],
-    neverTaken: [],
+    rows: [],
   };
 }
 
@@ -116,9 +121,9 @@ function historyCardOf(state: ChartState, isDeep: boolean): Card {
 function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
-  const neverTaken: [number, number][] = [];
+  const placedRows: PlacedRow[] = [];
   let y = top;
-  for (const { cells, isFirstOfEvent, isNeverTaken } of rows) {
+  for (const { cells, isFirstOfEvent, ...row } of rows) {
     if (isFirstOfEvent) {
       if (rulers.length > 0) y += groupGap;
       rulers.push(y);
@@ -130,10 +135,10 @@ function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[]
       });
     });
     const height = lineHeight * maxOf(cells.map((lines) => lines.length));
-    if (isNeverTaken) neverTaken.push([y - 2, height]);
+    placedRows.push({ ...row, top: y - 2, height });
     y += height;
   }
-  return { texts, rulers, neverTaken, end: rows.length > 0 ? y + groupGap : y };
+  return { texts, rulers, placedRows, end: rows.length > 0 ? y + groupGap : y };
 }
 
 /** Lays out a box at least `width` wide, with only the centred name and entry actions. */
@@ -151,7 +156,7 @@ export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
     ...actionLines.map((line, i) => centred(line, middle, 48 + i * lineHeight, plainFontSize)),
   ];
   const height = 44 + actionLines.length * lineHeight;
-  return { width: cardWidth, height, texts, rulers: [], neverTaken: [] };
+  return { width: cardWidth, height, texts, rulers: [], rows: [] };
 }
 
 function leftAligned(line: TextLine, x: number, y: number, fontSize = textFontSize): PlacedLine {
@@ -163,10 +168,11 @@ function centred(line: TextLine, x: number, y: number, fontSize: number): Placed
 }
 
 function propertyLines(
-  state: ChartState,
+  state: DrawnState,
   { lengthMax = 2 * cellLengthMax, lines: moreLines = [] }: CardOptions = {},
 ): readonly TextLine[] {
   const lines: readonly TextLine[] = [
+    ...rowSourceLines(state.rowSourceCount),
     ...descriptionLines(state.description).map((text): TextLine => [{ text, tone: 'hint' }]),
     ...propertiesOf(state).map(
       ({ label, texts, isAction }): TextLine => [
@@ -180,12 +186,18 @@ function propertyLines(
   return lines.flatMap((line) => (line[0]!.text === '' ? [[]] : wrap(line, lengthMax)));
 }
 
+/** Says how many states lead to a shared target without an arrow. */
+function rowSourceLines(count = 0): readonly TextLine[] {
+  const text = `also from ${count} ${count === 1 ? 'state' : 'states'}`;
+  return count === 0 ? [] : [[{ text, tone: 'target' }]];
+}
+
 function rowsOf(
   { transitions }: ChartState,
   nameOf: (id: string) => string,
 ): readonly TransitionRow[] {
   return transitions.map((transition, index): TransitionRow => {
-    const { event, taken } = transition;
+    const { event, taken, change, isInternal } = transition;
     const guard = guardTextOf(transition);
     const isFirstOfEvent = transitions[index - 1]?.event !== event;
     const cells = [
@@ -197,7 +209,8 @@ function rowsOf(
       splitAtLineBreaks(actionSpans(transition)).flatMap(wrapCell),
       wrapCell(targetSpans(transition, nameOf)),
     ];
-    return { cells, isFirstOfEvent, isNeverTaken: taken === 0 };
+    const targets = isInternal ? [] : transition.targets;
+    return { cells, isFirstOfEvent, targets, isNeverTaken: taken === 0, change };
   });
 }
 

@@ -12,6 +12,7 @@ import {
   lineHeight,
   type PlacedEdge,
   type PlacedLine,
+  type PlacedRow,
   type PlacedState,
   type Point,
   textFontSize,
@@ -35,8 +36,8 @@ export interface SvgOptions {
 
 /**
  * Renders a drawing as a self-contained SVG, with no external font, script or image. If
- * `indexedChart` is given, each box gets the index of its state in that chart, so that a script can
- * look the state up.
+ * `indexedChart` is given, each box gets the index of its state in that chart, and each row
+ * those of its targets, so that a script can look the states up.
  */
 export function svgOf(
   drawing: Drawing,
@@ -64,6 +65,7 @@ export function svgOf(
     ...drawing.edges.flatMap(svgOfLabel),
     ...drawing.states.filter(hasChildren).flatMap((placed) => svgOfHeader(placed, indexOf(placed))),
     ...drawing.states.flatMap(svgOfInstances),
+    ...(indexedChart ? drawing.states.flatMap((placed) => svgOfLinks(placed, indexes)) : []),
     ...(caption === '' ? [] : [svgOfCaption(caption, height)]),
     '</svg>',
     '',
@@ -150,14 +152,33 @@ function svgOfHistory({ state: { history }, kind, box }: PlacedState): readonly 
   return [`<circle class="state" ${circle} aria-label="${historySymbols[history]}"/>`];
 }
 
-/** Draws a transition table's separator lines, and highlights transitions never taken. */
-function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
+/** Covers each row that has a target with an invisible box, which a page makes clickable. */
+function svgOfLinks(
+  { box, card }: PlacedState,
+  indexes: ReadonlyMap<string, number>,
+): readonly string[] {
+  return card.rows
+    .filter(({ targets }) => targets.length > 0)
+    .map((row) => {
+      const targets = row.targets.map((id) => indexes.get(id)).join(' ');
+      return `<rect class="link" ${rowAttributes(box, row)} data-targets="${targets}"/>`;
+    });
+}
+
+function rowAttributes({ x, y, width }: Box, { top, height }: PlacedRow): string {
+  return numericAttributes({ x: x + 1, y: y + top, width: width - 2, height });
+}
+
+/** Draws a table's separator lines, and highlights the rows that changed or were never taken. */
+function svgOfTable(box: Box, { rows, rulers }: Card): readonly string[] {
+  const { x, y, width } = box;
   return [
-    ...neverTaken.map(
-      ([top, height]) =>
-        '<rect class="gap" ' +
-        `${numericAttributes({ x: x + 1, y: y + top, width: width - 2, height })}/>`,
-    ),
+    ...rows
+      .filter(({ isNeverTaken, change }) => isNeverTaken || change !== undefined)
+      .map(
+        (row) =>
+          `<rect class="gap${row.change ? ` ${row.change}` : ''}" ${rowAttributes(box, row)}/>`,
+      ),
     ...rulers.map((offsetY) => {
       const ends = [x + 1, x + width - 1].map((end) => formatPoint({ x: end, y: y + offsetY }));
       return `<path class="ruler" d="M${ends.join('L')}"/>`;

@@ -115,6 +115,7 @@ function changeRules(scheme: 'light' | 'dark'): readonly string[] {
       `.head.${change},.label.${change} .event{fill:${line}}`,
     ]),
     '.removed{stroke-dasharray:6 5}',
+    'rect.gap{stroke-width:.6}',
   ];
 }
 

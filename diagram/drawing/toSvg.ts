@@ -14,9 +14,9 @@ export function layoutOf(chart: Chart): Promise<Drawing> {
 }
 
 /**
- * Draws every state of a chart, and every change of state as an arrow. By default, actions are left
- * out if the picture would not fit on one screen with them. Rejects if the layout needs
- * `elkjs`, and that dependency is missing.
+ * Draws every state of a chart, and every change of state as an arrow or, in a large chart, as a
+ * row of its source. By default, actions are left out if the picture would not fit on one screen
+ * with them. Rejects if the layout needs `elkjs`, and that dependency is missing.
  *
  * @example
  * ```ts

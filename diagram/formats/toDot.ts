@@ -31,16 +31,17 @@ export function toDot(chart: Chart): string {
   ].join('\n');
 }
 
+function shapeOf({ type, isOutside }: ChartState): readonly string[] {
+  if (type === 'history' || isOutside) return ['style="rounded,dotted"'];
+  return type === 'final' ? ['peripheries=2'] : [];
+}
+
 function declarationLines(state: ChartState): readonly string[] {
   const name = [titleOf(state), ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
   const label = `label=${formatLabel([name, ...stateLines(state)])}`;
   const isActive = state.isActive === true;
   if (state.states.length === 0) {
-    const shapesByType = { final: ['peripheries=2'], history: ['style="rounded,dotted"'] };
-    const shape = shapesByType[state.type as keyof typeof shapesByType] as
-      | readonly string[]
-      | undefined;
-    const style = [label, ...(shape ?? []), ...(isActive ? [activeFill] : [])];
+    const style = [label, ...shapeOf(state), ...(isActive ? [activeFill] : [])];
     return [`${quoted(state.id)} ${formatAttributes(style)}`];
   }
   // A parallel state has no initial child to mark with a dot. Its arrows still need a node to

@@ -78,7 +78,7 @@ function linesOf(state: ChartState, context: WriteContext): readonly string[] {
   const title = titleOf(state) + (state.type === 'parallel' ? ' (parallel)' : '');
   const declaration = `state "${escapeText(title)}" as ${id}`;
   const lines = stateLines(state).map((line) => escapeText(line) || '#160;');
-  const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
+  const finalArrow = state.type === 'final' && !state.isOutside ? [`${id} --> [*]`] : [];
   if (state.states.length === 0) {
     return [declaration, ...lines.map((line) => `${id} : ${line}`), ...finalArrow];
   }

@@ -71,7 +71,7 @@ function declarationLines(state: ChartState, context: WriteContext): readonly st
   const texts = [...stateLines(state), ...undrawnArrowTexts(state, context)]
     .flatMap((text) => text.split('\n'))
     .map((line) => escapeText(line) || '<U+00a0>');
-  const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
+  const finalArrow = state.type === 'final' && !state.isOutside ? [`${id} --> [*]`] : [];
   // PlantUML draws the symbol of a history state itself.
   const title = state.history === undefined ? titleOf(state) : state.name;
   const declaration = `state "${escapeText(title)}" as ${id}${styleOf(state)}`;

@@ -4,7 +4,7 @@ import { createActor, createMachine, SimulatedClock } from 'xstate';
 import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { chromiumProgram, launchChromium } from '../../ui/testSupport/browser.fixture.js';
 import { chartOf } from '../chart.js';
-import { wristwatch } from '../testSupport/largeCharts.fixture.js';
+import { pipelineOf, wristwatch } from '../testSupport/largeCharts.fixture.js';
 import { toHtml } from './toHtml.js';
 
 /** Returns each active leaf as `parent.leaf`. */
@@ -63,6 +63,19 @@ it('the page of a chart works offline', needs(chromiumProgram), async () => {
     await button(`go [${guard}]`).click();
     expect(await page.textContent('#active')).toBe(target);
     await button('Undo').click();
+  }
+
+  // A row leads to its target, with the mouse and with the keyboard.
+  const rows = page.getByRole('link', { name: 'to failed' });
+  for (const follow of [() => rows.first().click(), () => rows.last().press('Enter')]) {
+    await page.setContent(await toHtml(chartOf(pipelineOf(12))));
+    await follow();
+    const { x, y, width, height } = (await page.locator('.frame.match').boundingBox())!;
+    const name = (await page.locator('.name', { hasText: 'failed' }).boundingBox())!;
+    const view = (await page.locator('#view').boundingBox())!;
+    expect(name.y > y && name.y < y + height).toBe(true);
+    expect(x + width / 2).toBeCloseTo(view.x + view.width / 2, -1);
+    expect(y + height / 2).toBeCloseTo(view.y + view.height / 2, -1);
   }
   expect(problems).toEqual([]);
 });

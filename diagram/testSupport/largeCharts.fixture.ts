@@ -244,3 +244,14 @@ export const regions = machineOf({
     numbered(20).map((name, i) => [name, toggle('off', 'on', `switch${i}`)]),
   ),
 });
+
+/** A sequence of steps, each of which can fail. `changes` replaces the events of some steps. */
+export function pipelineOf(length: number, changes: Readonly<Record<number, object>> = {}) {
+  const steps = Array.from({ length }, (_, i) => {
+    const next = i + 1 < length ? `step${i + 1}` : 'finished';
+    const fail = { guard: 'isFatal', actions: 'report', target: 'failed' };
+    return [`step${i}`, { on: { next, fail, ...changes[i] } }];
+  });
+  const states = { ...Object.fromEntries(steps), finished: {}, failed: {} };
+  return machineOf({ id: 'pipeline', initial: 'step0', states });
+}

@@ -11,16 +11,16 @@ import { chartOf } from '../../diagram/chart.js';
 import { layeredLayout } from '../../diagram/drawing/layeredLayout.js';
 import { svgOf } from '../../diagram/drawing/svg.js';
 import { partOf } from '../../diagram/topLevelState.js';
-import { roleMachine } from '../../machines/server.js';
+import { server } from '../../machines/server.js';
 import { drawBesideSource } from './chartWithSource.js';
 
 export const sourcePicturePath = path.join('docs', 'pictures', 'source.svg');
 
 /** Draws the picture from the sources under `root`. */
 export async function sourcePicture(root: string): Promise<string> {
-  const server = partOf(chartOf(roleMachine('candidate')), 'candidate');
+  const role = partOf(chartOf(server), 'candidate');
   // Drop the root's transitions, which are defined in another file.
-  const chart = { ...server, transitions: [] };
+  const chart = { ...role, transitions: [] };
   const title = 'The candidate: its source, and the chart that is drawn from it';
   const source = readFileSync(path.join(root, 'machines', 'candidate.ts'), 'utf8');
   // Omit the tables of transitions inside the state boxes, which would repeat the source.

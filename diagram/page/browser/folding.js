@@ -75,7 +75,7 @@ function rigidParts(element, { x, y, width, height }, path) {
     const points = [...path.matchAll(/(-?[\d.]+) (-?[\d.]+)/gu)];
     return points.map(([, pointX, pointY]) => new DOMRect(Number(pointX), Number(pointY)));
   }
-  if (!element.matches('.around, .glass, .gap')) return [new DOMRect(x, y, width, height)];
+  if (!element.matches('.around, .glass, .gap, .link')) return [new DOMRect(x, y, width, height)];
   return [new DOMRect(x, y), new DOMRect(x + width, y + height)];
 }
 

@@ -60,7 +60,6 @@ function search() {
   const hits = query === '' ? [] : frames.filter((frame) => has(searchedParts(stateOf(frame))));
   const isNamed = (/** @type {SVGRectElement} */ frame) => Number(has(stateOf(frame).name));
   matches = hits.sort((a, b) => isNamed(b) - isNamed(a));
-  for (const frame of frames) frame.classList.toggle('match', matches.includes(frame));
   byId('found').textContent = query === '' ? '' : 'no match';
   showMatch(0);
 }
@@ -94,12 +93,40 @@ function textsIn(value) {
 function showMatch(index) {
   matchIndex = (index + matches.length) % matches.length;
   const frame = matches[matchIndex];
+  highlight(matches);
   if (frame === undefined) return;
+  reveal(frame);
+  byId('found').textContent = `${matchIndex + 1} of ${matches.length}`;
+}
+
+/** @param {SVGRectElement[]} chosen */
+function highlight(chosen) {
+  for (const frame of frames) frame.classList.toggle('match', chosen.includes(frame));
+}
+
+/** Expands the states around a box, and moves it to the centre. @param {SVGRectElement} frame */
+function reveal(frame) {
   for (const ancestor of stepper.pathOf(stateOf(frame)).slice(1))
     folding.collapsed.delete(String(states.indexOf(ancestor)));
   refold();
   panZoom.show(frame.getBBox());
-  byId('found').textContent = `${matchIndex + 1} of ${matches.length}`;
+}
+
+// ---- rows that lead to their targets
+
+for (const link of /** @type {NodeListOf<SVGRectElement>} */ (svg.querySelectorAll('.link'))) {
+  const indexes = (link.dataset['targets'] ?? '').split(' ');
+  const targets = frames.filter(({ dataset }) => indexes.includes(dataset['state'] ?? ''));
+  const follow = () => {
+    highlight(targets);
+    for (const frame of targets.toReversed()) reveal(frame);
+    // A root without a frame has no box.
+    if (targets.length === 0) fit();
+  };
+  const names = indexes.map((index) => states[Number(index)]?.name).join(', ');
+  Object.assign(link, { role: 'link', tabIndex: 0, ariaLabel: `to ${names}` });
+  link.addEventListener('click', () => panZoom.wasDragged || follow());
+  link.addEventListener('keydown', ({ key }) => key === 'Enter' && follow());
 }
 
 // ---- events
