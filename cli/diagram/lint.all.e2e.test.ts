@@ -119,14 +119,26 @@ describe('a hang between two files', () => {
         sending: { invoke: { src: 'upload', onDone: 'end' }, on: { FAILURE: 'end' } },
         end: { type: 'final' },
       } });`,
-    'Job.js': `import { upload } from './upload.js';
-      export class Job { machine = upload; }`,
+    'Job.js': `import { createMachine } from 'xstate';
+      import { upload } from './upload.js';
+      export class Job { machine = createMachine(upload.config); }
+      export default class Poller {
+        constructor() {
+          this.machine = createMachine(upload.config);
+          console.log('A constructor has run.');
+        }
+      }`,
+    'Api.js': `console.log('A module without machines has run.');
+      export class Api {}`,
     'Page.js': `import { setup } from 'xstate';
-      import { Job } from './Job.js';
+      import { Api } from './Api.js';
+      import Polling, { Job } from './Job.js';
       export class Page {
         #job = new Job();
-        machine = setup({ actors: { job: this.#job.machine } }).createMachine({
-          invoke: [{ src: 'job' }, { id: 'inline', src: this.#job.machine }],
+        poller = new Polling();
+        api = new Api();
+        machine = setup({ actors: { job: this.#job.machine, load: this.api.load } }).createMachine({
+          invoke: [{ src: 'job' }, { id: 'inline', src: this.poller.machine }, { src: 'load' }],
         });
       }`,
     'old.js': `import { Machine } from 'xstate';
@@ -137,7 +149,7 @@ describe('a hang between two files', () => {
         forwarding: { invoke: { src: 'upload', autoForward: true }, on: { next: 'listening' } },
         listening: { invoke: { src: () => (send) => send('TICK') }, on: { TOCK: 'end' } },
         end: { type: 'final' },
-      } }, { services: { upload, send: (context) => upload.withContext(context.file) } });`,
+      } }, { services: { upload, send: upload } });`,
   };
   for (const [name, text] of Object.entries(sources)) writeFileSync(path.join(folder, name), text);
 
@@ -154,11 +166,10 @@ describe('a hang between two files', () => {
     expect(lint('form.js', '--fail-on-advice', ...accepting).status).toBe(0);
   });
 
-  it('is found in the fields of classes', () => {
-    expect(lint('Page.js').stdout.match(/\w+ sends \w+/gu)).toEqual([
-      'job sends FAILED',
-      'inline sends FAILED',
-    ]);
+  it('is found in the fields of classes, whose constructors do not run', () => {
+    const { stdout, stderr } = lint('Page.js');
+    expect(stdout.match(/\w+ sends \w+/gu)).toEqual(['job sends FAILED', 'inline sends FAILED']);
+    expect(stderr).not.toContain('has run');
   });
 
   it('is found in the services of XState 4', () => {

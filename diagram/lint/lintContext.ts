@@ -44,7 +44,7 @@ export interface WrittenMachine {
   readonly isUnknown: (value: unknown) => boolean;
   /** Returns the keys that the literal of an object has more than once. */
   readonly repeatedKeysOf: (value: object) => readonly string[];
-  /** Returns the machine that an unknown actor stands for, or that a function returns. */
+  /** Returns the machine that an unknown actor stands for, if the loader can find it. */
   readonly machineBehind: (actor: unknown) => AnyStateMachine | undefined;
 }
 

@@ -1,19 +1,20 @@
 /** Turns the machines of a file into charts and findings. Runs in the loading process. */
 import { type AnyStateMachine, type Chart, chartOf } from '../../../diagram/chart.js';
-import { sourceOf } from '../../../diagram/functionSource.js';
 import { codeOf } from '../../../diagram/hiddenCode.js';
 import { lintMachine } from '../../../diagram/lint/lintMachine.js';
-import { machineBehind } from '../../../services/loading/charts/nodeChildMachines.js';
 import {
   definesMachine,
   type FoundMachine,
   type FoundMachines,
   findMachines,
   importMachines,
+  isMachine,
   type SearchOptions,
 } from '../../../services/loading/charts/nodeFindMachines.js';
 import { messageOf } from '../../../services/loading/charts/nodeModuleRunner.js';
+import { isRestricted } from '../../../services/loading/charts/nodeRestriction.js';
 import {
+  computedValueOf,
   forgetUnknownNames,
   isUnknown,
   withoutMarks,
@@ -61,7 +62,7 @@ export async function loadFile(
         isExported,
         isUnknown,
         repeatedKeysOf,
-        machineBehind: (actor: unknown) => machineBehind(actor, sourceOf),
+        machineBehind,
       };
       const findings = lintMachine(machine, written).map((finding) => {
         const place = locationIn(machine.config, finding.keys) ?? { file, line: 1 };
@@ -74,6 +75,20 @@ export async function loadFile(
     }
   };
   return { ...found, machines: found.machines.map(convert), code };
+}
+
+/**
+ * Returns the machine behind a placeholder such as `this.upload.machine`. That may load a module
+ * which no chart needs, so it is done only while side effects are blocked.
+ */
+function machineBehind(actor: unknown): AnyStateMachine | undefined {
+  try {
+    const value = isRestricted() && computedValueOf(Object(actor));
+    return isMachine(value) ? value : undefined;
+  } catch {
+    // A child that cannot be loaded must not fail its parent.
+    return undefined;
+  }
 }
 
 async function searchFile(

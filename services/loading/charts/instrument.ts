@@ -29,7 +29,9 @@ export interface Hooks {
   test(value: unknown, line: number, isStructural: boolean): unknown;
   /** Returns the result of `run`, or a placeholder named `name` if it throws. */
   attempt(run: () => unknown, name: string, line: number, isStructural: boolean): unknown;
-  unknown(name: string, reason: string, compute?: () => unknown): unknown;
+  unknown(name: string, reason: string): unknown;
+  /** Returns the `this` of a slice. `classes` names the class of the object in each field. */
+  self(classes: Readonly<Record<string, string>>): unknown;
   /** Returns a computed key of `after`, or its source text if the value is unknown. */
   delay(value: unknown, text: string): unknown;
   /** Records the line of an object literal and of its keys, given as JSON. Returns the object. */
@@ -52,6 +54,8 @@ export interface Site {
   /** The name of the variable or function around the call. */
   readonly name: string | undefined;
   readonly line: number;
+  /** The field that gets the machine, and the names by which its class is declared or exported. */
+  readonly field: { readonly name: string; readonly owners: readonly string[] } | undefined;
 }
 
 /** What the plugin has found in a module. */
@@ -84,6 +88,7 @@ interface Node {
   readonly id?: Node | null;
   key?: Node;
   readonly callee?: Node;
+  readonly object?: Node;
   readonly arguments?: readonly Node[];
   readonly expressions?: readonly Node[];
   readonly source?: Node | null;
@@ -307,7 +312,9 @@ class Instrumenter {
     });
     // The outermost name is the one by which a user knows a factory.
     const name = names.findLast((item) => item !== 'default') ?? names[0];
-    const site = this.#facts.sites.push({ name, line: node.loc?.start.line ?? 0 }) - 1;
+    const fieldName = assignedFieldOf(ancestors[0]);
+    const field = fieldName === undefined ? undefined : { name: fieldName, owners: names };
+    const site = this.#facts.sites.push({ name, line: node.loc?.start.line ?? 0, field }) - 1;
     const call = this.#expression(`HOOKS.created(${site}, %%node%%)`, { node });
     this.#calls.push({ call, ancestors });
     return call;
@@ -326,28 +333,14 @@ class Instrumenter {
     }
     // The loop gives a `break` or `continue` among the statements something to refer to.
     const code = '() => (async function () { do { %%body%% } while (false); }).call(%%self%%)';
-    const reason = 'it belongs to an object of the application';
-    const self = this.#unknown('this', reason, this.#fieldsAround(ancestors));
+    const classes = this.#babel.types.valueToNode(classesOfFields(ancestors));
+    const self = this.#expression('HOOKS.self(%%classes%%)', { classes });
     const slice = this.#babel.types.cloneNode(this.#expression(code, { body, self }));
     this.#babel.types.traverseFast(slice, (node) => {
       if (node.type === 'Super') node.type = 'ThisExpression';
       if (node.property?.type === 'PrivateName') node.property = node.property.id!;
     });
     return slice;
-  }
-
-  /** Returns an object with a getter for each field of the enclosing class that is a new object. */
-  #fieldsAround(ancestors: readonly Node[]): Node {
-    const members = (ancestors.find(({ type }) => type === 'ClassBody')?.body ?? []) as Node[];
-    const properties = members.flatMap(({ key, computed, value }) => {
-      const init = value as Node | null | undefined;
-      // A test such as `#field in other` compiles only inside its class.
-      if (computed || init?.type !== 'NewExpression' || /#\S+\s+in\b/u.test(this.#textOf(init)))
-        return [];
-      const body = this.#statement('{ return %%init%%; }', { init });
-      return { type: 'ObjectMethod', kind: 'get', key: key!.id ?? key, params: [], body };
-    });
-    return { type: 'ObjectExpression', properties } as unknown as Node;
   }
 
   /** Returns the statements before `last` that declare or may change a needed local name. */
@@ -458,10 +451,8 @@ class Instrumenter {
     return names;
   }
 
-  /** `value` is evaluated only if the real value is asked for. */
-  #unknown(name: string, reason: string, value?: Node): Node {
+  #unknown(name: string, reason: string): Node {
     const args = [name.slice(0, 60), reason].map((text) => this.#babel.types.valueToNode(text));
-    if (value !== undefined) args.push(this.#expression('() => %%value%%', { value }));
     return this.#expression('HOOKS.unknown(%%args%%)', { args });
   }
 
@@ -516,4 +507,23 @@ function build(template: Template, code: string, parts: object): Node {
 /** Returns the text of an identifier or a string literal. */
 function nameOf(node: Node | null | undefined): string {
   return node?.name ?? String(node?.value);
+}
+
+/** Returns the field that a node such as `machine = …` or `this.machine = …` assigns. */
+function assignedFieldOf(node: Node | undefined): string | undefined {
+  const { type = '', key, left, computed } = node ?? {};
+  if (/^Class(?:Private)?Property$/u.test(type) && !computed) return (key?.id ?? key)?.name;
+  const isOfThis = type === 'AssignmentExpression' && left?.object?.type === 'ThisExpression';
+  return isOfThis && !left.computed ? left.property?.name : undefined;
+}
+
+/** Returns `{ upload: 'Upload' }` if the enclosing class has the field `upload = new Upload()`. */
+function classesOfFields(ancestors: readonly Node[]): Readonly<Record<string, string>> {
+  const members = (ancestors.find(({ type }) => type === 'ClassBody')?.body ?? []) as Node[];
+  const entries = members.flatMap((member) => {
+    const [field, init] = [assignedFieldOf(member), member.value as Node | null | undefined];
+    const name = init?.type === 'NewExpression' ? init.callee?.name : undefined;
+    return field === undefined || name === undefined ? [] : [[field, name] as const];
+  });
+  return Object.fromEntries(entries);
 }

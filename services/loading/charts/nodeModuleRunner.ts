@@ -201,6 +201,10 @@ export class ModuleRunner {
         }
       },
       unknown: placeholder,
+      self: (classes) =>
+        placeholder('this', 'it belongs to an object of the application', ([field = '', ...rest]) =>
+          this.#machineInClass(file, classes[field], rest.join('.')),
+        ),
       runsActors: () => !isRestricted(),
       delay: (value, text) =>
         value === undefined || Number.isNaN(value) ? markUnknown(text) : value,
@@ -215,6 +219,25 @@ export class ModuleRunner {
       },
       slices: (slices) => void (module.slices = slices),
     };
+  }
+
+  /**
+   * Returns the machine that a class creates for one of its fields. The machine comes from a slice,
+   * because a constructor may start work that never ends. A module without machines is not run.
+   */
+  #machineInClass(importer: string, className = '', fieldName = ''): unknown {
+    const link = this.#modules.get(importer)!.facts.imports.get(className);
+    const file = link === undefined ? importer : this.#resolve(link.source, importer);
+    if (file === undefined || file.split(path.sep).includes('node_modules')) return undefined;
+    const site = this.#compile(file).facts.sites.findIndex(
+      ({ field }) =>
+        field?.name === fieldName && field.owners.includes(link?.imported ?? className),
+    );
+    if (site < 0) return undefined;
+    const { created, slices } = this.#load(file);
+    // A slice that awaits nothing has ended when the call returns.
+    if (created[site]!.length === 0) slices[site]?.().catch(() => {});
+    return created[site]![0];
   }
 
   /** Returns the exports of an imported module, or a placeholder. */

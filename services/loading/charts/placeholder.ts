@@ -14,8 +14,11 @@ export interface Unknown {
 /** The reason of a placeholder that stands for an argument of a factory. */
 export const parameterReason = 'it is a parameter';
 
+/** Finds the real value at a path of properties below a placeholder. */
+type Compute = (keys: readonly string[]) => unknown;
+
 const unknowns = new WeakMap<object, Unknown>();
-const computations = new WeakMap<object, () => unknown>();
+const computations = new WeakMap<object, Compute>();
 /** The reasons by number. A mark holds the number, which survives changes of case. */
 const reasons: string[] = [];
 /** A mark is delimited by noncharacters, which Unicode reserves for internal use. */
@@ -25,7 +28,7 @@ const itemCount = 3;
 const inspectKey = Symbol.for('nodejs.util.inspect.custom');
 
 /** `compute` may find the real value, if {@link computedValueOf} asks for it or for a property. */
-export function placeholder(name: string, reason: string, compute?: () => unknown): unknown {
+export function placeholder(name: string, reason: string, compute?: Compute): unknown {
   const mark = () => {
     if (!reasons.includes(reason)) reasons.push(reason);
     return `\ufdd0${reasons.indexOf(reason)}\ufdd1${name}\ufdd2`;
@@ -44,7 +47,7 @@ export function placeholder(name: string, reason: string, compute?: () => unknow
       if (key === 'name') return mark();
       // The callback may add states, which must then carry the mark.
       if (key === 'forEach') return (visit: (...args: unknown[]) => void) => visit(item(), item());
-      const computeProperty = compute && (() => Reflect.get(Object(compute()), key));
+      const computeProperty = compute && ((keys: readonly string[]) => compute([key, ...keys]));
       return placeholder(`${name}.${withoutMarks(key)}`, reason, computeProperty);
     },
     set: () => true,
@@ -60,7 +63,7 @@ export function placeholder(name: string, reason: string, compute?: () => unknow
 
 /** Runs the application's code for the real value of a placeholder, if it has any. May throw. */
 export function computedValueOf(value: object): unknown {
-  return computations.get(value)?.();
+  return computations.get(value)?.([]);
 }
 
 export function isPlaceholder(value: unknown): boolean {
