@@ -53,7 +53,7 @@ export async function buildRelease(release: Release): Promise<BuiltRelease> {
   return { folder, mainPath: path.join(folder, 'dist', 'cli', 'main.js') };
 }
 
-/** Writes the files of the release into a folder that exists, except those that match `excluded`. */
+/** Writes the files of the release that do not match `excluded` into an existing folder. */
 export async function extractRelease(
   release: Release,
   folder: string,

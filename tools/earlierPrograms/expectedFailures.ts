@@ -21,7 +21,8 @@ export const expectedFailures: readonly ExpectedFailure[] = [
       'In 0.7.0, a call could overtake the messages of the call before it. This test expects a ' +
       "search to find that race. A call's first 64 messages are applied before the next call.",
     programs: [
-      'properties/actors/assertActorLaws.all.test.ts: the search of replicated actors finds what only calls that share an entry',
+      'properties/actors/assertActorLaws.all.test.ts: the search of replicated actors ' +
+        'finds what only calls that share an entry',
     ],
   },
 ];
