@@ -367,6 +367,25 @@ describe('a complete search', () => {
       );
     });
 
+    it('tells opaque constants apart, even if only an assigner reads them', () => {
+      const files = [new Blob(['a']), new Blob([])];
+      const pick = { actions: assign({ file: ({ event }) => event['file'] }) };
+      const { on } = acting(assign({ size: ({ context }) => context['file']?.size }));
+      const { counterexample } = checkChart(chart({ on: { ...on, pick } }), {
+        invariants: { Filled: ({ context }) => context['size'] !== 0 },
+        events: files.map((file) => ({ type: 'pick', file })),
+        children,
+      });
+      expect(counterexample?.snapshot.context['file']).toBe(files[1]);
+    });
+
+    it('passes if `events` creates an opaque payload for each state', () => {
+      const pick = { actions: assign({ file: ({ event }) => event['file'] }) };
+      const events = () => [{ type: 'go' }, { type: 'pick', file: new Blob(['a']) }];
+      const machine = chart({ on: { go: 'sent', pick } });
+      expect(checkChart(machine, { canReach, events, children, strict: true }).ok).toBe(true);
+    });
+
     it('resolves a promise that has the id of an earlier callback', () => {
       const invoke = { id: 'job', onDone: '#(machine).sent' };
       const states = {

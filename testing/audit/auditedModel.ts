@@ -5,11 +5,12 @@
  * - needs an actor that the model does not run, as when it reads that actor's snapshot.
  *
  * A search is complete only if it met no gap. Side effects are no gaps, but assumptions. So are
- * opaque values, such as functions and random ids: only the results of guards tell them apart.
+ * opaque values that a step creates, such as functions and random ids: only the results of guards
+ * tell them apart.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { hostedActor, isCallbackLogic } from '../../machines/xstate/xstateInternals.js';
-import { type ValueKey, valueKey } from '../../sim/valueKey.js';
+import { isOpaque, type ValueKey, valueKey } from '../../sim/valueKey.js';
 import { historyText } from '../formatState.js';
 import {
   childName,
@@ -72,6 +73,8 @@ export class AuditedModel implements Model {
   readonly #options: AuditOptions;
   /** The random ids that steps have created, as they appear in a key. */
   readonly #ids = new Set<string>();
+  /** The opaque values that states have held. A constant has a positive number, any other has 0. */
+  readonly #opaqueValues = new Map<unknown, number>();
   readonly #guardPlatform = new ModelPlatform();
   /** Whether guards run only for a key. The search may never take their transitions. */
   #isKeying = false;
@@ -133,6 +136,10 @@ export class AuditedModel implements Model {
           ?.some((token) => this.#ids.has(token)) === true
       )
         this.#distrust(`${event.type} carries a random id, which \`children\` cannot replay`);
+    // A function may create its payloads anew for each state, so they are no constants.
+    if (typeof this.#options.events === 'function')
+      for (const item of this.#newOpaqueValues(valueKey(event, withoutActors)))
+        this.#opaqueValues.set(item, 0);
     const probe = this.#probes.get(event);
     const step = (): ModelState => this.#inner.step(state, event);
     return this.#audit(
@@ -219,6 +226,7 @@ export class AuditedModel implements Model {
     if (!isSampled && before !== undefined && isSameState(before, state))
       return Object.assign(state, { structure: before.structure, text: before.text });
     const key = probe?.key ?? this.keyOf(state);
+    this.#numberConstants(key, step);
     const own = this.#audited(state, key);
     // Once a chart has created an id, any of its steps may create another.
     if (this.#isImpure || !(isSampled || this.#ids.size > 0)) return own;
@@ -233,12 +241,26 @@ export class AuditedModel implements Model {
     return own;
   }
 
+  #newOpaqueValues({ references }: ValueKey): unknown[] {
+    return references.filter((item) => !this.#opaqueValues.has(item) && isOpaque(item));
+  }
+
+  /** Numbers a step's new opaque values that are constants: the repeated step has them too. */
+  #numberConstants(key: ValueKey, step: () => ModelState): void {
+    const items = this.#options.abstract === undefined ? this.#newOpaqueValues(key) : [];
+    if (items.length === 0 || this.#isImpure) return;
+    const { references } = this.keyOf(step());
+    for (const item of items)
+      this.#opaqueValues.set(item, references.includes(item) ? this.#opaqueValues.size + 1 : 0);
+  }
+
   #audited(state: ModelState, { text: structure, references } = this.keyOf(state)): AuditedState {
     const { events, abstract } = this.#options;
     const ids: string[] = [];
     const numbered = (token: string): string =>
       this.#ids.has(token) ? `#${ids.indexOf(token) + 1 || ids.push(token)}` : token;
     let text = this.#ids.size === 0 ? structure : structure.replace(tokenPattern, numbered);
+    for (const item of references) text += ` ${this.#opaqueValues.get(item) || ''}`;
     this.#isKeying = true;
     if (abstract === undefined && !this.#isImpure && references.length + ids.length > 0)
       text += this.#guardPlatform.runStep(0, () =>
@@ -286,6 +308,10 @@ export class AuditedModel implements Model {
     });
     actor.getSnapshot = () => snapshot;
   }
+}
+
+function withoutActors(value: object): unknown {
+  return isActor(value) || isMachine(value) ? 0 : undefined;
 }
 
 function partsOf(machine: AnyMachineSnapshot): unknown[] {
