@@ -340,6 +340,14 @@ describe('a complete search', () => {
       });
     });
 
+    it('passes a chart that keeps storing ids from the global `crypto`', () => {
+      const { on } = staying(() => ({ id: `request-${crypto.randomUUID()}` }));
+      const answer = guarded(({ context, event }) => context.id === event.id).on;
+      const events = ({ context }: any) => [{ type: 'stay' }, { type: 'go', id: context.id }];
+      const machine = chart({ on: { ...on, ...answer } });
+      expect(checkChart(machine, { canReach, children, events, strict: true }).ok).toBe(true);
+    });
+
     it('invents no dead end if an event must carry a random id', () => {
       const open = guarded(({ context, event }) => context.id === event.id);
       const events = ({ context }: any) => [{ type: 'go', id: context.id }];

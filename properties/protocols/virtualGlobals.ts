@@ -21,6 +21,8 @@ export interface VirtualPlatform {
   readonly keepsMocks?: boolean;
   /** Called when the step reads a clock or a random source, even a mocked one. */
   readonly onRead?: ((source: Source) => void) | undefined;
+  /** Called with each UUID that the step creates. */
+  readonly onUuid?: ((uuid: string) => void) | undefined;
 }
 
 type Source = 'the clock' | 'a random number' | 'a random id';
@@ -130,9 +132,11 @@ const timerClearer = (real: AnyFunction) => (timer: unknown) =>
   timer instanceof VirtualTimer ? timer.close() : real(timer);
 
 function randomUuid(platform: VirtualPlatform): string {
-  return 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () =>
+  const uuid = 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replaceAll('x', () =>
     (Math.floor(platform.random() * 2 ** 24) % 16).toString(16),
   );
+  platform.onUuid?.(uuid);
+  return uuid;
 }
 
 /** Replaces the clock of dates, and returns a function that restores it. */

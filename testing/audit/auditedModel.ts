@@ -53,6 +53,8 @@ const unnamedMax = 3;
 /** Matches a string, or a number that is too long for a count. */
 export const tokenPattern = /"(?:\\.|[^"\\])*"|[\d.]{7,}/gu;
 
+const uuidPattern = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gu;
+
 export class AuditedModel implements Model {
   readonly gaps = new Set<string>();
   readonly assumptions: Assumptions;
@@ -73,6 +75,8 @@ export class AuditedModel implements Model {
   readonly #options: AuditOptions;
   /** The random ids that steps have created, as they appear in a key. */
   readonly #ids = new Set<string>();
+  /** The ids from the model's own `crypto.randomUUID`. A repeated step gets the same ones. */
+  readonly #uuids = new Set<string>();
   /** The opaque values that states have held. A constant has a positive number, any other has 0. */
   readonly #opaqueValues = new Map<unknown, number>();
   readonly #guardPlatform = new ModelPlatform();
@@ -92,7 +96,10 @@ export class AuditedModel implements Model {
       );
     onMachine(machine);
     const model = createModel(machine, options, {
-      platform: new ModelPlatform({ onRead: (source) => this.sources.add(source) }),
+      platform: new ModelPlatform({
+        onRead: (source) => this.sources.add(source),
+        onUuid: (uuid) => this.#uuids.add(uuid),
+      }),
       allowsCrash: true,
       onGap: (message) => this.#distrust(message),
       onReplaced: (id) =>
@@ -258,8 +265,11 @@ export class AuditedModel implements Model {
     const { events, abstract } = this.#options;
     const ids: string[] = [];
     const numbered = (token: string): string =>
-      this.#ids.has(token) ? `#${ids.indexOf(token) + 1 || ids.push(token)}` : token;
+      this.#ids.has(token) || this.#uuids.has(token)
+        ? `#${ids.indexOf(token) + 1 || ids.push(token)}`
+        : token;
     let text = this.#ids.size === 0 ? structure : structure.replace(tokenPattern, numbered);
+    if (this.#uuids.size > 0) text = text.replace(uuidPattern, numbered);
     for (const item of references) text += ` ${this.#opaqueValues.get(item) || ''}`;
     this.#isKeying = true;
     if (abstract === undefined && !this.#isImpure && references.length + ids.length > 0)

@@ -12,6 +12,8 @@ export interface PlatformOptions {
   readonly extreme?: 'low' | 'high';
   /** Called when a step reads the clock or a random number. */
   readonly onRead?: (source: string) => void;
+  /** Called with each result of the global `crypto.randomUUID`. */
+  readonly onUuid?: (uuid: string) => void;
 }
 
 /** More than a year, and no whole number of days or hours. */
@@ -32,7 +34,7 @@ export class ModelPlatform {
 
   /** Runs the step that follows `stepCount` others. */
   runStep<T>(stepCount: number, step: () => T): T {
-    const { seed, extreme, onRead } = this.#options;
+    const { seed, extreme, onRead, onUuid } = this.#options;
     let [drawCount, readCount] = [0, 0];
     const timeFrom = (startMs: number): number => {
       if (extreme !== 'high') return startMs + (seed === undefined ? 0 : this.nowMs);
@@ -49,6 +51,7 @@ export class ModelPlatform {
       },
       keepsMocks: extreme === undefined,
       onRead,
+      onUuid,
     };
     return withVirtualGlobals(platform, step);
   }
