@@ -136,6 +136,14 @@ describe('checkChart', () => {
       },
     );
 
+    it('may be missing if it is one alternative of a goal, but not in an invariant', () => {
+      const conditions = {
+        Either: (snapshot: any) => snapshot.matches('shut') || snapshot.matches('open'),
+      };
+      expect(checkChart(cart, { canReach: conditions, onWarning }).warnings).toEqual([]);
+      expect(checkChart(cart, { invariants: conditions, onWarning }).warnings).toHaveLength(1);
+    });
+
     it.each(['invariants', 'canReach'])('causes a warning in %s if the chart lacks it', (kind) => {
       for (const value of ['open.emty', { open: 'emty' }])
         expect(warningsOf(value, kind)).toEqual([

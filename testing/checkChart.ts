@@ -179,12 +179,16 @@ function verdictOf(
       `the chart reads ${source}, which the search does not vary; pass it in an event`,
     );
   const platform = new ModelPlatform({ onRead: addChanceGap });
+  const stateNames = statesIn(machine.root).map(({ path }) => path.join('.'));
   const arrivalsWhere = (property: string, condition: Condition, result: boolean) => {
     const names = new Set<string>();
     const found = platform.runStep(0, () =>
       arrivals.filter(({ path }) => holds(property, condition, path, names) === result),
     );
-    for (const name of names) auditStateName(machine, property, name, warnings);
+    // A goal that several charts share may name alternatives, of which each chart has only some.
+    const hasAlternative = result && [...names].some((name) => stateNames.includes(name));
+    if (!hasAlternative)
+      for (const name of names) auditStateName(machine, property, name, warnings);
     return found;
   };
   const violations = Object.entries(invariants).flatMap(([property, condition]) =>
