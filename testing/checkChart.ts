@@ -170,8 +170,9 @@ function verdictOf(
   if (model.hasOverlap) assumptions.messages.add('timers expire on time, and a step takes no time');
   for (const { state } of shortestPaths.values()) {
     model.checkUnchanged(state);
-    for (const { context } of options.abstract ? [] : [state.snapshot, ...(state.children ?? [])])
-      assumptions.onContext(context);
+    if (options.abstract === undefined)
+      for (const { context } of [state.snapshot, ...(state.children ?? [])])
+        assumptions.onContext(context);
     assumptions.onChildren(state.pending, state.children?.map((child) => child.machine) ?? []);
   }
   const addChanceGap = (source: string): unknown =>

@@ -19,18 +19,22 @@ export type Zone = readonly (readonly number[])[];
 /** Says that `t[i] - t[j] <= max`. */
 type Bound = readonly [i: number, j: number, max: number];
 
-/** Stands for a delay of any length. */
+/** Stands for a delay of any length. No real delay has this value: it overflows `setTimeout`. */
 export const anyDelayMs = 2 ** 31 + 0.5;
 
-/** Gives each state of a model a zone, and keeps its timers in the order in which they started. */
+/**
+ * Gives each state of a model a zone, and keeps its timers in the order in which they started.
+ * Calls `onOverlap` when the delays alone do not decide which of a state's timers expires first.
+ */
 export function withZones(model: Model, onOverlap?: () => void): Model {
   const advance = (before: ModelState | undefined, state: ModelState, fired = -1): ModelState => {
     if (state.clock === before?.clock) return Object.assign(state, { zone: before.zone, fired });
     const kept = before?.clock.timers.filter((timer) => state.clock.timers.includes(timer)) ?? [];
     const added = state.clock.timers.filter((timer) => !kept.includes(timer));
     const timers = [...kept, ...added];
-    if (added.some(({ delayMs }) => (delayMs === anyDelayMs ? timers.length - 1 : kept.length) > 0))
-      onOverlap?.();
+    const startsBesideOlder = added.length > 0 && kept.length > 0;
+    const hasUnknownDelay = added.some(({ delayMs }) => delayMs === anyDelayMs);
+    if (startsBesideOlder || (hasUnknownDelay && timers.length > 1)) onOverlap?.();
     Object.assign(state, { clock: { ...state.clock, timers }, fired });
     const { bounds, to } = relationOf(before, state);
     return Object.assign(state, { zone: solve([...bounds, ...boundsOf(before?.zone ?? [])], to) });
@@ -43,6 +47,7 @@ export function withZones(model: Model, onOverlap?: () => void): Model {
     canReceive: (state, event) => model.canReceive(state, event),
     step: (state, event) => advance(state, model.step(state, event)),
     fireNextTimer(state, index = 0) {
+      // The inner model always fires its first timer.
       const { clock } = state;
       const timers = [clock.timers[index]!, ...clock.timers.toSpliced(index, 1)];
       return advance(state, model.fireNextTimer({ ...state, clock: { ...clock, timers } }), index);
@@ -67,27 +72,32 @@ export function zoneKeys(): (key: string, state: ModelState) => string {
 }
 
 /**
- * Returns the bounds of a step. Its times are those of the zone before it, its own `moment`, and
- * the new times of the zone after it. `to` says where all times of that zone are.
+ * Returns the bounds that a step puts on its times, of which there are `size`. They are numbered in
+ * this order: the times of the zone before the step, the `moment` of the step, the present after
+ * the step, and the deadlines of its new timers. `to` lists the times of the zone after the step.
  */
 function relationOf(before: ModelState | undefined, { clock, fired = -1 }: ModelState) {
   const older = before?.clock.timers ?? [];
   const moment = older.length + 1;
-  const to = [moment + 1];
-  let size = moment + 2;
+  const present = moment + 1;
+  const to = [present];
+  let size = present + 1;
   const bounds: Bound[] = [
     [0, moment, 0],
-    [moment, moment + 1, 0],
+    [moment, present, 0],
+    // No timer is overdue. A timer that is older than the fired one would have won a tie.
     ...older.map((_, index): Bound => [moment, index + 1, index < fired ? -1 : 0]),
   ];
+  // A timer fires exactly at its deadline.
   if (fired >= 0) bounds.push([fired + 1, moment, 0]);
   for (const timer of clock.timers) {
-    const due = older.indexOf(timer) + 1 || size++;
+    const isNew = !older.includes(timer);
+    const due = isNew ? size++ : older.indexOf(timer) + 1;
+    // The upper limit keeps sums of delays exact, even if a delay is `Infinity`.
     const ms = Math.min(Math.max(Math.trunc(timer.delayMs) || 0, 0), 2 ** 40);
     to.push(due);
-    bounds.push([moment + 1, due, 0]);
-    if (due > moment && timer.delayMs !== anyDelayMs)
-      bounds.push([due, moment, ms], [moment, due, -ms]);
+    bounds.push([present, due, 0]);
+    if (isNew && timer.delayMs !== anyDelayMs) bounds.push([due, moment, ms], [moment, due, -ms]);
   }
   return { bounds, moment, size, to };
 }
@@ -124,17 +134,22 @@ function subtract(zone: Zone, other: Zone): Zone[] | undefined {
 const backwardZonesMax = 50_000;
 
 /**
- * Returns the states that reach none of `goals` at some of their times, each with such times. The
- * graph cannot show those, because an edge needs only one time. Returns undefined if it gives up.
+ * Finds the states in which it can be too early or too late to reach any of `goals`, and returns
+ * each with a zone of such times. The graph alone does not show them, because it has an edge even
+ * if the step is possible at only one time. Returns undefined after `backwardZonesMax` zones.
+ *
+ * The search goes backwards from the goals. `missing` holds each state's times that are not known
+ * to reach a goal, and `reaching` is the queue of the zones that are known to reach one.
  */
 export function timesThatMiss(
   { graph, shortestPaths }: ExploredPaths,
   goals: readonly string[],
 ): { path: SearchPath; times: Zone }[] | undefined {
   const missing = new Map([...shortestPaths].map(([key, { state }]) => [key, [state.zone!]]));
-  const entries = new Map<string, (readonly [string, Edge])[]>();
+  const incoming = new Map<string, (readonly [string, Edge])[]>();
   const reaching: (readonly [string, Zone])[] = [];
   for (const key of goals) missing.delete(key);
+  /** Removes from `missing` the times of `source` at which its edge can lead into `zone`. */
   const follow = (source: string, { path }: Edge, zone: Zone): void => {
     if (!missing.has(source)) return;
     const own = path.previous!.state;
@@ -152,16 +167,15 @@ export function timesThatMiss(
   };
   const goalKeys = new Set(goals);
   for (const [source, edges] of graph)
-    for (const edge of edges)
-      if (goalKeys.has(edge.target)) follow(source, edge, []);
-      else
-        (entries.get(edge.target) ?? entries.set(edge.target, []).get(edge.target)!).push([
-          source,
-          edge,
-        ]);
+    for (const edge of edges) {
+      const { target } = edge;
+      if (goalKeys.has(target)) follow(source, edge, []);
+      else if (incoming.has(target)) incoming.get(target)!.push([source, edge]);
+      else incoming.set(target, [[source, edge]]);
+    }
   for (const [key, zone] of reaching) {
     if (reaching.length > graph.size + backwardZonesMax) return undefined;
-    for (const [source, edge] of entries.get(key) ?? []) follow(source, edge, zone);
+    for (const [source, edge] of incoming.get(key) ?? []) follow(source, edge, zone);
   }
   return [...missing].map(([key, [times]]) => ({ path: shortestPaths.get(key)!, times: times! }));
 }
@@ -172,11 +186,10 @@ export function scheduleOf({ initial, steps }: SearchPath, times: Zone = []): Ev
   const moments: number[] = [];
   let at = [0];
   let count = 1;
-  for (const [index, state] of [initial, ...steps].entries()) {
-    const { bounds, moment, size, to } = relationOf(
-      index > 1 ? steps[index - 2] : index > 0 ? initial : undefined,
-      state,
-    );
+  const states = [initial, ...steps];
+  // Number the times of all steps in one series. `at` lists the times of the latest zone in it.
+  for (const [index, state] of states.entries()) {
+    const { bounds, moment, size, to } = relationOf(states[index - 1], state);
     const offset = count - moment;
     count = size + offset;
     const positionOf = (time: number): number => at[time] ?? time + offset;
