@@ -17,6 +17,10 @@ it.each([wristwatch, flat].map((machine) => chartOf(machine)))(
     const parts = await splitChart(chart, {});
     expect(parts.length).toBeGreaterThan(1);
     expect(parts.filter(({ drawing }) => !fitsScreen(drawing)).map(({ path }) => path)).toEqual([]);
+    // Rows have the sign `→` too, so the caption explains the border of a box instead.
+    const hasDottedBox = parts.map(({ drawing }) => drawing.states.some((s) => s.state.isOutside));
+    expect(hasDottedBox.includes(true)).toBe(chart.id === flat.id);
+    expect(parts.map(({ drawing }) => drawing.caption!.includes('Dotted'))).toEqual(hasDottedBox);
     const drawn = parts.flatMap(({ drawing }) => drawing.states.map(({ state }) => state));
     const factsOf = (states: typeof drawn) =>
       states.flatMap(({ id, transitions }) => [

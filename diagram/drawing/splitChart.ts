@@ -83,7 +83,7 @@ class Splitter {
     const hasOutside = drawing.states.some(({ state }) => state.isOutside);
     const caption = [
       `${name}.`,
-      ...(hasOutside ? ['→ marks a state of another picture.'] : []),
+      ...(hasOutside ? ['Dotted states are in other pictures.'] : []),
       ...(this.#detail === 'events' ? ['Actions are left out.'] : []),
     ];
     return { ...drawing, caption: caption.join(' ') };
