@@ -262,7 +262,7 @@ export class AuditedModel implements Model {
   }
 
   #audited(state: ModelState, { text: structure, references } = this.keyOf(state)): AuditedState {
-    const { events, abstract } = this.#options;
+    const { events } = this.#options;
     const ids: string[] = [];
     const numbered = (token: string): string =>
       this.#ids.has(token) || this.#uuids.has(token)
@@ -272,7 +272,11 @@ export class AuditedModel implements Model {
     if (this.#uuids.size > 0) text = text.replace(uuidPattern, numbered);
     for (const item of references) text += ` ${this.#opaqueValues.get(item) || ''}`;
     this.#isKeying = true;
-    if (abstract === undefined && !this.#isImpure && references.length + ids.length > 0)
+    if (
+      this.#options.abstract === undefined &&
+      !this.#isImpure &&
+      references.length + ids.length > 0
+    )
       text += this.#guardPlatform.runStep(0, () =>
         guardResults(state, Array.isArray(events) ? events : []),
       );
