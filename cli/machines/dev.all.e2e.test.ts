@@ -64,6 +64,15 @@ describe('the development loop', () => {
     await outputOf(run);
   });
 
+  it('of raftchart dev says when its server is killed', async () => {
+    const machines = `${cart('filled')} console.log('process', process.pid + '.');`;
+    const workspace = projectWith({ 'machines.js': machines, ...price(1) });
+    const run = workspace.run('dev', './machines.js', `--port=${(await freePorts(1))[0]}`);
+    await run.printed(/console: /u);
+    process.kill(Number(/process (\d+)\./u.exec(run.output())![1]), 'SIGKILL');
+    await complains(run, 'was killed by SIGKILL; save a file to start it again');
+  });
+
   const viteConfig = (port: number) => `
     const load = (server) => server.ssrLoadModule('/app.js').catch(console.error);
     export default {

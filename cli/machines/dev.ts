@@ -83,12 +83,15 @@ class DevLoop {
     const child = fork(compiledMainPath, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     this.#loading = child;
     child.on('message', (report: DevReport) => this.#onReport(child, report));
-    child.on('exit', (code) => {
+    child.on('exit', (code, signal) => {
       if (child === this.#loading) this.#loading = undefined;
       else if (child === this.#current) this.#current = undefined;
       else return;
       this.#watcher.watchesAllModules = true;
-      if (code !== null) console.error(`${this.#file} has exited; save a file to start it again`);
+      // These signals usually go to the whole process group, which then stops anyway.
+      if (signal === 'SIGINT' || signal === 'SIGTERM') return;
+      const ending = code === null ? `was killed by ${signal}` : 'has exited';
+      console.error(`${this.#file} ${ending}; save a file to start it again`);
     });
   }
 
