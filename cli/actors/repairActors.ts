@@ -60,9 +60,12 @@ export async function repairActors(
       isComplete = cursor === undefined;
     }
   } finally {
+    const lines = outcomeLines(instances, dryRun);
+    if (operation === 'retry' && options.deadLetters === true && messages !== true)
+      lines.push('To deliver the dead letters, add --messages.');
     // Print what was done also if a later request has failed.
     if (isComplete || instances.length > 0)
-      printInstances(options, { instances, isComplete }, outcomeLines(instances, dryRun));
+      printInstances(options, { instances, isComplete }, lines);
   }
   const isMissing = ({ outcome, value }: RepairOutcome) =>
     keys.length > 0 && outcome === 'skipped' && value === undefined;
