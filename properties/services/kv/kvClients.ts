@@ -2,8 +2,9 @@
  * The Redis clients of a simulated run. Each client pipelines its requests on one connection, and
  * fails over to the next process when that connection closes. No client retries a request.
  */
+
+import { sha1Hex } from '../../../actors/basics/sha1.js';
 import { latin1Bytes } from '../../../services/host/protocol/latin1.js';
-import { sha1Hex } from '../../../services/host/protocol/sha1.js';
 import type { WorkloadContext } from '../../../sim/groups/workload.js';
 import type { SimulatedSocket } from '../../../sim/network/socket.js';
 import type { Operation } from '../../../sim/run.js';

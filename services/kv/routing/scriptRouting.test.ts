@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { sha1Hex } from '../../../actors/basics/sha1.js';
 import { firstQueryOpcode } from '../../host/protocol/commandEncoding.js';
 import { keySlot } from '../../host/protocol/keySlot.js';
 import { latin1Bytes } from '../../host/protocol/latin1.js';
-import { sha1Hex } from '../../host/protocol/sha1.js';
 import { slotCodec } from '../../host/protocol/slotCodec.js';
 import { TransactionEncoder } from '../../host/protocol/transactionEncoder.js';
 import type { CommandPort } from '../../host/redis/commandPort.js';

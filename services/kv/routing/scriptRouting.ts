@@ -10,6 +10,7 @@
  * removal of the only group that had the script. SCRIPT LOAD, EXISTS and FLUSH go to all groups.
  */
 
+import { sha1Hex } from '../../../actors/basics/sha1.js';
 import {
   CommandReader,
   commandFromFields,
@@ -19,7 +20,6 @@ import {
 import { FieldReader } from '../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../host/protocol/latin1.js';
 import { array, type Reply, replyType } from '../../host/protocol/reply.js';
-import { sha1Hex } from '../../host/protocol/sha1.js';
 import type { OnOutcome, PortOutcome } from '../../host/redis/commandPort.js';
 import { nestedCommandReader, unlessMalformed } from '../store/commands/commandTraits.js';
 import { noScript, scriptOpcode, shaLength } from '../store/commands/scriptCommands.js';

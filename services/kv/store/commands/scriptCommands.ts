@@ -10,6 +10,7 @@
  */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import { sha1Hex } from '../../../../actors/basics/sha1.js';
 import { capabilities } from '../../../../actors/capabilities.js';
 import {
   isLimitError,
@@ -28,7 +29,6 @@ import {
   type Reply,
   replyType,
 } from '../../../host/protocol/reply.js';
-import { sha1Hex } from '../../../host/protocol/sha1.js';
 import { charge, workMeter } from '../../../host/protocol/workMeter.js';
 import type { CompiledScript, ScriptHost, ScriptInput } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';

@@ -5,10 +5,10 @@
  * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
  */
 
+import { sha1Hex } from '../../../../actors/basics/sha1.js';
 import { CommandReader, commandFromFields } from '../../../host/protocol/commandEncoding.js';
 import { MalformedDataError } from '../../../host/protocol/fields.js';
 import { latin1, latin1Bytes } from '../../../host/protocol/latin1.js';
-import { sha1Hex } from '../../../host/protocol/sha1.js';
 import type { GroupSettings } from './groupSettings.js';
 import { ScriptSources, type StoredScript } from './scriptSources.js';
 import {

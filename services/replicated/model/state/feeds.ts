@@ -14,8 +14,8 @@
  * No step depends on it, so a speculation runs without it.
  */
 import type { UpcomingEntry } from '../../../../actors/applying/logAhead.js';
+import { sha1Hex } from '../../../../actors/basics/sha1.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
-import { sha1Hex } from '../../../host/protocol/sha1.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from './instance.js';
 import { bytesPerCharacter } from './instanceBytes.js';
 import { shardCount, shardOfAddress } from './shardMapping.js';

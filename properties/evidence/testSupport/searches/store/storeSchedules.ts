@@ -3,8 +3,8 @@
  * a new command needs no change here. Each run uses a few data types, so that its commands meet.
  */
 import * as fc from 'fast-check';
+import { sha1Hex } from '../../../../../actors/basics/sha1.js';
 import { latin1Bytes } from '../../../../../services/host/protocol/latin1.js';
-import { sha1Hex } from '../../../../../services/host/protocol/sha1.js';
 import {
   anyKey,
   callsOf,

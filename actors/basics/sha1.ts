@@ -1,4 +1,4 @@
-/** Computes SHA-1 (FIPS 180-4). Redis identifies a script by its SHA-1 digest. */
+/** Computes SHA-1 (FIPS 180-4), which identifies a Redis script, or a key in a feed of changes. */
 
 const blockBytes = 64;
 const schedule = new Int32Array(80);
