@@ -174,7 +174,7 @@ function removalOf(tombstone: Tombstone): WireChange {
 function expiryOf(feed: Feed, shard: number, { epoch, head, since }: Position): string | undefined {
   if (epoch === '') return undefined;
   if (!feed.descendsFrom(shard, epoch, head))
-    return 'it belongs to another feed, the cluster was restored, or too many leaders have followed';
+    return 'it belongs to another feed, the cluster was restored, or the leader changed too often';
   if (since < feed.shards[shard]!.floor)
     return 'the records of later removals are gone (keptBytes)';
   return undefined;
