@@ -1,7 +1,8 @@
 # The previous release's examples, and its tests of the public API, against the packed package.
 install_programs
-use_fast_node
 install_package
+# This drops the extra certificates, which the install may need.
+use_fast_node
 
 step 'the programs of the previous release keep working'
 # The tests find their runner and other libraries one folder above the installed package.
