@@ -15,6 +15,13 @@ export interface ExpectedFailure {
   readonly programs: readonly string[];
 }
 
+/** Returns the names of a test of `checkChart` that runs with and without `children`. */
+const searchTests = (title: string): string[] =>
+  [false, true].map(
+    (children) =>
+      `testing/completeness.all.test.ts: a complete search with children: ${children} ${title}`,
+  );
+
 export const expectedFailures: readonly ExpectedFailure[] = [
   {
     reason:
@@ -24,6 +31,22 @@ export const expectedFailures: readonly ExpectedFailure[] = [
       'properties/actors/assertActorLaws.all.test.ts: the search of replicated actors ' +
         'finds what only calls that share an entry',
     ],
+  },
+  {
+    reason:
+      'In 0.7.0, checkChart gave no verdict on correct charts with opaque values or overlapping ' +
+      'timers. These tests expect such a search to be incomplete.',
+    programs: [
+      'testing/checkChart.test.ts: checkChart neither passes nor invents a counterexample',
+      'testing/completeness.all.test.ts: a complete search is not needed for a counterexample',
+      ...searchTests('is impossible: instance of Counter'),
+      ...searchTests('is impossible: instance of WeakSet'),
+      ...searchTests('is impossible: creates a function'),
+    ],
+  },
+  {
+    reason: 'The verdict is the same, but the text of its assumption names each opaque value.',
+    programs: searchTests('passes, and says that the hidden state'),
   },
 ];
 
