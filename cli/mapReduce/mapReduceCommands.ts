@@ -58,7 +58,7 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
       mapReduce
         .command(type)
         .description(`run an app as a filter for Hadoop Streaming: ${summary}`),
-    );
+    ).option('--force-exit', 'exit 3 s after the last output, even if the app is still active');
     const addTextOption = type === 'reduce' ? addSeparatorOption : addEncodingOption;
     addTextOption(filterCommand).action((options: StreamOptions) =>
       actions.runFilter(type, options),

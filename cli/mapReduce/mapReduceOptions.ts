@@ -46,4 +46,6 @@ export interface StreamOptions {
   readonly encoding?: string;
   /** The text that a reducer prints between a key and its value. */
   readonly separator?: string;
+  /** Whether to exit after the last output, even if the app holds a timer or a connection. */
+  readonly forceExit?: boolean;
 }
