@@ -31,7 +31,7 @@ async function start(open: object, settings: object = {}) {
     const states = { open: state, over: { on: { back: 'open' } } };
     const config = { id: 'm', context: { log: [] }, initial: 'open', states, output: 'out' };
     return replicate(
-      { m: createMachine(config as never, parts as never) },
+      { m: createMachine(config as never, { ...parts, actions: { ...parts.actions } } as never) },
       { ...settings, ...options },
     );
   };
@@ -58,6 +58,7 @@ async function start(open: object, settings: object = {}) {
     group,
     admin,
     keys,
+    actions: parts.actions,
     deploy,
     wait,
     retry,
@@ -497,6 +498,20 @@ describe('a state that becomes active', () => {
     const { deploy, log } = await start(old);
     expect(await deploy(next)).toContain('may have run');
     expect([await deploy(next, (it) => ({ ...it, value: inner })), log()]).toEqual([inner, 'fee']);
+  });
+
+  it('is refused if its action may come from the body of a named action', async () => {
+    const { actions, deploy, log } = await start({ entry: 'fee' });
+    [actions.mail, actions.fee] = [actions.fee, assign(() => ({}))];
+    const next = { entry: 'fee', ...nested({ entry: 'mail' }) };
+    expect([await deploy(next), log()]).toEqual([expect.stringContaining('may have run'), 'fee']);
+  });
+
+  it('is entered although a named action has changed that did not lead to it', async () => {
+    const { actions, deploy, log } = await start({ on: { go: fee } });
+    actions.fee = assign(() => ({}));
+    const next = { on: { go: fee }, ...nested({ entry: 'mail' }) };
+    expect([await deploy(next), log()]).toEqual([inner, 'mail']);
   });
 
   it.each(['entry', 'exit'])('is refused if an earlier state loses its %s action', async (key) => {

@@ -29,6 +29,13 @@ it('calls no getter in the params of an action', () => {
   expect(labelFor({ config, to: 'ann' })).not.toEqual(labelFor({ config, to: 'bob' }));
 });
 
+it('calls no method of an RPC client in the params of an action', () => {
+  const calls: unknown[] = [];
+  const client = new Proxy(() => {}, { get: (_, name) => async () => calls.push(name) });
+  labelFor({ client });
+  expect(calls).toEqual([]);
+});
+
 it('reads a bounded part of params with cyclic references', () => {
   let readCount = 0;
   labelFor(serviceClient(() => readCount++));

@@ -9,8 +9,8 @@
  * - `code EVENT`: a hash of the transitions of an `after`, in whichever form they are written.
  *
  * A label has the names that the chart spells out, such as `spawnChild(audit)` or `assign(fee)`.
- * That of an inline action has a second line with a hash of its text, which varies with the
- * compiler.
+ * A hash of the action's text follows, which varies with the compiler: on a second line for an
+ * inline action, and after a tab for a named one.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { fieldsOf } from '../../../../machines/xstate/computedEvent.js';
@@ -18,6 +18,7 @@ import { messageType } from '../../../../machines/xstate/replicatedParts.js';
 import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import {
   type BuiltInFunction,
+  implementationsOf,
   isBuiltInAction,
   parseBuiltInEvent,
   type TransitionDefinition,
@@ -40,18 +41,19 @@ export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefin
     if (!states.has(id)) states.set(id, {});
     for (const label of added) (states.get(id)![trigger] ??= []).push(label);
   };
+  const toLabels = (action: unknown) => labelsOf(action, implementationsOf(machine).actions);
   for (const node of statesIn(machine.root)) {
-    add(node, 'entry', [...initialActionsOf(node), ...entryActionsOf(node)].flatMap(labelsOf));
-    add(node, 'on', [node.config.exit ?? []].flat().flatMap(labelsOf));
+    add(node, 'entry', [...initialActionsOf(node), ...entryActionsOf(node)].flatMap(toLabels));
+    add(node, 'on', [node.config.exit ?? []].flat().flatMap(toLabels));
     for (const [type, list] of [...transitionsByEvent(node), ['', node.always ?? []] as const]) {
       const kind = parseBuiltInEvent(type)?.kind;
       if (kind === 'after') add(node, `code ${type}`, [hashOfTransitions(list)]);
       for (const { actions, target = [] } of list) {
-        const own = actions.flatMap(labelsOf);
+        const own = actions.flatMap(toLabels);
         add(node, kind ? type : 'on', own);
         for (const to of target) {
           const exits = statesApart(node, to).flatMap(({ config }) => config.exit ?? []);
-          const passed = [...exits.flatMap(labelsOf), ...own];
+          const passed = [...exits.flatMap(toLabels), ...own];
           for (const entered of new Set([to, ...statesApart(to, node)]))
             add(entered, `from ${node.path.join('.')} ${kind ?? type}`, passed);
         }
@@ -94,7 +96,7 @@ function hashOfTransitions(list: readonly TransitionDefinition[]): string {
       target?.map(({ key }) => key),
       hashOfPart(guard),
       reenter,
-      actions.flatMap(labelsOf),
+      actions.flatMap((action) => labelsOf(action, {})),
     ]),
   );
 }
@@ -113,11 +115,11 @@ export function mayBeConfused(a: string, b: string): boolean {
   return (a === b && a.includes('\n')) || [a, b].every((it) => nameInLabel(it) === plainFunction);
 }
 
-/** An `assign` has a label for each of its fields. A hash of `params` follows after a tab. */
-function labelsOf(action: unknown): string[] {
+/** An `assign` has a label for each of its fields. A named action's hash covers its `params`. */
+function labelsOf(action: unknown, implementations: Readonly<Record<string, unknown>>): string[] {
   if (typeof action !== 'function') {
     const { type: name = action, params } = Object(action);
-    return [params === undefined ? String(name) : `${name}\t${hashOfPart(params)}`];
+    return [`${name}\t${hashOfPart(params)}${hashOfPart(implementations[name])}`];
   }
   const inline = (name: string, code: unknown): string => `${name}\n${hashOfPart(code)}`;
   if (!isBuiltInAction(action)) return [inline(plainFunction, action)];
@@ -150,8 +152,10 @@ const hashOfPart = (value: unknown): string => hashOfConfig(outlineOf(value, has
  * client of a service. Fields share the limit equally, so a large one does not hide its siblings.
  */
 function outlineOf(value: unknown, fieldsMax: number): unknown {
-  if (Object(value) !== value || (typeof value === 'function' && !('resolve' in value)))
-    return value;
+  if (Object(value) !== value) return value;
+  // A callable proxy, such as an RPC client, would take `toString` for a remote method.
+  if (typeof value === 'function' && !('resolve' in value))
+    return Function.prototype.toString.call(value);
   // Listing the keys of a long buffer would be slow.
   const isLong = ArrayBuffer.isView(value) && value.byteLength > fieldsMax;
   const names = isLong ? undefined : Object.keys(value as object);
