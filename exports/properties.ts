@@ -53,6 +53,7 @@ export type {
   ProtocolRpc,
   SendEvent,
 } from '../properties/protocols/protocol.js';
+export type { ArbitraryLike } from '../properties/search/arbitraryLike.js';
 export {
   assertLaws,
   assertTried,
