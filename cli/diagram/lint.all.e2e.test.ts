@@ -127,7 +127,8 @@ describe('a hang between two files', () => {
           this.machine = createMachine(upload.config);
           console.log('A constructor has run.');
         }
-      }`,
+      }
+      (async () => { for (;;) await fetch('/jobs'); })();`,
     'Api.js': `console.log('A module without machines has run.');
       export class Api {}`,
     'Page.js': `import { setup } from 'xstate';
@@ -166,7 +167,7 @@ describe('a hang between two files', () => {
     expect(lint('form.js', '--fail-on-advice', ...accepting).status).toBe(0);
   });
 
-  it('is found in the fields of classes, whose constructors do not run', () => {
+  it('is found in the fields of classes, although a child polls and no constructor runs', () => {
     const { stdout, stderr } = lint('Page.js');
     expect(stdout.match(/\w+ sends \w+/gu)).toEqual(['job sends FAILED', 'inline sends FAILED']);
     expect(stderr).not.toContain('has run');

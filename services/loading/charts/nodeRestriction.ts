@@ -13,6 +13,7 @@
 import fs from 'node:fs';
 import Module, { createRequire, isBuiltin, syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
+import { setImmediate } from 'node:timers/promises';
 import { selfTestActorId } from '../../../machines/xstate/xstateSelfTest.js';
 import { placeholder, withoutMarks } from './placeholder.js';
 
@@ -76,7 +77,8 @@ function unknownResult(operation: string): unknown {
   return placeholder(operation, 'that call is blocked without --allow-side-effects');
 }
 
-const resolves: Rule = { result: async (operation) => unknownResult(operation) };
+/** The result comes in a later tick, so that a module's polling loop cannot starve the loader. */
+const resolves: Rule = { result: (operation) => setImmediate(unknownResult(operation)) };
 const returnsThis: Rule = { result: (_, self) => self };
 const throws: Rule = {
   result(operation) {
