@@ -316,7 +316,6 @@ describe('a complete search', () => {
       ],
       ['the events that only * matches behave alike', { on: { '*': guarded(() => true).on.go } }],
       ['an instance of Counter is opaque', acting([]), () => ({ counter: new Counter() })],
-      ['objects with the same contents behave alike', acting([]), { list: [] }],
     ])('passes, and says that %s (%#)', (assumption, open, context) => {
       const machine = chart(open, context).provide({ actions: { save: effect } });
       const verdict = checkChart(machine, { canReach, children, strict: true });
@@ -385,6 +384,46 @@ describe('a complete search', () => {
         children,
       });
       expect(counterexample?.snapshot.context['file']).toBe(files[1]);
+    });
+
+    it('tells the opaque values of a context function apart', () => {
+      const context = () => ({ files: [new Blob(['a']), new Blob([])] });
+      const pick = (n: number) => ({ actions: assign({ file: (it: any) => it.context.files[n] }) });
+      const { on } = acting(assign({ size: (it) => it.context['file']?.size }));
+      const open = { on: { ...on, first: pick(0), second: pick(1) } };
+      const { counterexample } = checkChart(chart(open, context), {
+        invariants: { Filled: (it) => it.context['size'] !== 0 },
+        children,
+      });
+      expect(counterexample?.events).toEqual([{ type: 'second' }, { type: 'go' }]);
+    });
+
+    it('tells equal objects apart, which an assigner may compare by identity', () => {
+      const rows = [{ text: '' }, { text: '' }];
+      const select = { actions: assign({ selected: ({ event }) => event['row'] }) };
+      const open = staying((it) => ({
+        rows: it.rows.filter((row: object) => row !== it.selected),
+      }));
+      const verdict = checkChart(chart({ on: { stay: open.on.stay, select } }, { rows }), {
+        canReach: { Empty: ({ context }) => context['rows'].length === 0 },
+        events: rows.map((row) => ({ type: 'select', row })),
+        children,
+      });
+      expect(verdict.ok).toBe(true);
+    });
+
+    it('counts states that differ only in opaque constants once for `limit`', () => {
+      const add = {
+        guard: ({ context }: any) => context.files.length < 3,
+        actions: assign({ files: ({ context, event }) => [...context['files'], event['file']] }),
+      };
+      const verdict = checkChart(chart({ on: { add } }, { files: [] }), {
+        invariants,
+        events: ['a', 'b'].map((text) => ({ type: 'add', file: new Blob([text]) })),
+        limit: 5,
+        children,
+      });
+      expect(verdict).toMatchObject({ ok: true, states: 4 });
     });
 
     it('passes if `events` creates an opaque payload for each state', () => {

@@ -94,6 +94,8 @@ export interface ExploreModelOptions {
   readonly events: (snapshot: AnyMachineSnapshot) => readonly EventObject[];
   /** Maps a state to a key. States with the same key and the same timers count as one state. */
   readonly keyOf: (state: ModelState) => string;
+  /** Tells apart states with the same key. They count as one for `limit`. */
+  readonly variantOf?: ((state: ModelState) => string) | undefined;
   /** Extends the key of a state by its zone. */
   readonly withZone?: ((key: string, state: ModelState) => string) | undefined;
   readonly limit: number;
@@ -104,17 +106,25 @@ export function searchKey(state: ModelState, { keyOf }: ExploreModelOptions): st
   return state.clock.timers.reduce((key, { event }) => `${key} ${event.type}`, keyOf(state));
 }
 
+/** The most variants that a search explores for each state of its limit. */
+const variantsMax = 10;
+
 /** `onState` is called for each state, before the search asks for its events. */
 export function exploreModel(
   options: ExploreModelOptions,
   onState?: (state: ModelState) => void,
 ): ExploredPaths {
   const { model, events, limit, withZone = (key) => key } = options;
-  const stateKey = (state: ModelState) => withZone(searchKey(state, options), state);
+  const stateKey = (state: ModelState) =>
+    withZone(searchKey(state, options) + (options.variantOf?.(state) ?? ''), state);
+  const countsVariants = options.variantOf === undefined || options.withZone !== undefined;
   const graph = new Map<string, Edge[]>();
   const start = new SearchPath(model.initialState());
   // The map is also the queue, because iteration visits the entries that are added meanwhile.
   const shortestPaths = new Map([[stateKey(start.state), start]]);
+  const counted = new Set([
+    countsVariants ? stateKey(start.state) : searchKey(start.state, options),
+  ]);
   const isKnown = (last: PathStep) => shortestPaths.has(stateKey(last));
   const paths: ModelPath[] = [];
   let isTruncated = false;
@@ -134,7 +144,10 @@ export function exploreModel(
       const path = repeated ?? extendedPath;
       const pathEndKey = repeated === undefined ? target : stateKey(repeated.state);
       const isNew = !shortestPaths.has(pathEndKey);
-      if (isNew && shortestPaths.size < limit) {
+      const countedKey = isNew && !countsVariants ? searchKey(path.state, options) : pathEndKey;
+      const hasRoom = counted.size < limit || (counted.has(countedKey) && !isTruncated);
+      if (isNew && hasRoom && shortestPaths.size < limit * variantsMax) {
+        counted.add(countedKey);
         shortestPaths.set(pathEndKey, path);
         continue;
       }
@@ -146,7 +159,7 @@ export function exploreModel(
     if (moves.length === 0) paths.push(prefix);
   };
   withVirtualGlobals(undefined, () => shortestPaths.forEach(visit));
-  return { graph, shortestPaths, states: shortestPaths.size, paths, isTruncated };
+  return { graph, shortestPaths, states: counted.size, paths, isTruncated };
 }
 
 /** A possible next step: sending an event, or firing the next timer. */

@@ -120,7 +120,8 @@ export function searchModel(
     audited === undefined || options.abstract !== undefined
       ? stateKeyFunction(options, warnings)
       : (state: ModelState) => (state as AuditedState).text;
-  const search = { model, events, limit, keyOf };
+  const variantOf = audited && ((state: ModelState) => (state as AuditedState).identities);
+  const search = { model, events, limit, keyOf, variantOf };
   const onState = (state: ModelState): void => {
     const listed =
       audited !== undefined && state.pending.length > 0 ? listedIn(state.snapshot) : [];

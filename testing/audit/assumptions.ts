@@ -55,12 +55,10 @@ export class Assumptions {
   onContext(context: unknown): void {
     const isOwn = (item: unknown): boolean => !isActor(Object(item)) && !isMachine(item);
     for (const item of valueKey(context, (part) => (isOwn(part) ? undefined : 0)).references) {
-      if (item === context || !isOwn(item)) continue;
+      if (item === context || !isOwn(item) || !isOpaque(item)) continue;
       const kind =
         typeof item === 'object' ? `an instance of ${item!.constructor?.name}` : `a ${typeof item}`;
-      this.messages.add(
-        isOpaque(item) ? `${kind} is opaque` : 'objects with the same contents behave alike',
-      );
+      this.messages.add(`${kind} is opaque`);
     }
   }
 

@@ -6,7 +6,7 @@
  *
  * A search is complete only if it met no gap. Side effects are no gaps, but assumptions. So are
  * opaque values that a step creates, such as functions and random ids: only the results of guards
- * tell them apart.
+ * tell them apart. The identities of all other objects are tracked, because `===` can see them.
  */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { hostedActor, isCallbackLogic } from '../../machines/xstate/xstateInternals.js';
@@ -38,6 +38,8 @@ export interface AuditedState extends ModelState {
   readonly structure: string;
   /** The key of the state: its structure without random ids, and what the guards make of it. */
   readonly text: string;
+  /** Which of the state's objects are the same, or are constants, as `===` would show. */
+  readonly identities: string;
 }
 
 /** The result of a step, with its key if that was needed. */
@@ -77,8 +79,10 @@ export class AuditedModel implements Model {
   readonly #ids = new Set<string>();
   /** The ids from the model's own `crypto.randomUUID`. A repeated step gets the same ones. */
   readonly #uuids = new Set<string>();
-  /** The opaque values that states have held. A constant has a positive number, any other has 0. */
-  readonly #opaqueValues = new Map<unknown, number>();
+  /** The references that states have held. A constant has a positive number, any other has 0. */
+  readonly #references = new Map<unknown, number>();
+  /** The opaque values of the first initial context. */
+  #originals: readonly unknown[] | undefined;
   readonly #guardPlatform = new ModelPlatform();
   /** Whether guards run only for a key. The search may never take their transitions. */
   #isKeying = false;
@@ -107,6 +111,7 @@ export class AuditedModel implements Model {
       onAction: (action) => this.assumptions.onAction(action),
       sendOutside() {},
       onMachine,
+      onRebuilt: (snapshot) => this.#adoptCopies(snapshot),
       onStub: (actor) => this.#watchSnapshot(actor),
     });
     this.#inner = withZones(model, () => (this.hasOverlap = true));
@@ -145,8 +150,8 @@ export class AuditedModel implements Model {
         this.#distrust(`${event.type} carries a random id, which \`children\` cannot replay`);
     // A function may create its payloads anew for each state, so they are no constants.
     if (typeof this.#options.events === 'function')
-      for (const item of this.#newOpaqueValues(valueKey(event, withoutActors)))
-        this.#opaqueValues.set(item, 0);
+      for (const item of valueKey(event, withoutActors).references)
+        if (typeof item === 'object' && !this.#references.has(item)) this.#references.set(item, 0);
     const probe = this.#probes.get(event);
     const step = (): ModelState => this.#inner.step(state, event);
     return this.#audit(
@@ -230,10 +235,14 @@ export class AuditedModel implements Model {
     const count = (this.#countsByTransitions.get(name) ?? 0) + 1;
     this.#countsByTransitions.set(name, count);
     const isSampled = Number.isInteger(Math.log2(count) / 2);
-    if (!isSampled && before !== undefined && isSameState(before, state))
-      return Object.assign(state, { structure: before.structure, text: before.text });
+    if (!isSampled && before !== undefined && isSameState(before, state)) {
+      const { structure, text, identities } = before;
+      return Object.assign(state, { structure, text, identities });
+    }
     const key = probe?.key ?? this.keyOf(state);
-    this.#numberConstants(key, step);
+    // A transition that stores one constant may store others, so its next step is repeated too.
+    if (this.#numberConstants(key, step, isSampled, before === undefined))
+      this.#countsByTransitions.delete(name);
     const own = this.#audited(state, key);
     // Once a chart has created an id, any of its steps may create another.
     if (this.#isImpure || !(isSampled || this.#ids.size > 0)) return own;
@@ -248,17 +257,44 @@ export class AuditedModel implements Model {
     return own;
   }
 
-  #newOpaqueValues({ references }: ValueKey): unknown[] {
-    return references.filter((item) => !this.#opaqueValues.has(item) && isOpaque(item));
+  /** Numbers a step's new references, and says whether the repeated step has one of them too. */
+  #numberConstants(
+    { references }: ValueKey,
+    step: () => ModelState,
+    isSampled: boolean,
+    isStart: boolean,
+  ): boolean {
+    const items = references.filter((item) => !this.#references.has(item));
+    if (items.length === 0 || this.#isImpure || this.#options.abstract !== undefined) return false;
+    const repeated = isSampled || items.some(isOpaque) ? this.keyOf(step()).references : [];
+    const constants = items.filter(
+      (item) => repeated.includes(item) || (isStart && isOpaque(item)),
+    );
+    for (const item of items)
+      if (!this.#references.has(item))
+        this.#references.set(item, constants.includes(item) ? this.#references.size + 1 : 0);
+    return constants.length > 0;
   }
 
-  /** Numbers a step's new opaque values that are constants: the repeated step has them too. */
-  #numberConstants(key: ValueKey, step: () => ModelState): void {
-    const items = this.#options.abstract === undefined ? this.#newOpaqueValues(key) : [];
-    if (items.length === 0 || this.#isImpure) return;
-    const { references } = this.keyOf(step());
-    for (const item of items)
-      this.#opaqueValues.set(item, references.includes(item) ? this.#opaqueValues.size + 1 : 0);
+  /** With `children`, each step creates the initial context anew. Its copies count as the same. */
+  #adoptCopies({ context }: AnyMachineSnapshot): void {
+    if (this.#originals?.length === 0) return;
+    const copies = valueKey(context, withoutActors).references.filter(isOpaque);
+    this.#originals ??= copies;
+    for (const [index, item] of copies.entries())
+      this.#references.set(
+        item,
+        this.#references.get(this.#originals[index]) ?? this.#references.size + 1,
+      );
+  }
+
+  #identitiesOf(references: readonly unknown[]): string {
+    if (this.#isImpure || this.#options.abstract !== undefined) return '';
+    const numbers = new Map<unknown, number>();
+    const numberOf = (item: unknown): number =>
+      this.#references.get(item) ||
+      (numbers.get(item) ?? numbers.set(item, -numbers.size).get(item)!);
+    return ` ${references.map(numberOf).join()}`;
   }
 
   #audited(state: ModelState, { text: structure, references } = this.keyOf(state)): AuditedState {
@@ -270,18 +306,19 @@ export class AuditedModel implements Model {
         : token;
     let text = this.#ids.size === 0 ? structure : structure.replace(tokenPattern, numbered);
     if (this.#uuids.size > 0) text = text.replace(uuidPattern, numbered);
-    for (const item of references) text += ` ${this.#opaqueValues.get(item) || ''}`;
+    const isCreated = (item: unknown): boolean =>
+      isOpaque(item) && !this.#references.get(item) && !isActor(Object(item));
     this.#isKeying = true;
     if (
       this.#options.abstract === undefined &&
       !this.#isImpure &&
-      references.length + ids.length > 0
+      (ids.length > 0 || references.some(isCreated))
     )
       text += this.#guardPlatform.runStep(0, () =>
         guardResults(state, Array.isArray(events) ? events : []),
       );
     this.#isKeying = false;
-    return Object.assign(state, { structure, text });
+    return Object.assign(state, { structure, text, identities: this.#identitiesOf(references) });
   }
 
   /** Whether a step's results are equal but for ids: strings or long numbers that all differ. */

@@ -128,6 +128,7 @@ export class ActorTreeModel implements Model {
     const tree = this.#platform.runStep(0, () => {
       this.#platform.nowMs = 0;
       const rebuilt = new ActorTree(this.#machine, this.#input, this.#names, this.#hooks);
+      this.#hooks.onRebuilt?.(rebuilt.actors[0]!.getSnapshot());
       for (const delivery of deliveries) {
         // A chart that depends on chance may leave the path of the previous replay.
         if (!rebuilt.canDeliver(delivery)) break;

@@ -159,6 +159,8 @@ export interface ModelHooks {
   onGap?(message: string): void;
   /** Called when a child takes the id of one that still runs. */
   onReplaced?(id: string): void;
+  /** Called with the initial state whenever a tree of actors is created for a step. */
+  onRebuilt?(snapshot: AnyMachineSnapshot): void;
   /** Called before a machine in a tree of actors starts. */
   onMachine?(machine: AnyStateMachine): void;
   onAction?(action: BoundAction): void;
