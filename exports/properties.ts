@@ -91,3 +91,4 @@ export {
   type ShardSearch,
   searchShards,
 } from '../properties/services/shards/assertShardLaws.js';
+export type { Schedule } from '../sim/schedule.js';
