@@ -5,6 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterAll, describe, expect, it } from 'vitest';
 import { mainPath } from '../testSupport/commandRun.fixture.js';
+import { outputOf } from '../testSupport/processes.fixture.js';
 import { projectWith } from '../testSupport/project.fixture.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-lint-'));
@@ -200,4 +201,15 @@ it('an advisory rule warns, and does not fail even a strict run', async () => {
   const run = projectWith({ 'order.js': source }).run('lint', 'order.js', '--strict');
   expect(await run.ended, run.stderr).toBe(0);
   expect(run.output()).toMatch(/order.js:5: warning: .*\(mixed-undelivered\)/u);
+});
+
+it('finds a machine that a module creates after a blocked call', async () => {
+  const project = projectWith({
+    'app.mjs': `import { createMachine } from 'xstate';
+      const build = (target) => createMachine({ id: 'job', initial: 'idle', states: {
+        idle: { on: { go: target } }, done: { type: 'final' },
+      } });
+      fetch('/settings').then(() => build('done'));`,
+  });
+  expect(await outputOf(project.run('lint', 'app.mjs#job'))).toContain('machines: 1');
 });

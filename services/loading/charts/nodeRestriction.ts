@@ -77,8 +77,19 @@ function unknownResult(operation: string): unknown {
   return placeholder(operation, 'that call is blocked without --allow-side-effects');
 }
 
-/** The result comes in a later tick, so that a module's polling loop cannot starve the loader. */
-const resolves: Rule = { result: (operation) => setImmediate(unknownResult(operation)) };
+/**
+ * A blocked promise resolves in the same tick, so that the code after it has run when the loader
+ * collects the machines. One in this many waits for the next tick, because a module's polling loop
+ * would otherwise starve the loader.
+ */
+const resolutionsPerTick = 1_000;
+let resolutionCount = 0;
+const resolves: Rule = {
+  async result(operation) {
+    if (++resolutionCount % resolutionsPerTick === 0) await setImmediate();
+    return unknownResult(operation);
+  },
+};
 const returnsThis: Rule = { result: (_, self) => self };
 const throws: Rule = {
   result(operation) {
