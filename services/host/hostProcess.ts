@@ -450,6 +450,7 @@ export class HostProcess implements KvServer, HasMonitoredSource {
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       heapBytes: () => this.#groups.reduce((sum, { heapBytes }) => sum + heapBytes, 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),
+      isReplaying: () => this.#activeGroups.some(({ isReplaying }) => isReplaying),
       redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,
       randomId: this.#randomId,

@@ -18,9 +18,9 @@ const summaryOf = (reply: RespValue): RespValue =>
   isError(reply) ? reply.error.match(/^[A-Z]+|(?<=because of: )[A-Z]+/gu)!.join(' ') : reply;
 
 /** Runs three processes, and returns the replies of each step. */
-function play(groups: readonly string[], steps: readonly Step[]): RespValue[][] {
+function play(groups: readonly string[], steps: readonly Step[], overrides = {}): RespValue[][] {
   const endMs = startMs + steps.at(-1)![0] + 1_000;
-  const schedule = { ...benignGroups(groups, 3, endMs), quietMs: 0, turns };
+  const schedule = { ...benignGroups(groups, 3, endMs), quietMs: 0, turns, ...overrides };
   const replies = steps.map((): RespValue[] => []);
   const { violations } = simulateGroups({
     schedule,
@@ -135,4 +135,23 @@ describe('CONFIG SET maxmemory', () => {
       ['OK'],
     ]);
   });
+});
+
+it('a process that replays a time of full memory stops no writes on the others', slow, () => {
+  const fault = { kind: 'kill', server: 2 };
+  const windows = [{ group: 'main', at: startMs + 6_000, dur: 500, fault }];
+  const whileFull = Array.from({ length: 150 }, (_, n): Step => [100 + 20 * n, 0, 'DEL other']);
+  const writes = Array.from({ length: 10 }, (_, n): Step => [7_000 + 500 * n, 0, 'SET a 1']);
+  const replies = play(
+    ['main'],
+    [
+      [0, 0, ['SET', 'large', 'x'.repeat(60_000)]],
+      [50, 0, ['SET', 'larger', 'x'.repeat(60_000)]],
+      ...whileFull,
+      [3_200, 0, 'SET a 1', 'FLUSHALL'],
+      ...writes,
+    ],
+    { windows, dataBytes: 100_000, turns: { ...turns, turnMs: 20 } },
+  );
+  expect(replies.slice(-11)).toEqual([['OOM', 'OK'], ...writes.map(() => ['OK'])]);
 });

@@ -56,6 +56,8 @@ export interface GroupHost extends Pick<GroupStoreHost, 'slowLog'> {
   readonly heldBytes: () => number;
   readonly heapBytes: () => number;
   readonly hostedGroups: () => readonly string[];
+  /** Whether any hosted group is still replaying its log. */
+  readonly isReplaying: () => boolean;
   readonly redisAddress: string;
   readonly neighbours: GroupStoreHost['neighbours'];
   readonly randomId: () => string;
@@ -82,6 +84,8 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
   readonly #service: GroupService;
   readonly #store: GroupStore;
   readonly #identity: IdentityHooks;
+  /** The group's commit index when this server first learned it from a leader. */
+  #replayEndIndex: number | undefined;
 
   constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
     const { id, settings, cluster, servers } = options;
@@ -230,6 +234,14 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
     });
   }
 
+  /** Whether the server has yet to apply entries that were committed before it started. */
+  get isReplaying(): boolean {
+    const { leaderId, term, committedTerm, knownCommitIndex, lastApplied } = this.actor;
+    // A new leader knows what is committed only once an entry of its own term is (§8).
+    if (leaderId !== undefined && committedTerm === term) this.#replayEndIndex ??= knownCommitIndex;
+    return lastApplied < (this.#replayEndIndex ?? knownCommitIndex);
+  }
+
   /** Memory used by this group's data, in bytes. */
   get heldBytes(): number {
     return this.#store.heldBytes();
@@ -360,6 +372,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       whenFull: () => this.#store.whenFull?.(),
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,
+      isReplaying: host.isReplaying,
       clock: platform.clock,
       queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),

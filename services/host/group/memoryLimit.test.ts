@@ -8,13 +8,14 @@ function cluster(...limits: readonly number[]) {
   const clock = new ManualClock();
   const lines: string[] = [];
   const servers = limits.map((maxBytes, index) => {
-    const used = { bytes: 0 };
+    const used = { bytes: 0, isReplaying: false };
     const limit = new MemoryLimit({
       id: `s${index + 1}`,
       maxBytes,
       usedBytes: () => used.bytes,
       groupBytes: () => used.bytes,
       hostedGroups: () => ['main/2', `beside s${index + 1}`],
+      isReplaying: () => used.isReplaying,
       clock,
       queryLeader: (query, done) => done(leader.reply(query)),
       report: (line) => lines.push(line),
@@ -71,6 +72,17 @@ describe('the memory limit', () => {
     expect(fullFlags()).toEqual([true, true, true]);
     clock.advance(5_000);
     expect(fullFlags()).toEqual([false, false, true]);
+  });
+
+  it('does not apply to the others while the full server replays its log', () => {
+    const { clock, servers, fullFlags } = cluster(100, 100, 100);
+    const [{ limit }, { used }] = [servers[0]!, servers[2]!];
+    Object.assign(used, { bytes: 120, isReplaying: true });
+    clock.advance(2_000);
+    expect([fullFlags(), limit.leastFreeBytes]).toEqual([[false, false, true], 100]);
+    used.isReplaying = false;
+    clock.advance(2_000);
+    expect([fullFlags(), limit.leastFreeBytes]).toEqual([[true, true, true], -20]);
   });
 
   it('applies only locally with an older leader or without a leader', () => {

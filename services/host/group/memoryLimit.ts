@@ -15,7 +15,8 @@
  * to this one before it is full (`freeMemoryFor`).
  *
  * Below feature level 5 there is no ceiling: writes in flight and those of native clients can
- * exceed the limit. A server's limit is not enforced while it is down.
+ * exceed the limit. A server's limit is not enforced while it is down, or while it replays its log
+ * after a start: the replay may pass through a time when the memory was full.
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -54,6 +55,8 @@ export interface MemoryLimitOptions {
   readonly whenFull?: () => string | undefined;
   /** Returns the groups that share this process's memory. */
   readonly hostedGroups?: () => readonly string[];
+  /** Whether `usedBytes` counts data of the past, because a log is replayed. Default: false. */
+  readonly isReplaying?: () => boolean;
   readonly clock: Clock;
   /** Sends a query to the leader. `done` receives undefined if there is no reply. */
   readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
@@ -182,7 +185,10 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     this.logIfNewlyFull();
     this.#forgetOldReports();
     const { id, clock, queryLeader } = this.#options;
-    const query = encodeFullServersQuery(id, this.#isSelfFull, this.#ownFreeMemory);
+    const room = this.#ownFreeMemory;
+    const query = this.#options.isReplaying?.()
+      ? encodeFullServersQuery(id, false, room && { ...room, belowLimitBytes: undefined })
+      : encodeFullServersQuery(id, this.#isSelfFull, room);
     queryLeader(query, (reply) => {
       if (reply !== undefined)
         this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
