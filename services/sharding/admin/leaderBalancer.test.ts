@@ -27,7 +27,10 @@ function cluster(leaders: string[], versionsOfS2?: object) {
           ...(versionsOfS2 && { versions: { chartSets: ['a'] } as never }),
         }),
         applyLagMsOf: (follower) => applyLagsMs.get(follower) ?? 0,
-        pollVersions: (done) => done(new Map([['s2', versionsOfS2 as never]])),
+        pollVersions(done) {
+          const responsive = ids.filter((it) => !down.has(it));
+          done(new Map(responsive.map((it) => [it, (it === 's2' ? versionsOfS2 : {}) as never])));
+        },
         events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
         transfer: (to) => void (leaders[index] = to),
       };
@@ -147,6 +150,15 @@ it("an operator's transfer stays after the leaders have been balanced", () => {
   runBalancers();
   leaders.fill('s1');
   expect(runBalancers()).toEqual(['s1', 's1', 's1', 's1']);
+});
+
+it('a follower that stops just before the poll of the versions gets no group', () => {
+  const { runBalancers, elect, down, clock } = cluster(['s1', 's1'], {});
+  elect('leaderSilent');
+  runBalancers(2);
+  down.set('s2', clock.monotonicMs());
+  expect(runBalancers(1)).toEqual(['s1', 's1']);
+  expect(runBalancers()).toEqual(['s1', 's3']);
 });
 
 it('the versions are not polled again while a poll may be in flight', () => {

@@ -82,6 +82,8 @@ export class LeaderBalancer {
     this.scheduleBalancing();
     const own = group.status().versions!.chartSets ?? [];
     group.pollVersions((servers) => {
+      // A follower that has not responded may be restarting, so wait for the next round.
+      if ([...available].some((id) => servers.get(id) === undefined)) return;
       const { willing } = rankSuccessors(
         new Map([...available].map((id) => [id, servers.get(id)])),
         (versions) => versions?.chartSets?.some((it) => own.includes(it)) !== false,
