@@ -137,7 +137,10 @@ describe('CONFIG SET maxmemory', () => {
   });
 });
 
-it('a process that replays a time of full memory stops no writes on the others', slow, () => {
+it.each([
+  { source: 'log', settings: {} },
+  { source: 'snapshot', settings: { snapshotAfterEntries: 100 } },
+])('a process whose $source has a time of full memory stops no writes', slow, ({ settings }) => {
   const fault = { kind: 'kill', server: 2 };
   const windows = [{ group: 'main', at: startMs + 6_000, dur: 500, fault }];
   const whileFull = Array.from({ length: 150 }, (_, n): Step => [100 + 20 * n, 0, 'DEL other']);
@@ -151,7 +154,7 @@ it('a process that replays a time of full memory stops no writes on the others',
       [3_200, 0, 'SET a 1', 'FLUSHALL'],
       ...writes,
     ],
-    { windows, dataBytes: 100_000, turns: { ...turns, turnMs: 20 } },
+    { windows, settings, dataBytes: 100_000, turns: { ...turns, turnMs: 20 } },
   );
   expect(replies.slice(-11)).toEqual([['OOM', 'OK'], ...writes.map(() => ['OK'])]);
 });

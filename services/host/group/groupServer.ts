@@ -372,7 +372,9 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       whenFull: () => this.#store.whenFull?.(),
       groupBytes: () => this.heldBytes,
       hostedGroups: host.hostedGroups,
-      isReplaying: host.isReplaying,
+      // Until it hears from a leader, a server has only the data of its snapshot.
+      isReplaying: () =>
+        host.isReplaying() || (this.#replayEndIndex === undefined && this.actor.lastApplied > 0),
       clock: platform.clock,
       queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
