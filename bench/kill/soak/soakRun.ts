@@ -232,5 +232,7 @@ class Soak {
       ...(await this.#application.usage()),
     };
     for (const [owner, usage] of Object.entries(usages)) this.#resources.record(owner, usage);
+    // A measurement pauses the survivor, and the next fault must not add its wait to that pause.
+    await this.#site.timeline.pendingWaits();
   }
 }
