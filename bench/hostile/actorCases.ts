@@ -39,8 +39,9 @@ function actorCase(name: string, machine: MachineName, event: AnyEventObject): H
 }
 
 export const actorCases: readonly HostileCase[] = [
-  // The first slow step blocks the leader for longer than an election timeout.
-  { ...actorCase('an endless action', 'loan', { type: 'plan', cents: 0 }), electionsMax: 1 },
+  // The first slow step blocks the leader for longer than an election timeout. The next leader
+  // interrupts the same step, and then hands over, which is a second election.
+  { ...actorCase('an endless action', 'loan', { type: 'plan', cents: 0 }), electionsMax: 2 },
   actorCase('start 200 activities with 10 kB', 'newsletter', {
     type: 'send',
     html: 'x'.repeat(10_000),
