@@ -128,9 +128,14 @@ function machineOf(chart: Chart, isChild: boolean): AnyStateMachine {
     }[kind];
     return tag;
   };
-  const configOf = ({ tag, entry, exit, timers, hasJob, substate }: State): object => ({
+  // A substate without a job has its parent's receiver, so that a moved action stays the same.
+  const configOf = (
+    { tag, entry, exit, timers, hasJob, substate }: State,
+    parentReceiver = 'echo',
+    receiver = hasJob ? `echo${tag}` : parentReceiver,
+  ): object => ({
     entry: [
-      ...entry.map((it) => nameOf(it, hasJob ? `echo${tag}` : 'echo')),
+      ...entry.map((it) => nameOf(it, receiver)),
       ...(hasJob ? [assign({ [tag]: tag })] : []),
     ],
     exit: exit.map((it) => nameOf(it)),
@@ -143,7 +148,7 @@ function machineOf(chart: Chart, isChild: boolean): AnyStateMachine {
         { id: tag, src: 'job', input: ({ context }: any) => context[tag] },
       ],
     }),
-    ...(substate && { initial: 'inner', states: { inner: configOf(substate) } }),
+    ...(substate && { initial: 'inner', states: { inner: configOf(substate, receiver) } }),
   });
   const regions = chart.map((steps, n) => {
     const [s0, s1] = steps.map((it, step) => ({ ...configOf(it), on: { next: `s${step + 1}` } }));
