@@ -95,6 +95,19 @@ it('a few attempts of each worker report progress, and send a limited amount', (
   expect(report('m/new')).toBe(true);
 });
 
+it('the late reports of a former leader leave the places of the current leader free', () => {
+  const { store, addresses } = createLender(limits.finishersMax + 1);
+  const [loans, last] = [new MemoryLoans(), addresses.at(-1)!];
+  const report = (address: string, term: number): boolean => {
+    const instance = store.get(address)!;
+    const activity = { ...instance.activities[0]!, claim: { term, token: term } };
+    store.change({ ...instance, activities: [activity], lastNumber: store.lastNumber });
+    return loans.admitProgress({ work: 'a', address, store, freeBytes: 0 }, activity, 0);
+  };
+  expect(addresses.filter((address) => !report(address, 1))).toEqual([last]);
+  expect(report(last, 2)).toBe(true);
+});
+
 describe('the guard of a group with a limit of 100,000 bytes', () => {
   const ending = releaseOf(
     createMachine({ initial: 'a', states: { a: {}, z: { type: 'final' } } }),

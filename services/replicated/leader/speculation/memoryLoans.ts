@@ -50,7 +50,8 @@ interface Account {
 interface Stream {
   readonly address: string;
   readonly token: number;
-  readonly worker: string | undefined;
+  /** The process that runs the attempt: the id of a worker, or the term of a leader. */
+  readonly runner: string | number;
   sentBytes: number;
 }
 
@@ -128,17 +129,19 @@ export class MemoryLoans {
   admitProgress(request: LoanRequest, { number, claim }: Activity, sentBytes: number): boolean {
     const { address, store, work } = request;
     const { streams } = this.#accountOf(work);
-    const { token, worker } = claim!;
+    const { token, worker, term } = claim!;
+    const runner = worker ?? term;
     if (streams.get(number)?.token !== token) {
-      // Each process has its own places, since the attempts of a lost worker wait for slots too.
+      // Each process has its own places. The attempts of a lost worker or a former leader keep
+      // theirs until they start again, and for that they need the slots of the running attempts.
       let count = 0;
       for (const [other, stream] of streams) {
         const now = liveActivitiesOf(store.get(stream.address)).find((it) => it.number === other);
         if (now?.claim?.token !== stream.token) streams.delete(other);
-        else if (stream.worker === worker) count++;
+        else if (stream.runner === runner) count++;
       }
       if (count >= limits.finishersMax) return false;
-      streams.set(number, { address, token, worker, sentBytes: 0 });
+      streams.set(number, { address, token, runner, sentBytes: 0 });
     }
     const stream = streams.get(number)!;
     if (sentBytes > 0 && stream.sentBytes >= limits.stateLengthMax) return false;
