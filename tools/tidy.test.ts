@@ -520,7 +520,7 @@ describe('tests must pass on a busy machine, so they', () => {
       // checks that machines cannot read the clock
       'services/replicated/log/legacy/nondeterminismGuards.test.ts',
       'services/replicated/sandbox/sandbox.test.ts',
-      'properties/evidence/testSupport/searches/cluster/workloads/nodeValues.ts',
+      'properties/evidence/testSupport/searches/cluster/workloads/steps/nodeValues.ts',
       // A mock provider needs a clock for its rate limit. The test asserts only counts.
       'services/replicated/server/rateLimits.all.e2e.test.ts',
     );

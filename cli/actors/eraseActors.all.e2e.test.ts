@@ -9,7 +9,7 @@ import { assign, createMachine } from 'xstate';
 import { nodeProgressNote } from '../../actors/store/nodeProgressNote.js';
 import { overrideLimits } from '../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../properties/evidence/testSupport/eventually.js';
-import { holdsSecret } from '../../properties/evidence/testSupport/searches/cluster/workloads/nodeSecrets.js';
+import { holdsSecret } from '../../properties/evidence/testSupport/searches/cluster/workloads/operations/nodeSecrets.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
 import { replicate } from '../../services/replicated/replicate.js';

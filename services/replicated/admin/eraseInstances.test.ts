@@ -7,7 +7,7 @@ import {
   filesWithSecret,
   secret,
   user,
-} from '../../../properties/evidence/testSupport/searches/cluster/workloads/erasure.js';
+} from '../../../properties/evidence/testSupport/searches/cluster/workloads/operations/erasure.js';
 import { VirtualTime } from '../../../properties/evidence/testSupport/virtualTime.js';
 import { createTestCluster } from '../../../testing/createTestCluster.js';
 import type { EraseRequest } from '../../operations/admin/actorAdmin.js';

@@ -1,7 +1,7 @@
 /** Mutants of deploys: work in flight that reaches the wrong code, is lost, or waits for ever. */
 
-import { linkLaws } from '../searches/cluster/workloads/children.js';
 import { deployLaws } from '../searches/cluster/workloads/deploys/deployLaws.js';
+import { linkLaws } from '../searches/cluster/workloads/messages/children.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 

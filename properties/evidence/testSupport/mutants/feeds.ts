@@ -1,6 +1,6 @@
 /** Mutants of feeds of changes: readers that silently miss a change. */
 
-import { feedLaw } from '../searches/cluster/workloads/feeds.js';
+import { feedLaw } from '../searches/cluster/workloads/reading/feeds.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 

@@ -1,6 +1,6 @@
 /** Mutants of rejections: messages that are lost or repeated, and ids that are used up. */
 
-import { creditLaw } from '../searches/cluster/workloads/credits.js';
+import { creditLaw } from '../searches/cluster/workloads/messages/credits.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 

@@ -3,8 +3,8 @@
 import { actorLawNames } from '../actorProbes/peers/actorLaws.js';
 import { hazardLawName } from '../actorProbes/peers/hazards.js';
 import { repairLawName } from '../actorProbes/peers/repairs.js';
-import { progressLaws } from '../searches/cluster/workloads/progress.js';
-import { rateLaw } from '../searches/cluster/workloads/rates.js';
+import { progressLaws } from '../searches/cluster/workloads/activities/progress.js';
+import { rateLaw } from '../searches/cluster/workloads/activities/rates.js';
 import type { Mutant } from './mutant.js';
 import { layerSpace, type SearchSpace } from './searchSpace.js';
 import { replaceIn } from './sourceReplacement.js';

@@ -9,9 +9,9 @@ import { minimizeAsync } from '../minimizeAsync.js';
 import type { ClusterSchedule } from './clusterRun.js';
 import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
-import { creditSituations } from './workloads/credits.js';
-import { feedSituations } from './workloads/feeds.js';
-import { restartEndings } from './workloads/restarts.js';
+import { creditSituations } from './workloads/messages/credits.js';
+import { restartEndings } from './workloads/operations/restarts.js';
+import { feedSituations } from './workloads/reading/feeds.js';
 import { type WorkloadName, workloadTable } from './workloads/workloadTable.js';
 import { faultPhaseMs } from './world.js';
 
