@@ -5,8 +5,8 @@ import type { Status } from '../../../actors/observing/status.js';
 import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
-/** Three processes, each with a server of every group. */
-function cluster(leaders: string[], versionsOfS2?: object) {
+/** Three processes. By default, each has a server of every group. */
+function cluster(leaders: string[], versionsOfS2?: object, membersOfFirst?: string[]) {
   const clock = new ManualClock();
   const ids = ['s1', 's2', 's3'];
   /** For each server that is down, the time of its failure in ms. */
@@ -16,6 +16,7 @@ function cluster(leaders: string[], versionsOfS2?: object) {
   const events = leaders.map(() => new Subject<RaftEvent>());
   const processes = ids.map((id) => {
     const groups = leaders.map((_, index): BalancedGroup => {
+      const members = index === 0 ? (membersOfFirst ?? ids) : ids;
       return {
         name: `main/${index + 1}`,
         get isLeader() {
@@ -23,13 +24,13 @@ function cluster(leaders: string[], versionsOfS2?: object) {
         },
         leaderId: () => leaders[index],
         status: () => ({
-          ...statusOf(ids, silentMs),
+          ...statusOf(members, silentMs),
           ...(versionsOfS2 && { versions: { chartSets: ['a'] } as never }),
         }),
         applyLagMsOf: (follower) => applyLagsMs.get(follower) ?? 0,
         pollVersions(done) {
-          const responsive = ids.filter((it) => !down.has(it));
-          done(new Map(responsive.map((it) => [it, (it === 's2' ? versionsOfS2 : {}) as never])));
+          const versionsOf = (it: string) => (it === 's2' ? versionsOfS2 : {}) as never;
+          done(new Map(members.map((it) => [it, down.has(it) ? undefined : versionsOf(it)])));
         },
         events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
         transfer: (to) => void (leaders[index] = to),
@@ -159,6 +160,12 @@ it('a follower that stops just before the poll of the versions gets no group', (
   down.set('s2', clock.monotonicMs());
   expect(runBalancers(1)).toEqual(['s1', 's1']);
   expect(runBalancers()).toEqual(['s1', 's3']);
+});
+
+it('leaders are balanced although a voter is no member of the first group', () => {
+  const { runBalancers, elect } = cluster(['s1', 's1'], {}, ['s1', 's2']);
+  elect('leaderSilent');
+  expect(runBalancers()).toEqual(['s1', 's2']);
 });
 
 it('the versions are not polled again while a poll may be in flight', () => {

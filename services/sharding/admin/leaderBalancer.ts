@@ -82,8 +82,9 @@ export class LeaderBalancer {
     this.scheduleBalancing();
     const own = group.status().versions!.chartSets ?? [];
     group.pollVersions((servers) => {
-      // A follower that has not responded may be restarting, so wait for the next round.
-      if ([...available].some((id) => servers.get(id) === undefined)) return;
+      // A follower that has not responded may be restarting, so wait for the next round. The poll
+      // covers only the members of one group, so a voter of another group may be missing from it.
+      if ([...servers].some(([id, versions]) => available.has(id) && !versions)) return;
       const { willing } = rankSuccessors(
         new Map([...available].map((id) => [id, servers.get(id)])),
         (versions) => versions?.chartSets?.some((it) => own.includes(it)) !== false,
