@@ -24,13 +24,7 @@ interface TurnOptions {
 }
 
 const backlogMs = 3_000;
-/** The time for a call that waits for no turn. */
-const callMs = 300;
-/**
- * What each group's backlog may add to a call. The first call of a client takes two commits, and
- * waits for about eight turns of up to 40 ms. Groups in one process take their turns in sequence.
- */
-const turnsMs = 300;
+const callMsMax = 600;
 /** Beside busy clients, the backlog may take this many times as long as alone. */
 const slowdownMax = 5;
 
@@ -80,6 +74,8 @@ export function backlogWorkload(dice: Dice, _isAlone: boolean, given?: object): 
   const machines = createMachines(options, keys);
   return {
     code: () => machines,
+    // The simulator's port gives up on a slow server and retries, which would add to the waits.
+    usesShippedClient: true,
     programs: { 'Work Takes Turns': (world) => takeTurns(world, machines, keys, options) },
     describe: () => [JSON.stringify(options)],
   };
@@ -94,7 +90,6 @@ async function takeTurns(
   const { clock } = cluster;
   // With two groups, nothing would slow the callers whose messages leave their group.
   const type = forwards && cluster.groups.length === 1 ? 'forward' : 'add';
-  const callMsMax = callMs + turnsMs * cluster.groups.length;
   const timed = async (name: string, call: Promise<unknown>, ownMs = 0): Promise<void> => {
     const sinceMs = clock.monotonicMs();
     await call;
