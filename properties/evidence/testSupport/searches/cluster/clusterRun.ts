@@ -40,8 +40,13 @@ export interface ClusterSchedule extends GroupsSchedule<Step> {
 
 /** How long after its end a fault can still delay a call, in ms. */
 const recoveryMs = 2_500;
-/** An election can come this much later still, since a pause extends its timeout to up to 4 s. */
+/**
+ * An election can come this much later still, since a pause extends its timeout to up to 4 s.
+ * Only the calls that wait for that election get this further time.
+ */
 const lateElectionMs = 2_000;
+/** The time in which a client finds a new leader, in ms. */
+const redirectMs = 300;
 
 export class ClusterRun {
   readonly #schedule: ClusterSchedule;
@@ -61,6 +66,7 @@ export class ClusterRun {
   #endImbalance: (() => void) | undefined;
   #gate: Promise<void> = Promise.resolve();
   #startMs = Number.POSITIVE_INFINITY;
+  #lastElectionMs = Number.NEGATIVE_INFINITY;
 
   constructor({ schedule, seed }: Case<Step>) {
     this.#schedule = schedule as ClusterSchedule;
@@ -243,14 +249,19 @@ export class ClusterRun {
   }
 
   #explain(fromMs: number, toMs = this.#nowMs): boolean {
+    const meetsElection =
+      (fromMs <= this.#lastElectionMs + redirectMs && this.#lastElectionMs <= toMs) ||
+      this.#cluster.awaitsElection;
+    const graceMs = recoveryMs + (meetsElection ? lateElectionMs : 0);
     return [...this.#periods, ...this.#cluster.faultPeriods].some(
-      (it) => it.fromMs <= toMs && fromMs <= it.untilMs + recoveryMs,
+      (it) => it.fromMs <= toMs && fromMs <= it.untilMs + graceMs,
     );
   }
 
   #onElection({ number }: Process): void {
     const nowMs = this.#nowMs;
-    if (nowMs > this.#startMs && !this.#explain(nowMs - lateElectionMs))
+    this.#lastElectionMs = nowMs;
+    if (nowMs > this.#startMs && !this.#explain(nowMs))
       this.#cluster.fail(new Violated('Elections Need a Cause', `process ${number} is elected`));
     const { groups, servers } = this.#schedule;
     const leaders = groups.flatMap((group) => this.#cluster.leaderOf(group)?.process ?? []);

@@ -295,6 +295,13 @@ export class HostCluster {
     return this.#leaders.get(group)!;
   }
 
+  /** Whether a group has no leader at this moment. */
+  get awaitsElection(): boolean {
+    return this.groups.some((name) =>
+      this.#groups.group(name).servers.every(({ actor }) => !actor?.isLeader),
+    );
+  }
+
   storeOf(group: string): InstanceStore {
     return this.leaderOf(group).server[attachSearch]().store;
   }
