@@ -310,6 +310,7 @@ class ActivityTest {
         worker ? [{ id: worker.id, running: 1, isLost: false }] : [],
       );
       const kind = round > 3 ? 'loss' : dice.pick(['loss', 'handover', 'pause', 'election']);
+      const snapshotCount = cluster.installedSnapshotCount;
       if (kind === 'pause') await admin.pause(name).then(() => admin.resume(name));
       else if (worker !== undefined && kind !== 'election') {
         const old = worker;
@@ -326,7 +327,15 @@ class ActivityTest {
       }
       await until(world, () => signal.aborted, `a ${kind} aborts the attempt`);
       const code = kind === 'pause' ? 'ACTIVITY_SUSPENDED' : 'ACTIVITY_REASSIGNED';
-      checkEqual(`the code after a ${kind}`, signal.reason.code, code, 'Aborts Give Their Reason');
+      // A server that skips the pause by installing a snapshot cannot tell its worker the cause.
+      const mayLackCause = worker !== undefined && cluster.installedSnapshotCount > snapshotCount;
+      if (!mayLackCause || signal.reason.code !== 'ACTIVITY_REASSIGNED')
+        checkEqual(
+          `the code after a ${kind}`,
+          signal.reason.code,
+          code,
+          'Aborts Give Their Reason',
+        );
       attemptCount++;
       if (kind === 'loss') lossCount++;
     }
