@@ -47,7 +47,8 @@ const passesMax = 200;
 
 /**
  * Returns the order that the witness proposes, or the start of one that explains the most commits.
- * The search is best-first: each pass changes one guess of the pass that has come furthest.
+ * The search is best-first: each pass changes one guess of the pass that has come furthest. Guesses
+ * about the parts at which a pass got stuck come before all other guesses of any pass.
  */
 export function orderByWitness<S, I, O>(
   history: readonly Operation<I, O>[],
@@ -55,15 +56,16 @@ export function orderByWitness<S, I, O>(
   witness: Witness<S, I>,
 ): WitnessResult {
   let guesses: Guesses | undefined = { choices: new Map(), earliestCommits: new Map() };
-  const failures: { result: WitnessResult; progress: number; revisions: Iterator<Guesses> }[] = [];
+  const failures: ({ result: WitnessResult; progress: number } & Revisions)[] = [];
   for (let count = 1; count <= passesMax && guesses !== undefined; count++) {
     const pass: Pass<S, I, O> = new Pass(history, model, witness, guesses);
     const result = pass.run();
     if (result.stuckAt === undefined) return result;
-    failures.push({ result, progress: pass.progress, revisions: pass.revisions(result.stuckAt) });
+    failures.push({ result, progress: pass.progress, ...pass.revisions(result.stuckAt) });
     failures.sort((a, b) => b.progress - a.progress);
     guesses = pass.correction;
-    for (const { revisions } of failures) guesses ??= revisions.next().value;
+    for (const { related } of failures) guesses ??= related.shift()?.guesses();
+    for (const { unrelated } of failures) guesses ??= unrelated.shift()?.guesses();
   }
   return failures[0]!.result;
 }
@@ -112,6 +114,12 @@ interface Guesses {
 interface Alternative {
   readonly part: string;
   readonly guesses: () => Guesses;
+}
+
+/** The alternatives of a failed pass, by whether they concern a part that it could not explain. */
+interface Revisions {
+  readonly related: Alternative[];
+  readonly unrelated: Alternative[];
 }
 
 interface Candidate<S> {
@@ -176,15 +184,17 @@ class Pass<S, I, O> {
     return this.#commitNumber;
   }
 
-  /** Yields the guesses that differ from this pass's in one decision, the most promising first. */
-  *revisions(stuckAt: number): Generator<Guesses> {
+  /** Returns the guesses that differ from this pass's in one decision, the most promising first. */
+  revisions(stuckAt: number): Revisions {
     const parts = this.#partsOf(stuckAt);
     // A change may lack its operation because that one has been used up for an earlier change.
     const suspicionOf = ({ part }: Alternative): number =>
       2 * Number(parts.includes(part)) + Number(this.#unexplainedParts.has(part));
-    const latestFirst = this.#alternatives.toReversed();
-    for (const { guesses } of latestFirst.sort((a, b) => suspicionOf(b) - suspicionOf(a)))
-      yield guesses();
+    const sorted = this.#alternatives.toReversed().sort((a, b) => suspicionOf(b) - suspicionOf(a));
+    return {
+      related: sorted.filter((it) => suspicionOf(it) > 0),
+      unrelated: sorted.filter((it) => suspicionOf(it) === 0),
+    };
   }
 
   #withDelay(index: number, commitNumber: number): Guesses {
