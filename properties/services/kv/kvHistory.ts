@@ -500,13 +500,15 @@ class StepBuilder {
   /**
    * Time advances during a transaction across groups: one group may show its writes before another
    * finds that a key has expired. Such an expiry takes effect as early as the transaction does.
+   * This holds for every key in the slots that the transaction locks.
    */
   #earliestExpiryMs(key: string, setMs: number, dueMs: number): number {
     const transactions = this.#history.filter(({ commands, kind, outcome, returned = dueMs }) => {
       const mayEndLater =
         outcome === 'done' ? returned >= dueMs : kind === 'command' && returned >= setMs;
       const keys = outcome !== 'notDone' && mayEndLater ? keysOf(commands) : [];
-      return keys.includes(key) && new Set(keys.map(slotOfKey)).size > 1;
+      const slots = new Set(keys.map(slotOfKey));
+      return slots.size > 1 && slots.has(slotOfKey(key));
     });
     const earliestMs = transactions.reduce((ms, { called }) => Math.min(ms, called), dueMs);
     return Math.max(setMs, earliestMs);
