@@ -51,6 +51,10 @@ export class ShardTransactions<C, R> {
     return this.#participant.locks;
   }
 
+  /**
+   * The oldest transaction comes first. The list is part of the result of log entries, so it must
+   * not follow the order of the lock table, which differs after a restore from a snapshot.
+   */
   get lockHolders(): readonly LockHolder[] {
     const byId = new Map<string, LockHolder & { readonly shards: number[] }>();
     for (const [shard, { from, transaction, at }] of this.#participant.locks) {
@@ -62,7 +66,9 @@ export class ShardTransactions<C, R> {
         byId.set(key, { from, transaction, at, shards: [shard], ...groups });
       }
     }
-    return [...byId.values()];
+    return [...byId.values()].sort(
+      (a, b) => a.at - b.at || a.transaction - b.transaction || (a.from < b.from ? -1 : 1),
+    );
   }
 
   #groupsOf(from: string, id: number): Pick<LockHolder, 'groups'> {
@@ -108,7 +114,7 @@ export class ShardTransactions<C, R> {
     const isBlocked = (candidate: number) =>
       locks.has(candidate) &&
       !(isQuery && locks.get(candidate)!.isRead && !this.#options.mayAge(candidate));
-    const shard = (shards === 'all' ? [...locks.keys()] : shards).find(isBlocked);
+    const shard = (shards === 'all' ? this.#lockedShards : shards).find(isBlocked);
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
@@ -124,10 +130,15 @@ export class ShardTransactions<C, R> {
 
   /** Returns a shard of the range that has been locked for {@link lockAgeMaxMs} or more, if any. */
   findLongLockedShard({ first, last }: Shards, nowMs: number): number | undefined {
-    for (const [shard, lock] of this.#participant.locks) {
-      if (first <= shard && shard <= last && nowMs - lock.at >= lockAgeMaxMs) return shard;
-    }
-    return undefined;
+    const { locks } = this.#participant;
+    return this.#lockedShards.find(
+      (shard) => first <= shard && shard <= last && nowMs - locks.get(shard)!.at >= lockAgeMaxMs,
+    );
+  }
+
+  /** The shards are sorted, so that every server names the same one in a result. */
+  get #lockedShards(): readonly number[] {
+    return [...this.#participant.locks.keys()].sort((a, b) => a - b);
   }
 
   /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
