@@ -59,10 +59,14 @@ export const hostedFaults = {
   async deploy({ cluster, dice, install, sleep, onDeploy }, ms) {
     const { processes } = cluster;
     onDeploy();
-    if (dice.oneIn(3)) await install(1, processes);
-    else
-      for (const process of dice.subset(processes.length, processes.length, processes))
-        await install(1, [process]).then(() => sleep(ms / 2));
+    if (dice.oneIn(3)) return void (await install(1, processes));
+    // A move can bring version 2 to a group whose processes all lack it, and that group then
+    // rejects events. Only the workloads with deploys of their own allow for that.
+    const isSplit = cluster.groupsOf(0).length < cluster.groups.length;
+    const resumeMoves = isSplit && !cluster.store ? await cluster.suspendMoves() : undefined;
+    for (const process of dice.subset(processes.length, processes.length, processes))
+      await install(1, [process]).then(() => sleep(ms / 2));
+    resumeMoves?.();
   },
 } satisfies Record<string, (world: FaultContext, ms: number) => Promise<void>>;
 

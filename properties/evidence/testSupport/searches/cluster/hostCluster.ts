@@ -122,6 +122,7 @@ export class HostCluster {
   #skippedMs = 0;
   #stepMs = 0;
   #excessShare = 0;
+  #areMovesSuspended = false;
   #isResponseLost: (() => boolean) | undefined;
   /** Whether a step may have settled a promise. */
   #hasProgramRun = true;
@@ -460,7 +461,7 @@ export class HostCluster {
 
   /** Moves shards to the group after the one that has the first of them. */
   moveAway(first: number, last = first): void {
-    if (this.groups.length === 1) return;
+    if (this.groups.length === 1 || this.#areMovesSuspended) return;
     const owner = this.groups.findIndex(
       (it) => this.store?.serves(it, first) ?? this.storeOf(it).serves(first),
     );
@@ -473,6 +474,13 @@ export class HostCluster {
     };
     this.#moves.push(period);
     poll();
+  }
+
+  /** Waits for the unfinished moves, and ignores new ones until the returned function is called. */
+  async suspendMoves(): Promise<Heal> {
+    this.#areMovesSuspended = true;
+    await this.until(hangLaw, () => this.unfinishedMove);
+    return () => void (this.#areMovesSuspended = false);
   }
 
   get unfinishedMove(): string | undefined {
