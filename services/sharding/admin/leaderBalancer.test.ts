@@ -168,6 +168,12 @@ it('leaders are balanced although a voter is no member of the first group', () =
   expect(runBalancers()).toEqual(['s1', 's2']);
 });
 
+it('a server with other charts gets no group, although it is no member of the first group', () => {
+  const { runBalancers, elect } = cluster(['s1', 's1'], { chartSets: ['b'] }, ['s1', 's3']);
+  elect('leaderSilent');
+  expect(runBalancers()).toEqual(['s1', 's3']);
+});
+
 it('the versions are not polled again while a poll may be in flight', () => {
   const [clock, pollVersions] = [new ManualClock(), vi.fn()];
   const status = () => ({ ...statusOf(['s2'], () => 0), versions: {} });

@@ -76,14 +76,16 @@ export class LeaderBalancer {
     this.#availableFollowers = ledGroups.length === 0 ? undefined : available;
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
     if (isNotDue || ledGroups.length < 2) return;
-    const group = ledGroups[0]!;
+    const candidateCountOf = (it: BalancedGroup): number =>
+      it.status().members.filter(({ id }) => available.has(id)).length;
+    // A poll covers only the members of one group, so choose the group with the most candidates.
+    const group = ledGroups.toSorted((a, b) => candidateCountOf(b) - candidateCountOf(a))[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
     this.scheduleBalancing();
     const own = group.status().versions!.chartSets ?? [];
     group.pollVersions((servers) => {
-      // A follower that has not responded may be restarting, so wait for the next round. The poll
-      // covers only the members of one group, so a voter of another group may be missing from it.
+      // A follower that has not responded may be restarting, so wait for the next round.
       if ([...servers].some(([id, versions]) => available.has(id) && !versions)) return;
       const { willing } = rankSuccessors(
         new Map([...available].map((id) => [id, servers.get(id)])),
