@@ -212,7 +212,7 @@ it('a request for all shards waits while one of them migrates', () => {
 
 it('a request for all shards waits while a transaction locks one of them', () => {
   const shardsOf = ({ shard }: Request) => (shard === 0 ? 'all' : [shard]);
-  const { apply } = createGroup(Object.assign(new Numbers(), { shardsOf }));
+  const { apply } = createGroup(Object.assign(new Numbers(), { shardsOf, shardCount: 3 }));
   const hold = { order: 'hold', from: 'east', transaction: 1, floor: 1 } as const;
   apply(
     jsonShardCodec.transactions!.order({ ...hold, commands: [{ shard: 1, value: 1 }] }) as Request,
@@ -321,6 +321,44 @@ describe('shards that a transaction has locked', () => {
       lockBoth({ onlyReads: () => true, ...members }).query!({ shard: 0, value: 0 });
     expect([{}, { whenAged() {}, mayAge: () => false }].map(read)).toEqual([0, 0]);
     expect(() => read({ whenAged() {} })).toThrow('TRYAGAIN');
+  });
+});
+
+describe.each([
+  ['the first shard of the oldest transaction', 1, 2],
+  ['its own transaction among those of one millisecond', 0, 1],
+])('a server, restored from a snapshot or not, names %s', (_, ownAtMs, shard) => {
+  const entryAt = (at: number) => ({ index: 2, term: 1, at, random: () => 0 });
+
+  /** Another group locks the shards 2 and 0 at time 0. Then the group itself locks shard 1. */
+  function liveAndRestored() {
+    const shardsOf = (request: Request) => (request.shard < 0 ? 'all' : [request.shard]);
+    const create = () => createGroup(Object.assign(new Numbers(), { shardsOf, shardCount: 3 }));
+    const [live, restored] = [create(), create()];
+    const [held, own] = [[2, 0], [1]].map((all) => all.map((it) => ({ shard: it, value: 1 })));
+    live.apply(
+      transactionStep({ order: 'hold', from: 'east', transaction: 1, floor: 0, commands: held }),
+    );
+    const parts = [
+      { group: 'west', commands: own },
+      { group: 'zone', commands: [] },
+    ];
+    live.machine.apply(transactionStep({ order: 'begin', parts }), entryAt(ownAtMs));
+    restored.machine.restore([...live.machine.snapshot()] as Uint8Array[]);
+    return [live.machine, restored.machine];
+  }
+
+  it('when it refuses a command for all shards', () => {
+    const command = { shard: -1, value: 0 };
+    for (const machine of liveAndRestored())
+      expect(() => machine.apply(command, entryAt(600))).toThrow(`TRYAGAIN ${shard} west`);
+  });
+
+  it('when it refuses a move', () => {
+    const begin = jsonShardCodec.order({ order: 'begin', first: 0, last: 2, to: 'east' });
+    const refusal = { verdict: 'notBegun', reason: `shard ${shard} is locked by a transaction` };
+    for (const machine of liveAndRestored())
+      expect(machine.apply(begin as Request, entryAt(600))).toEqual(refusal);
   });
 });
 

@@ -124,6 +124,11 @@ export class Participant<C, R> {
     return this.#openTransactions.all()[0]?.transaction ?? this.#nextId;
   }
 
+  /** The groups that have begun transactions here, in the order in which a restore locks them. */
+  get origins(): readonly string[] {
+    return [this.#host.group, ...this.#origins.keys()];
+  }
+
   get locks(): ReadonlyMap<number, ShardLock> {
     return this.#locks.all;
   }

@@ -53,7 +53,9 @@ export class ShardTransactions<C, R> {
 
   /**
    * The oldest transaction comes first. The list is part of the result of log entries, so it must
-   * not follow the order of the lock table, which differs after a restore from a snapshot.
+   * not follow the order of the lock table, which differs after a restore from a snapshot. Ties
+   * have the order of a restored table, so an entry of an existing log keeps its result if that
+   * result was the same with and without a restore.
    */
   get lockHolders(): readonly LockHolder[] {
     const byId = new Map<string, LockHolder & { readonly shards: number[] }>();
@@ -66,8 +68,9 @@ export class ShardTransactions<C, R> {
         byId.set(key, { from, transaction, at, shards: [shard], ...groups });
       }
     }
+    const { origins } = this.#participant;
     return [...byId.values()].sort(
-      (a, b) => a.at - b.at || a.transaction - b.transaction || (a.from < b.from ? -1 : 1),
+      (a, b) => a.at - b.at || origins.indexOf(a.from) - origins.indexOf(b.from),
     );
   }
 
@@ -136,9 +139,12 @@ export class ShardTransactions<C, R> {
     );
   }
 
-  /** The shards are sorted, so that every server names the same one in a result. */
+  /**
+   * The shards in the order in which they were locked, so that every server names the same one in a
+   * result. Sorting them by number would change the results of entries in existing logs.
+   */
   get #lockedShards(): readonly number[] {
-    return [...this.#participant.locks.keys()].sort((a, b) => a - b);
+    return this.lockHolders.flatMap(({ shards }) => shards);
   }
 
   /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
