@@ -6,7 +6,7 @@ import { ManualClock } from '../../../properties/evidence/testSupport/manualCloc
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** Three processes. By default, each has a server of every group. */
-function cluster(leaders: string[], versionsOfS2?: object, membersOfFirst?: string[]) {
+function cluster(leaders: string[], versionsOfS2?: object, membersByGroup: string[][] = []) {
   const clock = new ManualClock();
   const ids = ['s1', 's2', 's3'];
   /** For each server that is down, the time of its failure in ms. */
@@ -16,7 +16,7 @@ function cluster(leaders: string[], versionsOfS2?: object, membersOfFirst?: stri
   const events = leaders.map(() => new Subject<RaftEvent>());
   const processes = ids.map((id) => {
     const groups = leaders.map((_, index): BalancedGroup => {
-      const members = index === 0 ? (membersOfFirst ?? ids) : ids;
+      const members = membersByGroup[index] ?? ids;
       return {
         name: `main/${index + 1}`,
         get isLeader() {
@@ -163,15 +163,16 @@ it('a follower that stops just before the poll of the versions gets no group', (
 });
 
 it('leaders are balanced although a voter is no member of the first group', () => {
-  const { runBalancers, elect } = cluster(['s1', 's1'], {}, ['s1', 's2']);
+  const { runBalancers, elect } = cluster(['s1', 's1'], {}, [['s1', 's2']]);
   elect('leaderSilent');
   expect(runBalancers()).toEqual(['s1', 's2']);
 });
 
 it('a server with other charts gets no group, although it is no member of the first group', () => {
-  const { runBalancers, elect } = cluster(['s1', 's1'], { chartSets: ['b'] }, ['s1', 's3']);
+  const members = ['s3', 's2'].map((follower) => ['s1', follower]);
+  const { runBalancers, elect } = cluster(['s1', 's1'], { chartSets: ['b'] }, members);
   elect('leaderSilent');
-  expect(runBalancers()).toEqual(['s1', 's3']);
+  expect(runBalancers()).toEqual(['s3', 's1']);
 });
 
 it('the versions are not polled again while a poll may be in flight', () => {

@@ -76,15 +76,12 @@ export class LeaderBalancer {
     this.#availableFollowers = ledGroups.length === 0 ? undefined : available;
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
     if (isNotDue || ledGroups.length < 2) return;
-    const candidateCountOf = (it: BalancedGroup): number =>
-      it.status().members.filter(({ id }) => available.has(id)).length;
-    // A poll covers only the members of one group, so choose the group with the most candidates.
-    const group = ledGroups.toSorted((a, b) => candidateCountOf(b) - candidateCountOf(a))[0]!;
+    const group = ledGroups[0]!;
     if (group.pollVersions === undefined || group.status().versions === undefined)
       return this.#transferToOneOf([...available]);
     this.scheduleBalancing();
     const own = group.status().versions!.chartSets ?? [];
-    group.pollVersions((servers) => {
+    pollCandidates(ledGroups, available, (servers) => {
       // A follower that has not responded may be restarting, so wait for the next round.
       if ([...servers].some(([id, versions]) => available.has(id) && !versions)) return;
       const { willing } = rankSuccessors(
@@ -118,6 +115,20 @@ export class LeaderBalancer {
   scheduleBalancing(): void {
     this.#triggeredMs = this.#options.clock.monotonicMs();
   }
+}
+
+/** Polls one group after another until the polls have covered all candidates. */
+function pollCandidates(
+  [group, ...others]: readonly BalancedGroup[],
+  candidates: ReadonlySet<ServerId>,
+  done: (servers: VersionsByServer) => void,
+  known: VersionsByServer = new Map(),
+): void {
+  const isComplete = [...candidates].every((id) => known.has(id));
+  if (isComplete || !group?.isLeader || group.pollVersions === undefined) return done(known);
+  group.pollVersions((servers) =>
+    pollCandidates(others, candidates, done, new Map([...servers, ...known])),
+  );
 }
 
 /** Returns the servers that are responsive and caught up in every led group in which they vote. */
