@@ -59,7 +59,10 @@ export const hostedFaults = {
   async deploy({ cluster, dice, install, sleep, onDeploy }, ms) {
     const { processes } = cluster;
     onDeploy();
-    if (dice.oneIn(3)) return void (await install(1, processes));
+    if (dice.oneIn(3)) {
+      await install(1, processes);
+      return;
+    }
     // A move can bring version 2 to a group whose processes all lack it, and that group then
     // rejects events. Only the workloads with deploys of their own allow for that.
     const isSplit = cluster.groupsOf(0).length < cluster.groups.length;
