@@ -20,6 +20,13 @@ describe('the quiet period', () => {
     expect(quietPeriodMs({ slowDisksMs: [30], settings: { messagesInFlightMax } })).toBe(4_000);
   });
 
+  it('suffices for a backlog that reaches very slow disks a few entries at a time', () => {
+    const settings = { messagesInFlightMax: 3, entriesPerMessageMax: 1 };
+    expect(quietPeriodMs({ slowDisksMs: [250], settings })).toBe(33_500);
+    expect(quietPeriodMs({ slowDisksMs: [250], settings: oneByOne })).toBe(35_000);
+    expect(quietPeriodMs({ slowDisksMs: [250] })).toBe(16_500);
+  });
+
   it('is longer if votes are slow to save', () => {
     expect(quietPeriodMs({ slowDisksMs: [0, 150] })).toBe(11_500);
     const settings = { electionTimeoutMinMs: 40 };
