@@ -3,6 +3,7 @@
  * are recovered, while shards move and transactions run. At the end one group may be given up.
  */
 
+import { backoffMs } from '../../../../../actors/time/retry.js';
 import { responseTimeoutMs } from '../../../../../services/sharding/admin/fetchGroupStates.js';
 import {
   ownerOf,
@@ -10,6 +11,7 @@ import {
 } from '../../../../../services/sharding/shardable/shardRanges.js';
 import { isRecovering } from '../../../../../services/sharding/shards/identity/groupIdentity.js';
 import { ownershipProblems } from '../../../../../services/sharding/shards/identity/ownershipProblems.js';
+import { shouldAdopt } from '../../../../../services/sharding/shards/identity/provisionalPlan.js';
 import { repairObstacle } from '../../../../../services/sharding/shards/identity/reconcileOwners.js';
 import {
   allShards,
@@ -83,15 +85,22 @@ class Rollbacks {
     if (lost !== undefined) this.#bringBack(lost);
   }
 
-  /** A lost group that returns stops serving as soon as it has reached any other group. */
+  /**
+   * A lost group that returns stops serving as soon as it has reached any other group. If it holds
+   * a plan that the planner has missed, the planner must first reach it and merge that plan.
+   */
   #bringBack(lost: RollbackGroup): void {
     const cluster = this.#cluster;
-    this.#dice.pick(cluster.groups).stop();
+    const { plan } = cluster.groups.find(({ isUp }) => isUp)!.status;
+    const hasMissedPlan = !shouldAdopt(lost.name, lost.status, plan);
+    const limitMs = hasMissedPlan ? backoffMs('planBroadcast', Infinity) + 2 * returnMs : returnMs;
+    const down = this.#dice.pick(cluster.groups);
+    if (!hasMissedPlan) down.stop();
     lost.hasMonitor = this.#dice.oneIn(2);
     lost.restart();
-    cluster.run(returnMs, true);
+    cluster.run(limitMs, true);
     if (allShards.some((shard) => typeof lost.apply({ shard, by: 0 }) === 'number'))
-      throw new Error(`the lost group ${lost.name} still serves ${returnMs} ms after its return`);
+      throw new Error(`the lost group ${lost.name} still serves ${limitMs} ms after its return`);
     cluster.run(returnMs, true);
     lost.stop();
     this.#writeAll();
