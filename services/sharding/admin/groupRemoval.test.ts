@@ -99,6 +99,23 @@ it('the grace of a removed group starts again if it has joined in between', () =
   expect(names).toEqual(['main/2']);
 });
 
+it('keeps a group that joins again while the last survey waits for a silent group', () => {
+  const withSilent = (plan: ShardConfiguration) => ({
+    ...plan,
+    groups: { ...plan.groups, 'main/3': [] },
+  });
+  const stoppedAfter = (plan: ShardConfiguration) => {
+    const groups = [hosted('main/2', withSilent(drained))];
+    const { clock, names } = startRemoval(groups, withSilent(drained));
+    for (let step = 0; step < 44; step++) clock.advance(100);
+    Object.assign(groups[0]!, hosted('main/2', withSilent(plan)));
+    clock.advance(100);
+    return names;
+  };
+  expect(stoppedAfter(drained)).toEqual(['main/2']);
+  expect(stoppedAfter(rejoined)).toEqual([]);
+});
+
 it('a stopped process checks no more', () => {
   const { clock, removal } = startRemoval([hosted('main/2', drained)], drained);
   removal.stop();

@@ -11,6 +11,7 @@ import type { ServerId } from '../../../machines/state/entry.js';
 import {
   isGroupDrained,
   isGroupLost,
+  isNewerPlan,
   type ShardConfiguration,
 } from '../shards/shardConfiguration.js';
 import type { ShardStatus } from '../shards/shardStatus.js';
@@ -84,7 +85,10 @@ export class GroupRemoval<G extends RemovableGroup> {
     // Wait for the planner to respond. Only it knows for sure that a group has not rejoined.
     if (!('status' in (responses.get(plan.planner ?? '') ?? {}))) return;
     const nowMs = this.#options.clock.monotonicMs();
-    const removed = this.#stoppableGroups((group) => isRemoved(plan, group));
+    // A group may have rejoined while the survey waited for an unresponsive one.
+    const current = this.#options.plan();
+    const plans = isNewerPlan(current, plan) ? [plan, current] : [plan];
+    const removed = this.#stoppableGroups((group) => plans.every((it) => isRemoved(it, group)));
     const sinceMs = (group: G) => this.#removedSinceMs.get(group) ?? nowMs;
     this.#removedSinceMs = new Map(removed.map((group) => [group, sinceMs(group)]));
     const isDue = (group: G) => removed.includes(group) && nowMs - sinceMs(group) >= removalGraceMs;
