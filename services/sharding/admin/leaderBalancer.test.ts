@@ -175,6 +175,26 @@ it('a server with other charts gets no group, although it is no member of the fi
   expect(runBalancers()).toEqual(['s3', 's1']);
 });
 
+it('a follower that stops between the polls of two groups gets no group', () => {
+  const transferCounts = [{}, undefined].map((secondResponse) => {
+    const [clock, transfer] = [new ManualClock(), vi.fn()];
+    const groups = [{ s2: {} }, { s2: secondResponse, s3: {} }].map((servers) => ({
+      isLeader: true,
+      leaderId: () => 's1',
+      status: () => ({ ...statusOf(Object.keys(servers), () => 0), versions: {} }),
+      events$: new Subject(),
+      pollVersions: (done: (it: object) => void) => done(new Map(Object.entries(servers))),
+      transfer,
+    }));
+    const balancer = new LeaderBalancer({ id: 's1', groups: groups as never, clock });
+    balancer.scheduleBalancing();
+    clock.advance(1_500);
+    balancer.balance();
+    return transfer.mock.calls.length;
+  });
+  expect(transferCounts).toEqual([1, 0]);
+});
+
 it('the versions are not polled again while a poll may be in flight', () => {
   const [clock, pollVersions] = [new ManualClock(), vi.fn()];
   const status = () => ({ ...statusOf(['s2'], () => 0), versions: {} });

@@ -127,7 +127,7 @@ function pollCandidates(
   const isComplete = [...candidates].every((id) => known.has(id));
   if (isComplete || !group?.isLeader || group.pollVersions === undefined) return done(known);
   group.pollVersions((servers) =>
-    pollCandidates(others, candidates, done, new Map([...servers, ...known])),
+    pollCandidates(others, candidates, done, new Map([...known, ...servers])),
   );
 }
 
