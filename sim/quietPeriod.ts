@@ -6,6 +6,7 @@ import { proposal } from '../machines/state/entry.js';
 import { changeState } from '../machines/state/membershipChange.js';
 import { type Halves, isQuorum } from '../machines/state/quorum.js';
 import type { Clients } from './clients/clients.js';
+import type { Operation } from './clients/operation.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
 import type { MembershipTracker } from './membershipTracker.js';
@@ -97,9 +98,17 @@ function probeUntil<C, R>(run: QuietRun<C, R>, maxMs: number, isDone: () => bool
   }
 }
 
+/**
+ * Runs until no client operation is pending, or one has waited for `settleTimeoutMs`. The load may
+ * continue into the quiet period, so an operation that is called later gets the same time.
+ */
 function letClientsSettle<C, R>(run: QuietRun<C, R>): void {
-  const deadlineMs = run.nowMs + settleTimeoutMs;
-  while (run.clients.unsettled.length > 0 && run.nowMs < deadlineMs && !run.isBroken) {
+  const startMs = run.nowMs;
+  const hasTimeLeft = ({ called }: Operation) =>
+    run.nowMs < Math.max(startMs, called) + settleTimeoutMs;
+  while (!run.isBroken) {
+    const { unsettled } = run.clients;
+    if (unsettled.length === 0 || !unsettled.every(hasTimeLeft)) return;
     run.runUntil(run.nowMs + probeIntervalMs);
   }
 }
