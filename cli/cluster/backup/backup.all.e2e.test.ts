@@ -21,6 +21,25 @@ import {
 const raftchart = `"${process.execPath}" "${mainPath}"`;
 const fixture = fileURLToPath(new URL('../../../fixtures/backups/groups.backup', import.meta.url));
 
+/**
+ * A module that prints the most memory that its process has retained. Resident memory would also
+ * count garbage, which can reach 100 MB whatever the size of a backup. Node frees the buffers of
+ * one collection in the background, so the module collects twice.
+ */
+const printPeakOfLiveMemory = `
+  let peak = 0;
+  const sample = () => {
+    gc();
+    gc();
+    const { heapUsed, external } = process.memoryUsage();
+    peak = Math.max(peak, heapUsed + external);
+  };
+  setInterval(sample, 250).unref();
+  process.on("exit", () => {
+    sample();
+    console.log("peak", peak);
+  });`.replaceAll('\n', '');
+
 /** Repeats the steps side by side, through failures. Returns the function that stops them. */
 function keepBusy(steps: readonly ((round: number) => Promise<unknown>)[]): () => Promise<unknown> {
   let isRunning = true;
@@ -120,10 +139,9 @@ describe('a backup', () => {
     const stop = keepBusy([(round) => client.set(`k${round}`, valueOf(`k${round}`))]);
     const copy = await Processes.reserve(workspace, 1);
     const peakOf = async (args: string): Promise<number> => {
-      const hook = 'process.on("exit",()=>console.log("peak",process.resourceUsage().maxRSS))';
-      const line = `"${process.execPath}" --import 'data:text/javascript,${hook}' "${mainPath}"`;
-      const output = await outputOf(workspace.runLine(`${line} ${args}`, {}));
-      return 1024 * Number(/peak (\d+)/u.exec(output)![1]);
+      const hook = `--expose-gc --import 'data:text/javascript,${printPeakOfLiveMemory}'`;
+      const line = `"${process.execPath}" ${hook} "${mainPath}" ${args}`;
+      return Number(/peak (\d+)/u.exec(await outputOf(workspace.runLine(line, {})))![1]);
     };
     const idlePeak = await peakOf(`backup --verify ${fixture}`);
     const backupPeak = await peakOf(`backup large ${original.connect}`);
@@ -131,7 +149,7 @@ describe('a backup', () => {
     await original.kill();
     const restorePeak = await peakOf(`restore large ${copy.identity(0).join(' ')} ${copy.servers}`);
     const { length } = readFileSync(join(workspace.folder, 'large'));
-    expect(Math.max(backupPeak, restorePeak) - idlePeak).toBeLessThan(0.8 * length);
+    expect(Math.max(backupPeak, restorePeak) - idlePeak).toBeLessThan(0.2 * length);
 
     copy.serve(0);
     const restored = redisClient(copy.port);
