@@ -178,6 +178,12 @@ describe('an expired session', () => {
 describe('a timeout in a session', () => {
   const move = (featureLevel: number) =>
     incident('shards', 4_900, 4_900, { moving: [{ first: 1, last: 1, to: 'b' }], featureLevel });
+  const level = (featureLevel: number) => incident('shards', 0, 0, { moving: [], featureLevel });
+  const earlyFailover = [
+    leader(0, 2, 0, 500),
+    incident('down', 500, 600, { server: 0 }),
+    leader(1, 3, 800),
+  ];
   checkRows(
     'Delays Have Causes',
     [call(6_500, 'timeout')],
@@ -190,6 +196,9 @@ describe('a timeout in a session', () => {
       ['an earlier backlog', false, [...steady, incident('backlog', 3_000, 4_000)]],
       ['a move at level 5', true, [...steady, move(5)]],
       ['a move at level 6', false, [...steady, move(6)]],
+      ['a new leader at level 5', true, [...failover, level(5)]],
+      ['a new leader at level 6', false, [...failover, level(6)]],
+      ['an old leader at level 5', false, [...earlyFailover, level(5)]],
     ],
     { clients: { requestsInFlightMax: 1 } },
   );
