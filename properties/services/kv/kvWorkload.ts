@@ -33,7 +33,6 @@ import { readAllCommands } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
 import { groupReadsOf } from './model/streamCommands.js';
 import { tokenNamesIn } from './observedValues.js';
-import { isError } from './respClient.js';
 import { launchKvProcess } from './simulatedProcess.js';
 import { withTinyStructures } from './tinyStructures.js';
 
@@ -54,8 +53,6 @@ const deliveryPollMs = 1_000;
 const joinAtMs = 600;
 /** The delay from the end of the faults to the final reads if keys expire, in ms. */
 const expiryDelayMs = 1_500;
-/** A process retries a command for 30 s. This timeout adds a second for the reply, in ms. */
-const requestTimeoutMs = 31_000;
 
 const decoder = new TextDecoder();
 
@@ -404,33 +401,16 @@ export class KvWorkload implements Workload<Pipeline> {
     return group && `${group} has not joined the plan`;
   }
 
-  /**
-   * Whether a request has had less than its own timeout since an earlier one of its connection timed
-   * out. A removed group's process gets no further plans, so it may never reach a group whose
-   * servers have all been replaced. The blocking commands of a pipeline then time out one by one.
-   */
-  #isBehindRecentTimeout({ connection, called }: KvOperation): boolean {
-    const sinceMs = Math.max(called, this.#context.clock.nowMs - requestTimeoutMs);
-    return this.history.some(
-      ({ connection: other, returned = 0, output = null }) =>
-        other === connection &&
-        returned > sinceMs &&
-        isError(output) &&
-        output.error.includes('no answer within'),
-    );
-  }
-
   #availabilityLaw(): GroupsLaw {
     const sometimes = { 'every key was read after the faults': 0 };
-    const describeProblem = (mayWait = (_: KvOperation) => false) => {
+    const describeProblem = () => {
       if (this.#operator.unfinished !== undefined) return this.#operator.unfinished;
       if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
       const hanging = this.history.find(
         (item) =>
           item.returned === undefined &&
           !isEndlessWait(item) &&
-          !isBehindEndlessWait(item, this.history) &&
-          !mayWait(item),
+          !isBehindEndlessWait(item, this.history),
       );
       if (hanging === undefined || hasPermanentFault(this.#schedule))
         return this.#describeUnjoinedGroup();
@@ -448,10 +428,9 @@ export class KvWorkload implements Workload<Pipeline> {
         clock.schedule(finalReadDelayMs, () => this.#readAllKeys());
       },
       isWaiting: () => describeProblem() !== undefined,
-      allLeftAlone: () => {
-        const problem = describeProblem((item) => this.#isBehindRecentTimeout(item));
-        if (problem === undefined) sometimes['every key was read after the faults']++;
-        return problem;
+      allLeftAlone() {
+        if (describeProblem() === undefined) sometimes['every key was read after the faults']++;
+        return describeProblem();
       },
     };
     return {

@@ -198,6 +198,7 @@ describe('a timeout in a session', () => {
       ['a move at level 6', false, [...steady, move(6)]],
       ['a new leader at level 5', true, [...failover, level(5)]],
       ['a new leader at level 6', false, [...failover, level(6)]],
+      ['new voters at level 5', false, [leader(0, 2, 0, 5_000), leader(0, 2, 5_000), level(5)]],
       ['an old leader at level 5', false, [...earlyFailover, level(5)]],
     ],
     { clients: { requestsInFlightMax: 1 } },

@@ -232,7 +232,7 @@ export class Causes {
     );
     const atLevel5 = this.#whileStatus(group, ({ featureLevel }) => featureLevel === 5);
     const newLeaders = this.all('leadership', group)
-      .slice(1)
+      .filter(({ term }, n, leaderships) => n > 0 && term > leaderships[n - 1]!.term)
       .map(({ fromMs }) => ({ fromMs, untilMs: fromMs + newLeaderMs }));
     return [...slowPeriods, ...newLeaders.filter((period) => within(period, atLevel5).length > 0)];
   }

@@ -9,6 +9,7 @@ import type { MembersChange } from '../../../../../actors/membersFormat.js';
 import type { RedisLimits } from '../../../../../services/host/redis/limits.js';
 import { serverAddresses, sitesOf } from '../../../../../sim/groups/groupPlacement.js';
 import type { GroupLoadItem, GroupWindow } from '../../../../../sim/groups/groupsSchedule.js';
+import { blockingOf, parseRequest } from '../../../../services/kv/kvCommands.js';
 import type { KvSchedule } from '../../../../services/kv/kvSchedules.js';
 import type { Pipeline } from '../../../../services/kv/loadWriter.js';
 import { pickGroup } from '../../../../services/shards/clusterFaults.js';
@@ -54,9 +55,17 @@ const clientDistance = 30;
 
 /**
  * A group that has left gets no further plans, so its processes cannot find a group whose servers
- * are all replaced. A blocking pop there fails only after 30 s.
+ * are all replaced. A blocking pop there fails only after 30 s, and only then does the next command
+ * of its connection begin. Returns a quiet period that covers the pops of any one client, in ms.
  */
-const outdatedPlanQuietMs = 45_000;
+function outdatedPlanQuietMs(load: readonly AimedRequest[]): number {
+  const popCounts = new Map<number, number>();
+  for (const { client, command = [] } of load) {
+    const pops = command.filter((request) => blockingOf(parseRequest(request)) !== undefined);
+    popCounts.set(client, (popCounts.get(client) ?? 0) + pops.length);
+  }
+  return 15_000 + 30_000 * Math.max(1, ...popCounts.values());
+}
 
 const time = fc.integer({ min: 1_000, max: 2_500 });
 
@@ -112,13 +121,15 @@ export function withAdministration<S extends KvSchedule>(
       { load: writer.shortage(draft.shortage), windows: [] },
       { load: writer.largeWrites(draft.oversizedAt, redisLimits.commandBytesMax), windows: [] },
     ];
+    const load = parts.flatMap((part) => part.load).sort((a, b) => a.at - b.at);
+    const mayOutdatePlan = changes.length > 0 && hasLeavingGroup(schedule);
     return {
       ...schedule,
       ...(changes.length > 0 && { founders: schedule.servers, servers: writer.serverCount }),
-      ...(changes.length > 0 && hasLeavingGroup(schedule) && { quietMs: outdatedPlanQuietMs }),
+      ...(mayOutdatePlan && { quietMs: outdatedPlanQuietMs(load) }),
       ...draft.drain,
       redisLimits,
-      load: parts.flatMap(({ load }) => load).sort((a, b) => a.at - b.at),
+      load,
       windows: parts.flatMap(({ windows }) => windows).sort((a, b) => a.at - b.at),
     };
   });
