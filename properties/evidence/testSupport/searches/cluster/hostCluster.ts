@@ -317,6 +317,10 @@ export class HostCluster {
     return this.groups.flatMap((group) => [...this.storeOf(group).table.instances()]);
   }
 
+  get hasAbstractLog(): boolean {
+    return this.#schedule.abstractLog === true;
+  }
+
   /** The shards of the instances, or the slots of the keys. */
   get busyShards(): readonly number[] {
     return this.store
@@ -565,7 +569,7 @@ export class HostCluster {
       stepMs: () => this.#stepMs,
       onWork: (ms) => {
         // The abstract log would replace each leader that is busy.
-        if (this.#schedule.abstractLog !== true) this.#block(number, ms);
+        if (!this.hasAbstractLog) this.#block(number, ms);
       },
     });
   }

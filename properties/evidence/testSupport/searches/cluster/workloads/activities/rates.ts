@@ -14,6 +14,12 @@ import { spawnWorker, until, type Workload, type World } from '../../world.js';
 
 export const rateLaw = 'No Window Has More Starts Than Promised';
 
+/**
+ * Without any fault, a round of the abstract log can take 29 ms. A start can wait for four rounds,
+ * and so exceed the rate's margin of at least 35 ms by this much.
+ */
+const slowRoundsMs = 4 * 29 - 35;
+
 const tenantOf = (job: number): string => (job % 5 === 0 ? 'small' : 'big');
 
 export function rateWorkload(dice: Dice): Workload {
@@ -32,7 +38,8 @@ export function rateWorkload(dice: Dice): Workload {
     const limit = faults.explain(0) ? rate.limit * groupCount : Math.max(rate.limit, groupCount);
     const fromMs = starts.at(-1 - limit) ?? -Infinity;
     // A fault can delay a call until long after its entry, but nothing can make a call early.
-    const isCrowded = nowMs - fromMs < rate.periodMs && !faults.explain(fromMs - rate.periodMs);
+    const windowMs = rate.periodMs - (cluster.hasAbstractLog ? slowRoundsMs : 0);
+    const isCrowded = nowMs - fromMs < windowMs && !faults.explain(fromMs - rate.periodMs);
     const isEarly = nowMs < firstMs + Math.floor((starts.length - 1) / limit) * rate.periodMs;
     if (isCrowded || isEarly)
       world.fail(new Violated(rateLaw, `${JSON.stringify(rate)}: ${tenant} at ${starts.join()}`));
