@@ -15,8 +15,9 @@ import { spawnWorker, until, type Workload, type World } from '../../world.js';
 export const rateLaw = 'No Window Has More Starts Than Promised';
 
 /**
- * Without any fault, a round of the abstract log can take 29 ms. A start can wait for four rounds,
- * and so exceed the rate's margin of at least 35 ms by this much.
+ * Without any fault, a round of the abstract log can take 29 ms. A start waits for the round in
+ * progress and for its own, and for two more if its entry needs a seal. That exceeds the rate's
+ * margin of at least 35 ms by this much.
  */
 const slowRoundsMs = 4 * 29 - 35;
 
