@@ -375,6 +375,7 @@ export class GroupServer implements HostedGroup, ReconciledGroup, IdentifiedGrou
       // Until it hears from a leader, a server has only the data of its snapshot.
       isReplaying: () =>
         host.isReplaying() || (this.#replayEndIndex === undefined && this.actor.lastApplied > 0),
+      term: () => this.actor.term,
       clock: platform.clock,
       queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),

@@ -7,6 +7,7 @@ import { MemoryLimit } from './memoryLimit.js';
 function cluster(...limits: readonly number[]) {
   const clock = new ManualClock();
   const lines: string[] = [];
+  let [leaderIndex, term] = [0, 1];
   const servers = limits.map((maxBytes, index) => {
     const used = { bytes: 0, isReplaying: false };
     const limit = new MemoryLimit({
@@ -16,6 +17,7 @@ function cluster(...limits: readonly number[]) {
       groupBytes: () => used.bytes,
       hostedGroups: () => ['main/2', `beside s${index + 1}`],
       isReplaying: () => used.isReplaying,
+      term: () => term,
       clock,
       queryLeader: (query, done) => done(leader.reply(query)),
       report: (line) => lines.push(line),
@@ -23,7 +25,8 @@ function cluster(...limits: readonly number[]) {
     return { used, limit };
   });
   const leader = {
-    reply: (query: Uint8Array): Reply | undefined => servers[0]!.limit.answerQuery(query),
+    reply: (query: Uint8Array): Reply | undefined => servers[leaderIndex]!.limit.answerQuery(query),
+    elect: (index: number) => void ([leaderIndex, term] = [index, term + 1]),
   };
   for (const { limit } of servers) limit.start();
   return {
@@ -72,6 +75,31 @@ describe('the memory limit', () => {
     expect(fullFlags()).toEqual([true, true, true]);
     clock.advance(5_000);
     expect(fullFlags()).toEqual([false, false, true]);
+  });
+
+  it('stays lifted if an earlier leader returns while a server that was full is down', () => {
+    const { clock, leader, servers, fullFlags } = cluster(0, 50, 0);
+    const { limit, used } = servers[1]!;
+    used.bytes = 60;
+    clock.advance(2_000);
+    expect(fullFlags()).toEqual([true, true, true]);
+    leader.elect(1);
+    used.bytes = 10;
+    clock.advance(2_000);
+    limit.stop();
+    leader.elect(0);
+    clock.advance(1_500);
+    expect(fullFlags()).toEqual([false, false, false]);
+  });
+
+  it('applies again under a returning leader if a server is still full', () => {
+    const { clock, leader, servers, fullFlags } = cluster(0, 50, 0);
+    servers[1]!.used.bytes = 60;
+    for (const index of [0, 1, 0]) {
+      leader.elect(index);
+      clock.advance(2_000);
+      expect(fullFlags()).toEqual([true, true, true]);
+    }
   });
 
   it('does not apply to the others while the full server replays its log', () => {

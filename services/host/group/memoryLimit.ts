@@ -57,6 +57,8 @@ export interface MemoryLimitOptions {
   readonly hostedGroups?: () => readonly string[];
   /** Whether `usedBytes` counts data of the past, because a log is replayed. Default: false. */
   readonly isReplaying?: () => boolean;
+  /** Returns this server's Raft term. Default: a term that never changes. */
+  readonly term?: () => number;
   readonly clock: Clock;
   /** Sends a query to the leader. `done` receives undefined if there is no reply. */
   readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
@@ -75,6 +77,8 @@ interface FreeMemory {
 /** A server's latest report, as the leader keeps it. */
 interface MemoryReport {
   readonly isFull: boolean;
+  /** The term in which the report arrived. */
+  readonly term: number | undefined;
   /** The server's free memory. Undefined if it has no limit, or runs an earlier release. */
   readonly room: FreeMemory | undefined;
   /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
@@ -242,15 +246,18 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     const [id = '', bytes, ...groups] = fields;
     const belowLimit = groups.at(-1)?.startsWith(belowLimitPrefix) ? groups.pop() : undefined;
     const belowLimitBytes = integerOrUndefined(Number(belowLimit?.slice(belowLimitPrefix.length)));
+    const term = this.#options.term?.();
     this.#reports.set(id, {
       isFull: reader.flags !== 0,
+      term,
       room: bytes === undefined ? undefined : { bytes: Number(bytes), groups, belowLimitBytes },
       receivedMs: clock.monotonicMs(),
       usedBytes: this.usedBytes,
       groupBytes: groupBytes(),
     });
     this.#forgetOldReports();
-    const fullServers = [...this.#reports].filter(([, { isFull }]) => isFull);
+    // A server that was full in an earlier term may since have told another leader that it is not.
+    const fullServers = [...this.#reports].filter(([, it]) => it.isFull && it.term === term);
     return bulkText(fullServers.map(([server]) => server).join(','));
   }
 
