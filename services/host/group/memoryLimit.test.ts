@@ -88,6 +88,7 @@ describe('the memory limit', () => {
     clock.advance(2_000);
     limit.stop();
     leader.elect(0);
+    expect(servers[0]!.limit.leastFreeBytes).toBeGreaterThan(0);
     clock.advance(1_500);
     expect(fullFlags()).toEqual([false, false, false]);
   });

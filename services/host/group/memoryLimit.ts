@@ -57,8 +57,8 @@ export interface MemoryLimitOptions {
   readonly hostedGroups?: () => readonly string[];
   /** Whether `usedBytes` counts data of the past, because a log is replayed. Default: false. */
   readonly isReplaying?: () => boolean;
-  /** Returns this server's Raft term. Default: a term that never changes. */
-  readonly term?: () => number;
+  /** Returns this server's Raft term. */
+  readonly term: () => number;
   readonly clock: Clock;
   /** Sends a query to the leader. `done` receives undefined if there is no reply. */
   readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
@@ -78,7 +78,7 @@ interface FreeMemory {
 interface MemoryReport {
   readonly isFull: boolean;
   /** The term in which the report arrived. */
-  readonly term: number | undefined;
+  readonly term: number;
   /** The server's free memory. Undefined if it has no limit, or runs an earlier release. */
   readonly room: FreeMemory | undefined;
   /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
@@ -246,25 +246,25 @@ export class MemoryLimit implements DataMemory, GroupHooks {
     const [id = '', bytes, ...groups] = fields;
     const belowLimit = groups.at(-1)?.startsWith(belowLimitPrefix) ? groups.pop() : undefined;
     const belowLimitBytes = integerOrUndefined(Number(belowLimit?.slice(belowLimitPrefix.length)));
-    const term = this.#options.term?.();
     this.#reports.set(id, {
       isFull: reader.flags !== 0,
-      term,
+      term: this.#options.term(),
       room: bytes === undefined ? undefined : { bytes: Number(bytes), groups, belowLimitBytes },
       receivedMs: clock.monotonicMs(),
       usedBytes: this.usedBytes,
       groupBytes: groupBytes(),
     });
     this.#forgetOldReports();
-    // A server that was full in an earlier term may since have told another leader that it is not.
-    const fullServers = [...this.#reports].filter(([, it]) => it.isFull && it.term === term);
+    const fullServers = [...this.#reports].filter(([, { isFull }]) => isFull);
     return bulkText(fullServers.map(([server]) => server).join(','));
   }
 
   #forgetOldReports(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    for (const [server, { receivedMs }] of this.#reports)
-      if (nowMs - receivedMs >= reportTtlMs) this.#reports.delete(server);
+    const currentTerm = this.#options.term();
+    // A report of an earlier term may have been corrected by one that went to another leader.
+    for (const [server, { receivedMs, term }] of this.#reports)
+      if (nowMs - receivedMs >= reportTtlMs || term !== currentTerm) this.#reports.delete(server);
     this.#limitReports = [...this.#reports].flatMap(([server, report]) =>
       server === this.#options.id || report.room?.belowLimitBytes === undefined ? [] : [report],
     );
