@@ -56,18 +56,20 @@ async function main(args: readonly string[]): Promise<number> {
     print(`Unknown benchmark ${unknownName}: choose from ${Object.keys(benchmarks).join(', ')}.`);
     return 1;
   }
-  let exitCode = 0;
+  const failedNames: string[] = [];
   for (const name of names.length > 0 ? names : Object.keys(benchmarks)) {
     print(`== ${name}`);
     try {
-      if (!(await benchmarks[name]!(print, size))) exitCode = 1;
+      if (!(await benchmarks[name]!(print, size))) failedNames.push(name);
     } catch (error) {
       print((error as Error).message);
-      exitCode = 1;
+      failedNames.push(name);
     }
     print('');
   }
-  return exitCode;
+  if (failedNames.length === 0) return 0;
+  print(`These benchmarks failed or missed a target: ${failedNames.join(', ')}.`);
+  return 1;
 }
 
 // Avoid top-level await: if its promise never settles, Node 20 reports only a warning.

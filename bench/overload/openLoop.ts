@@ -91,19 +91,24 @@ export async function measureOverload(
   const isValid =
     missingFactor() === undefined && runs.every((run) => run.utilization < utilizationMax);
   if (!isValid) print('Invalid: the capacity kept rising, or the generator was the bottleneck.');
-  isMet &&= isValid && runs.every((run) => meetsTargets(run, capacity));
+  const misses = runs.flatMap((run, index) =>
+    missedTargets(run, capacity).map((miss) => `Run ${index + 1} missed a target: ${miss}.`),
+  );
+  for (const miss of misses) print(miss);
+  isMet &&= isValid && misses.length === 0;
   const applied = await target.countApplied();
   print(`${applied} calls took effect; ${totals.done} were done and ${totals.unknown} unknown.`);
   return isMet && totals.done <= applied && applied <= totals.done + totals.unknown;
 }
 
-function meetsTargets(run: Run, capacity: number): boolean {
-  return (
-    run.worstRate >= 0.8 * capacity &&
-    run.unknownPercent < 1 &&
-    run.incidents.every((count) => count === 0) &&
-    run.operatorMs < Infinity
-  );
+function missedTargets(run: Run, capacity: number): string[] {
+  const targets: [isMet: boolean, description: string][] = [
+    [run.worstRate >= 0.8 * capacity, 'at least 80 % of the capacity'],
+    [run.unknownPercent < 1, 'less than 1 % of unknown outcomes'],
+    [run.incidents.every((count) => count === 0), 'no election, unready server or lost work'],
+    [run.operatorMs < Infinity, 'no failed request of the operator'],
+  ];
+  return targets.filter(([isMet]) => !isMet).map(([, description]) => description);
 }
 
 /** Returns the best rate of successes, per second. */
