@@ -228,6 +228,32 @@ describe('a corrupted byte', () => {
   }
 });
 
+it.each([1, 5, 100])(
+  'refuses a foreign sector that has zeros in place of the last %i bytes of a batch',
+  (tailBytes) => {
+    const logWith = (padding: number) =>
+      recordHistory(
+        [padding, 9].map((length, n) => ({ entries: [entry(2 + n, 1, nonZeroBytes(length))] })),
+        4096,
+      );
+    const sectorStart = 3 * sectorBytes;
+    const end = sectorStart + tailBytes;
+    const log = logWith(sectorBytes + end - logWith(sectorBytes).batches[1]!.end);
+    // The sector holds the end of one batch, and the whole of the only later batch.
+    expect(log.batches[1]!.end).toBe(end);
+    expect(log.batches[2]!.end).toBeLessThan(sectorEnd(end));
+    const withSector = (sector: Uint8Array) => {
+      const bytes = log.segments[0]!.bytes.slice();
+      bytes.set(sector, sectorStart);
+      return [{ number: 1, bytes }];
+    };
+    const unwritten = new Uint8Array(sectorBytes);
+    expect(recoveryOutcome(withSector(unwritten), log)).toMatch(/^1 batches, cut at /u);
+    for (const offset of [tailBytes, sectorBytes - 1])
+      expect(recoveryOutcome(withSector(unwritten.with(offset, 3)), log)).toBe('refused');
+  },
+);
+
 it.each([
   ['the header of the segment is damaged', 1],
   ['batch checksum mismatch', lastBatch.end - 1],

@@ -204,8 +204,11 @@ class Recovery {
     const end = payloadStart + header.payloadBytes;
     const isIntact = end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc;
     if (!isIntact) {
+      // The batch's last sector can be unwritten only if the bytes after the batch are zero too.
+      const lastSectorEnd = Math.min(bytes.length, sectorEnd(end - 1));
       const isTorn =
-        end > bytes.length || countZeroSectors(bytes, offset, end, offset) > header.zeroSectorCount;
+        end > bytes.length ||
+        countZeroSectors(bytes, offset, lastSectorEnd, offset) > header.zeroSectorCount;
       if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');
       return this.#markTorn(segment, offset);
     }
