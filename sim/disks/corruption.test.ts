@@ -54,6 +54,12 @@ describe('misdirectSector', () => {
     }
   });
 
+  it('never returns a sector to an earlier content, which would be undetectable', () => {
+    const bytes = segment(1, 17).fill(17, 512, 515);
+    const offsets = draws.map((drawn) => misdirectSector(new Map([[first, bytes]]), drawn)?.offset);
+    expect(new Set(offsets)).toEqual(new Set([512, undefined]));
+  });
+
   it('does nothing with fewer than two used sectors', () => {
     expect(misdirectSector(new Map([[first, segment(1, 1)]]), 3)).toBeUndefined();
   });

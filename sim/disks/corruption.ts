@@ -38,8 +38,15 @@ export function misdirectSector(image: DiskImage, randomBits: number): Overwrite
   const sourceIndex = randomBits % sectors.length;
   const distance = 1 + ((randomBits >>> 8) % (sectors.length - 1));
   const { bytes } = sectors[sourceIndex]!;
-  const { file, offset } = sectors[(sourceIndex + distance) % sectors.length]!;
-  return { file, offset, bytes };
+  const target = sectors[(sourceIndex + distance) % sectors.length]!;
+  // The server cannot detect a sector that looks as it did before its latest writes.
+  return isEarlierContent(bytes, target.bytes) ? undefined : { ...target, bytes };
+}
+
+/** Whether `sector` is a shorter beginning of `current`, followed by zeros. */
+function isEarlierContent(sector: Uint8Array, current: Uint8Array): boolean {
+  const firstDifference = sector.findIndex((byte, i) => byte !== current[i]);
+  return firstDifference >= 0 && !sector.subarray(firstDifference).some(isNonZero);
 }
 
 /** Returns the disk image without one of its files, chosen at random. */

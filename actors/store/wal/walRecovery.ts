@@ -204,7 +204,7 @@ class Recovery {
     const end = payloadStart + header.payloadBytes;
     const isIntact = end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc;
     if (!isIntact) {
-      // The batch's last sector can be unwritten only if the bytes after the batch are zero too.
+      // A disk writes whole sectors, so an unwritten last sector is also zero after the batch.
       const lastSectorEnd = Math.min(bytes.length, sectorEnd(end - 1));
       const isTorn =
         end > bytes.length ||
