@@ -144,6 +144,15 @@ describe('Successor Is Ready', () => {
     run.becomes('b', { term: 2 });
     expect(run.becomes('a', leading, [timeoutNowEffect])).toBeUndefined();
   });
+
+  it('holds if the server has entered a later term, in which it ignores the request', () => {
+    const run = new ScriptedRun(successorIsReady);
+    const leading = { role: 'leader', term: 2, log: [1, 1, 2] } as const;
+    run.becomes('b', { term: 2, log: [1, 1] });
+    expect(run.becomes('a', leading, [timeoutNowEffect])).toContain('does not have entry 3');
+    run.becomes('b', { term: 3, log: [1, 1, 3] });
+    expect(run.becomes('a', leading, [timeoutNowEffect])).toBeUndefined();
+  });
 });
 
 describe('Progress', () => {

@@ -32,7 +32,8 @@ class TransferTargetWatch implements Watch {
       if (effect.type !== 'send' || effect.message.type !== 'TimeoutNowRequest') continue;
       this.sometimes['a successor was told']++;
       const successor = this.#servers.get(effect.to);
-      if (successor === undefined) continue;
+      // A server in a later term ignores the request, and a new leader may have changed its log.
+      if (successor === undefined || successor.currentTerm > currentTerm) continue;
       const { lastIndex, lastTerm } = log;
       const isComparable = lastIndex >= successor.log.base.index;
       if (isComparable && successor.log.termAt(lastIndex) !== lastTerm) {
