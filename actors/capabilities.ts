@@ -108,6 +108,8 @@ export const capabilities = {
   separateRules: 9,
   /** A leader that hands over keeps its running attempts as a worker. */
   serverWorkers: 9,
+  /** A leader that replaces an offer with a claim of its own counts no interruption. */
+  replacedOffers: 9,
   /** The log counts the starts of the activities that have a `rate`. */
   rateLimits: 9,
   /** A deploy enters the states that it adds, and compares timers by their transitions. */

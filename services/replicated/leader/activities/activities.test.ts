@@ -350,6 +350,17 @@ describe('a claim', () => {
     },
   );
 
+  it.each([
+    [8, 1],
+    [9, undefined],
+  ])('that replaces an offer at level %i gives %s interruptions', (semanticsLevel, count) => {
+    const store = Object.assign(emptyStore(), { semanticsLevel });
+    const claim = { term: 2, token: 1, worker: 'w', isOffer: true };
+    putActivity(store, 1, { uid: 'key', attempt: 0, claim });
+    const [claimed] = claimActivities(store, { kind: 'claim', numbers: [1] }, entry);
+    expect([claimed!.activity.attempt, claimed!.activity.interruptions]).toEqual([1, count]);
+  });
+
   it('leaves out a moving shard, and all but one instance beyond the budget', () => {
     const store = emptyStore();
     for (const number of [1, 2, 3, 4]) putActivity(store, number, { claim: { term: 1, token: 1 } });

@@ -85,7 +85,9 @@ export function claimActivities(
     if (activity.claim?.term === entry.term) continue;
     // A retry and a move both release the claim, so only a former leader leaves one behind.
     const isHandedOver = isTransferred === true && activity.claim?.term === entry.term - 1;
-    const wasLost = activity.claim !== undefined && !isHandedOver;
+    // An offer that no worker has accepted is not an attempt, so nothing was interrupted.
+    const isOffer = activity.claim?.isOffer && supports(store.semanticsLevel, 'replacedOffers');
+    const wasLost = activity.claim !== undefined && !isHandedOver && !isOffer;
     const next = addClaim(store, { instance: claimed.instance, activity }, entry, wasLost);
     claimed.activities.set(number, chargeRate(store, next, rates?.[number], entry.at));
     claimed.version = store.reserveVersion();
