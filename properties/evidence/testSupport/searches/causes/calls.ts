@@ -132,7 +132,10 @@ function isLostProposalExplained(
   const diskErrors = prolonged(causes.faults(group, ['failSync', 'failWrite']), retryMs);
   const endings = [...causes.all('down', group), ...causes.all('snapshot', group), ...diskErrors];
   if (within(period, endings).some((ending) => ending.server === server)) return true;
-  if (within(period, causes.absences(group, server)).length > 0) return true;
+  // A removed server may also learn of its removal, and stop, while the group has no leader.
+  const latest = causes.all('leadership', group).findLast(({ fromMs }) => fromMs <= period.untilMs);
+  const absences = causes.absences(group, server);
+  if (within(period, absences).length > 0 || absences.some((it) => it === latest)) return true;
   const obstacles = [...causes.outages(group), ...causes.impairmentsOf(group, server)];
   // The server's clock may run fast.
   const hasTimedOut = lengthOf(period) >= requestTimeoutMs / 2;

@@ -62,6 +62,23 @@ describe('an election', () => {
   );
 });
 
+describe('a proposal that ends as unknown while the group has no leader', () => {
+  const without = (id: string) => [voters[0]!.filter((voter) => voter !== id)];
+  const ledWithout = (id: string, fromMs: number, untilMs: number) =>
+    incident('leadership', fromMs, untilMs, { server: 0, term: 2, voters: without(id) });
+  checkRows(
+    'Failures Have Causes',
+    [incident('proposal', 5_150, 5_150, { server: 2, operation: 0 })],
+    [{ called: 5_150, returned: 5_200, outcome: 'unknown' }],
+    [
+      ['the removal of its server', true, [ledWithout('s3', 0, 5_000)]],
+      ['the removal of another server', false, [ledWithout('s2', 0, 5_000)]],
+      ['having joined late', false, [ledWithout('s3', 0, 1_000), leader(0, 2, 1_000, 5_000)]],
+    ],
+    { groups: undefined },
+  );
+});
+
 const write = {
   input: 'INCR n',
   commands: [['INCR', 'n']],

@@ -105,15 +105,10 @@ export class Causes {
       .filter(({ fault }) => kinds.includes(fault.kind));
   }
 
-  /**
-   * Returns the periods in which a server was no voter. A removed one stops at any time, even while
-   * the group has no leader, so each period lasts at least until the next leadership begins.
-   */
+  /** Returns the periods in which a server was no voter. A removed one stops at any time. */
   absences(group: string, server: number): Period[] {
-    return this.all('leadership', group).flatMap(({ voters, fromMs, untilMs }, n, leaderships) =>
-      voters.flat().includes(`s${server + 1}`)
-        ? []
-        : { fromMs, untilMs: Math.max(untilMs, leaderships[n + 1]?.fromMs ?? always.untilMs) },
+    return this.all('leadership', group).filter(
+      ({ voters }) => !voters.flat().includes(`s${server + 1}`),
     );
   }
 
