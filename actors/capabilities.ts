@@ -116,6 +116,9 @@ export const capabilities = {
   enteredStates: 9,
   /** Feeds of changes: the command `feeds`, and their records in snapshots and moves. */
   feeds: 9,
+
+  /** Replicated actors: a key is used once, only `start` creates a workflow, an id has one event. */
+  safeCalls: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

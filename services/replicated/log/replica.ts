@@ -13,6 +13,7 @@ import { LegacyCode, Level7Code } from './legacy/legacyCode.js';
 import { LegacyEntries } from './legacy/legacyEntries.js';
 import { level7Semantics } from './legacy/level7Semantics.js';
 import { level8Semantics } from './legacy/level8Semantics.js';
+import { level9Semantics } from './legacy/level9Semantics.js';
 
 interface Implementation {
   readonly code: MachineCode;
@@ -22,6 +23,7 @@ interface Implementation {
 export class Replica {
   readonly context: EntryContext;
   readonly #current: Implementation;
+  readonly #level9: Implementation;
   readonly #level8: Implementation;
   readonly #level7: Implementation;
   readonly #legacy: Implementation;
@@ -30,6 +32,7 @@ export class Replica {
     const context = (this.context = new EntryContext(options));
     const code = new MachineCode(context);
     this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
+    this.#level9 = { code, entries: new Entries(createParts(level9Semantics, context)) };
     const earlierCode = new Level7Code(context);
     this.#level8 = {
       code: earlierCode,
@@ -64,6 +67,7 @@ export class Replica {
 
   #implementationFor({ semanticsLevel }: InstanceStore): Implementation {
     if (semanticsLevel >= newestSemantics) return this.#current;
+    if (supports(semanticsLevel, 'keptMessages')) return this.#level9;
     if (supports(semanticsLevel, 'inboxes')) return this.#level8;
     return supports(semanticsLevel, 'rejectionReasons') ? this.#level7 : this.#legacy;
   }

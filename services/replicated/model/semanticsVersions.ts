@@ -40,7 +40,7 @@ import type { SystemCommand, UpgradeCommand } from './systemCommand.js';
 /** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemSemantics: number = capabilities.actorSystems;
 
-export const newestSemantics: number = capabilities.keptMessages;
+export const newestSemantics: number = capabilities.safeCalls;
 
 /** All versions of the step semantics. Each has the number of the feature level that added it. */
 const semanticsLevels = [
@@ -51,6 +51,7 @@ const semanticsLevels = [
   capabilities.loggedResults,
   capabilities.rejectionReasons,
   capabilities.inboxes,
+  capabilities.keptMessages,
   newestSemantics,
 ];
 

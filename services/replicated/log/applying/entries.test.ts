@@ -3,6 +3,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, raise } from 'xstate';
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
+import { capabilities } from '../../../../actors/capabilities.js';
 import type { LimitOverrides } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { overrideLimits } from '../../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { limits } from '../../model/limits.js';
@@ -549,7 +550,10 @@ it('versions never fall, and unknown rules stop the server', () => {
     store.semanticsLevel,
     store.upgradedFrom,
   ]).toEqual(['invalid', undefined, undefined, newestSemantics, 0]);
-  expect(() => upgrade(0, newestSemantics + 1)).toThrow(CannotApply);
+  const release = encodeRelease({ release: 0, rules: capabilities.separateRules });
+  expect(() => apply({ duty: 'upgrade', release, rules: newestSemantics + 1 })).toThrow(
+    CannotApply,
+  );
 });
 
 it.each(['work', 'end'])(

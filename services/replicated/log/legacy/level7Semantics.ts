@@ -18,23 +18,21 @@ import {
   type Watermark,
 } from '../../model/state/outbox.js';
 import type { Delivery } from '../../model/stepResult.js';
-import { ActivityCommands } from '../applying/activityCommands.js';
-import { Inbox, pauseInstance } from '../applying/inbox.js';
+import { pauseInstance } from '../applying/inbox.js';
 import { applyLinkEnd, deliveryOf } from '../applying/linkDelivery.js';
-import { OutgoingMessages } from '../applying/outgoingMessages.js';
 import type { Semantics } from '../applying/semantics.js';
 import { level8Semantics } from './level8Semantics.js';
 
 /** The length of the messages at which a paused instance takes no further one. */
 const inboxLengthMax = 1024 * 1024;
 
-class Level7OutgoingMessages extends OutgoingMessages {
+class Level7OutgoingMessages extends level8Semantics.OutgoingMessages {
   protected override lateOutputFields(): object {
     return {};
   }
 }
 
-class Level7Inbox extends Inbox {
+class Level7Inbox extends level8Semantics.Inbox {
   override add(message: Message): boolean {
     const { store, logTimeMs } = this.context;
     const instance = store.get(message.to)!;
@@ -124,7 +122,7 @@ class Level7Delivery extends level8Semantics.MessageDelivery {
   }
 }
 
-class Level7Activities extends ActivityCommands {
+class Level7Activities extends level8Semantics.ActivityCommands {
   protected override fireOwnTimers(): void {}
 }
 

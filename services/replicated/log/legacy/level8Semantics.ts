@@ -9,17 +9,15 @@
 import type { Message } from '../../model/state/outbox.js';
 import type { RepairCommand } from '../../model/systemCommand.js';
 import type { RepairReply } from '../../reads/listing/instanceSummary.js';
-import { DeadLetters } from '../applying/deadLetters.js';
-import { MessageDelivery } from '../applying/messageDelivery.js';
-import { type Refusal, RejectedMessages } from '../applying/rejectedMessages.js';
-import { Repairs } from '../applying/repairs.js';
-import { currentSemantics, type Semantics } from '../applying/semantics.js';
+import type { Refusal } from '../applying/rejectedMessages.js';
+import type { Semantics } from '../applying/semantics.js';
+import { level9Semantics } from './level9Semantics.js';
 
-class Level8DeadLetters extends DeadLetters {
+class Level8DeadLetters extends level9Semantics.DeadLetters {
   override countDropped(): void {}
 }
 
-class Level8RejectedMessages extends RejectedMessages {
+class Level8RejectedMessages extends level9Semantics.RejectedMessages {
   override settle(message: Message, { reason }: Refusal): boolean {
     this.parts.outgoing.returnToSender(message, reason);
     return true;
@@ -30,7 +28,7 @@ class Level8RejectedMessages extends RejectedMessages {
   }
 }
 
-class Level8Delivery extends MessageDelivery {
+class Level8Delivery extends level9Semantics.MessageDelivery {
   override finishCall(): number {
     return 0;
   }
@@ -44,7 +42,7 @@ class Level8Delivery extends MessageDelivery {
   }
 }
 
-class Level8Repairs extends Repairs {
+class Level8Repairs extends level9Semantics.Repairs {
   override applyRepair(command: RepairCommand, index: number): RepairReply {
     if (!command.where) return super.applyRepair(command, index);
     const { deadLetters: _, ...where } = command.where;
@@ -53,7 +51,7 @@ class Level8Repairs extends Repairs {
 }
 
 export const level8Semantics: Semantics = {
-  ...currentSemantics,
+  ...level9Semantics,
   DeadLetters: Level8DeadLetters,
   RejectedMessages: Level8RejectedMessages,
   MessageDelivery: Level8Delivery,
