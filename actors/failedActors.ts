@@ -52,8 +52,19 @@ export type InstanceWarning =
   | { readonly type: 'stepInterrupted'; readonly isReloading: boolean; readonly error?: string }
   /** This server's machines cannot take the instances over, so the server is not ready. */
   | { readonly type: 'machinesUnfit'; readonly reason: string }
-  /** Memory is short, so the ids of events expire after `ms` instead of `idKeptMs`. */
-  | { readonly type: 'idsExpireEarly'; readonly ms: number }
+  /**
+   * A message, a parent or a watcher's event has not created an instance, because only `start`
+   * creates a workflow (`missing`), or because the key is used (`ended`). Each server reports a
+   * machine once for each reason.
+   */
+  | {
+      readonly type: 'instanceNotCreated';
+      readonly machine: string;
+      readonly key: string;
+      readonly reason: 'missing' | 'ended';
+    }
+  /** Memory is short, so `count` finished instances are removed before `finalKeptMs` is over. */
+  | { readonly type: 'finishedRemovedEarly'; readonly count: number }
   /** Accepted work waits for memory. `work` is one example, and `advice` says what to free. */
   | { readonly type: 'workWaitsForMemory'; readonly work: string; readonly advice?: string }
   /** A worker lacks activities of the active charts, or in development has outdated code. */

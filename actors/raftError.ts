@@ -35,6 +35,7 @@ export type RejectionReason =
   | 'timedOut'
   | 'missing'
   | 'unhandled'
+  | 'idReused'
   | 'ended'
   | 'failed'
   | 'paused'

@@ -3,10 +3,11 @@
  * an overview. This class passes the server's calls on: entries to `entryGates.ts` and
  * `replica.ts`, reads to `queries.ts`, and leadership to `leaderTasks.ts`.
  *
- * The first event for a key creates its instance. `after` transitions and delayed `raise` become
+ * `start` creates an instance, and so does the first event unless it is a workflow. `after` transitions and delayed `raise` become
  * timers, which fire once each, by log time and in deadline order. The leader runs the invoked
  * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
- * it ended, and rejects events meanwhile. After that it is removed, and its key can be used again.
+ * it ended, and rejects events meanwhile. After that it is removed, and its key stays used
+ * for `idKeptMs`.
  */
 
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';
@@ -69,7 +70,6 @@ import { UnhandledActivityError } from './model/rejection.js';
 import { newestSemantics, semanticsUpgradeCommand } from './model/semanticsVersions.js';
 import { isClientCall, type Stored, toStored } from './model/state/commandCodec.js';
 import { describeInstanceCommand } from './model/state/describeCommand.js';
-import { idStatistics } from './model/state/ids/idExpiry.js';
 import { firesAtMs, formatDigest, type Instance } from './model/state/instance.js';
 import {
   type InstanceChanges,
@@ -164,7 +164,6 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   readonly #memoryGuard: MemoryGuard = new MemoryGuard({
     getMemory: () => this.memory,
     getStore: this.#getStore,
-    wallMs: this.#wallMs,
     onWait: (work) =>
       this.#diagnostics.reportMemoryWait(
         work,
@@ -192,7 +191,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const replica = (this.#replica = new Replica(this.#options, this.#digests));
     const context = (this.#context = replica.context);
     context.wallMs = wallMs;
-    context.getRoom = () => roomFor(context.store, this.memory, wallMs());
+    context.getRoom = () => roomFor(context.store, this.memory);
     context.observer = this.#createObserver();
     if (history !== false) context.history = new HistoryRecorder(context, history);
     const [workerFeed, diagnostics] = [this.#workerFeed, this.#diagnostics];
@@ -332,6 +331,9 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#leaderTasks && this.#diagnostics.reportDeadLetter(receiver, event, error),
       onDropped: (receiver, event, reason, count) =>
         this.#leaderTasks && this.#diagnostics.reportDropped(receiver, event, reason, count),
+      onNotCreated: (address, reason) =>
+        this.#leaderTasks &&
+        this.#diagnostics.reportNotCreated(address, reason, this.#context.release()),
       onClaim: (pending) => this.#leaderTasks?.runner.start(pending),
       onOutcome: (outcome) => this.#leaderTasks?.runner.onOutcome(outcome),
       onHeartbeat: (heartbeat) => {
@@ -502,7 +504,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   instanceStatistics(nowMs: number): InstanceStatistics {
     const runningCount = this.#leaderTasks?.runner.runningCount ?? 0;
     const statistics = this.#diagnostics.statistics(this.#context.store, nowMs, runningCount);
-    const ids = idStatistics(this.#context.store.receipts, this.#options.idKeptMs, nowMs);
+    const { count, bytes } = this.#context.store.receipts;
+    const ids = { count, bytes, keptMs: this.#options.idKeptMs };
     const activityWaitMs = this.#leaderTasks?.runner.longestWait?.ms ?? 0;
     return { ...statistics, ids, activityWaitMs, interruptedSteps: this.#interruptions.count };
   }

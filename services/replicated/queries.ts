@@ -8,12 +8,19 @@ import { reportDeploy } from './leader/inspection/deployReport.js';
 import { type InspectQuery, inspect } from './leader/inspection/inspectQueries.js';
 import type { Replica } from './log/replica.js';
 import { withoutBareTags } from './model/packing/tagPaths.js';
+import { Rejection } from './model/rejection.js';
 import { encodeRejection } from './model/rejectionCodec.js';
-import type { InstanceQuery, RequestOptions } from './model/state/instanceCommand.js';
+import { parseAddress } from './model/state/instance.js';
+import {
+  type InstanceQuery,
+  type RequestOptions,
+  usedKeyRejection,
+} from './model/state/instanceCommand.js';
 import type { ClaimsQuery } from './model/workerProtocol.js';
 import { ChangeFeed, validateAfter } from './reads/changes/changeFeed.js';
 import type { Unsubscribe } from './reads/changes/watchable.js';
 import { type FeedQuery, FeedReads } from './reads/feeds/readFeed.js';
+import type { InstanceViews } from './reads/instanceViews.js';
 import { type ScanQuery, scanInstances } from './reads/listing/scanInstances.js';
 import type { UpgradeQuery } from './step/adapting/fitCheck.js';
 
@@ -49,6 +56,14 @@ function decodeQuery(request: WireQuery): Query {
       ? { kind: request.inspect }
       : { kind: 'inspect', request };
   return { kind: request.watch === true ? 'changes' : 'instance', request };
+}
+
+/** Throws unless an event would create the instance, so that its initial state stands for it. */
+function assertCreatable(views: InstanceViews, address: string): void {
+  if (views.store.receipts.isKeyUsed(address)) throw usedKeyRejection(address);
+  if (!views.release().explicitMachines?.has(parseAddress(address).machine)) return;
+  const remedy = 'call start() first, or use find(), which returns undefined';
+  throw new Rejection('missing', `${address} does not exist; ${remedy}`);
 }
 
 export interface QuerySources {
@@ -106,7 +121,10 @@ export class Queries {
     if (query.kind !== 'changes') views.assertReadable();
     switch (query.kind) {
       case 'instance': {
-        const instance = views.store.get(views.addressOf(query.request));
+        const address = views.addressOf(query.request);
+        const instance = views.store.get(address);
+        if (instance === undefined && query.request.isRead === true)
+          assertCreatable(views, address);
         return instance && views.viewOf(instance);
       }
       case 'changes': {

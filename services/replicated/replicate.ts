@@ -88,6 +88,7 @@ import {
   validateMachine,
 } from './step/validation/validateMachine.js';
 import { validatePayloads } from './step/validation/validatePayloads.js';
+import { canEnd, type ExplicitCause, observedInput } from './step/workflows.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 
@@ -114,7 +115,8 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   /**
    * For each machine, whether an event or a message creates an instance that does not exist. With
    * `false`, it is rejected with the reason `missing`, and only `start` or a parent that invokes
-   * the instance creates it. This may change without a new `version`. Default: true.
+   * the instance creates it. This may change without a new `version`. Default: false for a
+   * workflow, which is a machine that can end or that needs input, and true for any other.
    */
   readonly create?: { readonly [K in keyof Ms]?: boolean };
   /**
@@ -130,13 +132,14 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    */
   readonly feeds?: { readonly [K in keyof Ms]?: boolean | { readonly keptBytes?: number } };
   /**
-   * How long an instance is retained after it reaches a final state, in ms: one value, or one for
-   * each machine. Default: one hour.
+   * How long the state of a finished instance can be read, in ms: one value, or one for each
+   * machine. A lack of memory can shorten it. The key stays used afterwards. Default: one hour.
    */
   readonly finalKeptMs?: number | { readonly [K in keyof Ms]?: number };
   /**
-   * How long the `id` of an event is remembered, in ms, from ten minutes up. A lack of memory can
-   * shorten it. The leader's value counts, also for ids that are already stored. Default: one day.
+   * How long the `id` of a call, and the key of a finished instance after its removal, are
+   * remembered, in ms, from ten minutes up. The leader's value counts, also for those that are
+   * already stored. Default: one week.
    */
   readonly idKeptMs?: number;
   /**
@@ -474,7 +477,9 @@ function createRelease<Ms extends MachinesByName>(
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const indexes = indexesOf(options.indexes as never, Object.keys(machines), storedNames);
+  const creates = createsOf(options.create, Object.keys(machines));
   const hosted = new Map<string, HostedMachine>();
+  const explicitMachines = new Map<string, ExplicitCause>();
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine, effects);
     if (staticFindings.length > 0) return staticFindings;
@@ -489,7 +494,14 @@ function createRelease<Ms extends MachinesByName>(
       storedNames,
     });
     hosted.set(storedName, hostedMachine);
-    return dryRun(hostedMachine, machine.id, indexes.get(storedName));
+    let cause: ExplicitCause | undefined = canEnd(machine.root) ? 'canEnd' : undefined;
+    const trialInput = inputs[name]
+      ? undefined
+      : { value: observedInput(trialKey, () => (cause = 'needsInput')) };
+    const problems = dryRun(hostedMachine, machine.id, trialInput, indexes.get(storedName));
+    if (creates[name] !== undefined) cause = creates[name] ? undefined : 'option';
+    if (cause !== undefined) explicitMachines.set(storedName, cause);
+    return problems;
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   for (const [name, machine] of entries) {
@@ -502,7 +514,6 @@ function createRelease<Ms extends MachinesByName>(
     }
   }
   const payloads = validatePayloads(options.migratePayloads, machines, storedNames, version);
-  const explicitMachines = explicitMachinesOf(options.create, Object.keys(machines), storedNames);
   const stepOptions = { explicitMachines, migrate, payloads, traps, finalKeptMs, stepTimeoutMs };
   const feeds = feedsOf(options.feeds, Object.keys(machines), storedNames);
   return {
@@ -537,21 +548,17 @@ function retentionOf(
 }
 
 /** Validates the option `create`. */
-function explicitMachinesOf(
-  option: ReplicateOptions<MachinesByName>['create'],
+function createsOf(
+  option: ReplicateOptions<MachinesByName>['create'] = {},
   names: readonly string[],
-  storedNames: ReadonlyMap<string, string>,
-): MachineRelease['explicitMachines'] {
-  if (option === undefined) return undefined;
+): Readonly<Record<string, boolean | undefined>> {
   if (typeof option !== 'object' || option === null || Array.isArray(option))
     throw new RangeError(`create must name machines, as in { ${names[0]}: false }`);
-  const explicit = new Set<string>();
   for (const [name, creates = true] of Object.entries(option)) {
     if (!names.includes(name)) throw new RangeError(`create: there is no machine ${name}`);
     if (typeof creates !== 'boolean') throw new RangeError(`create.${name} must be true or false`);
-    if (!creates) explicit.add(storedNames.get(name) ?? name);
   }
-  return explicit;
+  return Object.assign(Object.create(null), option);
 }
 
 const keptBytesDefault = 16 * 1024 * 1024;
@@ -630,10 +637,17 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 /** The key of a test-only option that creates a server's {@link Interrupter}. */
 export const interrupterOption = Symbol('how steps are interrupted');
 
+const trialKey = 'a key';
+
 /** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
-function dryRun(hosted: HostedMachine, rootId: string, indexed: readonly string[] = []): Finding[] {
+function dryRun(
+  hosted: HostedMachine,
+  rootId: string,
+  input: { readonly value: unknown } | undefined,
+  indexed: readonly string[] = [],
+): Finding[] {
   try {
-    const { state } = hosted.begin('a key', { at: now(), seed: 0, runsOnce: true });
+    const { state } = hosted.begin(trialKey, { at: now(), seed: 0, runsOnce: true }, input);
     for (const path of indexed) {
       const problem = fieldProblemOf(hosted.name, state.context, path, 'order');
       if (problem !== undefined) warnOnce(problem);

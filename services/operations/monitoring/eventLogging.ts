@@ -206,10 +206,16 @@ function logLineOf(event: RaftEvent): string | undefined {
       return 'interrupted a step, which may have damaged a library; restart this process soon';
     case 'machinesUnfit':
       return `is not ready, because its machines cannot take over: ${oneLine(event.reason, 2_000)}`;
-    case 'idsExpireEarly': {
-      const summary = `memory is short: event ids expire after ${Math.round(event.ms / 1_000)} s`;
-      return `${summary}, and a later repetition applies again; raise --maxmemory`;
+    case 'instanceNotCreated': {
+      const { machine, key, reason } = event;
+      const advice =
+        reason === 'missing'
+          ? `only start() creates a workflow; if events should, set create: { ${machine}: true }`
+          : 'an instance with that key has ended; to use a key again, call forget() first';
+      return `did not create instance ${oneLine(key, 200)} of ${machine}, because ${advice}`;
     }
+    case 'finishedRemovedEarly':
+      return 'memory is short, so finished instances are removed early; raise --maxmemory';
     case 'workWaitsForMemory': {
       const { work, advice = 'raise --maxmemory' } = event;
       return `accepted work waits for memory, such as ${oneLine(work, 500)}; ${advice}`;

@@ -16,13 +16,12 @@ export interface MachineOverview {
   readonly isPartial: boolean;
 }
 
-/** The ids of events that a group remembers. */
+/** The ids of calls and the keys of removed instances that a group remembers. */
 export interface IdStatistics {
   readonly count: number;
   readonly bytes: number;
-  /** The age up to which every id is remembered, and whether that is less than `idKeptMs`. */
+  /** This server's `idKeptMs`. */
   readonly keptMs: number;
-  readonly isShortened: boolean;
 }
 
 /** The instances of one server and their pending work. Only a leader counts attempts. */

@@ -279,17 +279,16 @@ const instanceMetrics: readonly Metric<ServerObservation>[] = [
     'The memory of the instances, with their histories, indexes, event ids and messages.',
     (s) => s.instances?.bytes,
   ],
-  ['event_ids', 'Remembered ids of events.', (s) => s.instances?.ids?.count],
-  ['event_id_bytes', 'The memory of the ids of events.', (s) => s.instances?.ids?.bytes],
+  [
+    'event_ids',
+    'Remembered ids of calls, and keys of removed instances.',
+    (s) => s.instances?.ids?.count,
+  ],
+  ['event_id_bytes', 'The memory of those ids and keys.', (s) => s.instances?.ids?.bytes],
   [
     'event_id_retention_seconds',
-    'The age up to which every id of an event is remembered.',
+    'How long ids and keys are remembered (`idKeptMs`).',
     (s) => s.instances?.ids && s.instances.ids.keptMs / 1_000,
-  ],
-  [
-    'event_id_retention_shortened',
-    'Whether a lack of memory has removed ids that are younger than `idKeptMs`.',
-    (s) => s.instances?.ids?.isShortened,
   ],
   ['history_bytes', 'The size of the histories of instances.', (s) => s.instances?.historyLength],
 ];

@@ -14,7 +14,7 @@ import { endedError, isUnsupported } from './sendRequest.js';
 
 export type EventBatch = Pick<
   SendCommand,
-  'events' | 'start' | 'omitsState' | 'isDivisible' | 'trace'
+  'events' | 'start' | 'strict' | 'omitsState' | 'isDivisible' | 'trace'
 >;
 
 export interface ActorSenderOptions {

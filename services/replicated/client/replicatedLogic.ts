@@ -1,7 +1,8 @@
 /**
  * The client side of a replicated instance: XState actor logic that acts as its proxy.
  *
- * The actor's snapshots are the latest known states of the instance. `send` queues an event
+ * The actor's snapshots are the latest known states of the instance, and match no state until the
+ * first one is known. `send` queues an event
  * (`actorSender.ts`) and returns nothing: a rejection is emitted as `{ type: '@rejected', event,
  * error }`. An actor ends only after all its events have been applied or rejected.
  *
@@ -49,9 +50,10 @@ import { withBarePaths, withBufferPaths } from '../model/packing/tagPaths.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
 import { toStored } from '../model/state/commandCodec.js';
 import { addressOf } from '../model/state/instance.js';
-import type { InstanceView } from '../model/state/instanceCommand.js';
 import {
+  type InstanceQuery,
   type InstanceResult,
+  type InstanceView,
   level4MissingReason,
   type ReleaseTag,
   type SendCommand,
@@ -79,6 +81,7 @@ import {
   type EventOptions,
   eventFieldsOf,
   type NoSnapshot,
+  type RemovedSnapshot,
 } from './eventOptions.js';
 import {
   type ActorConnection,
@@ -106,14 +109,16 @@ import {
 import { storeMigration } from './storeMigration.js';
 import { waitForEnd } from './waitForEnd.js';
 
-export interface ExecuteOptions extends CallOptions {
+export interface ExecuteOptions<Id extends string | undefined = string | undefined>
+  extends CallOptions {
   /**
    * An idempotency key of 1 to 256 characters. A call that repeats an id is not applied again, and
-   * gets the outcome of the first call, unless that was `notDone`. Ids belong to one instance. They
-   * are kept for `idKeptMs`, which is a day by default, and for at least ten minutes. A `start` and
-   * an `execute` may have the same id.
+   * gets the outcome of the first call, unless that was `notDone`. It has no `snapshot` if the
+   * instance has been removed since. Another event under the same id is rejected with the reason
+   * `idReused`. Ids belong to one instance, and are kept for `idKeptMs`, which is a week by
+   * default. A `start` and an `execute` may have the same id.
    */
-  readonly id?: string | undefined;
+  readonly id?: Id | undefined;
 }
 
 export interface ExecuteResult<M extends AnyStateMachine, S = SnapshotFrom<M>, Reply = any> {
@@ -147,20 +152,36 @@ export interface ReplicatedLogic<
     any,
     EmittedBy<M> | RejectedEvent | CompactedEvent
   > {
-  /** Creates the instance with this input, unless it already exists. */
+  /**
+   * Creates the instance with this input, unless it already exists. Rejects with the reason `ended`
+   * if an instance with this key has finished and was removed.
+   */
   // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
-  start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M, S>>;
+  start<Id extends string | undefined = undefined>(
+    options?: { readonly input?: InputFrom<M> } & ExecuteOptions<Id>,
+  ): Promise<StartResult<M, S | RemovedSnapshot<Id>>>;
   /** Called by XState when an actor starts. */
   // oxlint-disable-next-line typescript/no-misused-promises -- see above
   start(snapshot: S, scope: any): void;
   /**
    * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
-   * RAFT_APPLY_THREW if the machine throws or the instance is final.
+   * RAFT_APPLY_THREW if no transition takes the event, the machine throws, the instance is final,
+   * or a workflow has not been started.
    */
-  execute<Type extends string, HasSnapshot extends boolean = true>(
+  execute<
+    Type extends string,
+    HasSnapshot extends boolean = true,
+    Id extends string | undefined = undefined,
+  >(
     event: EventFromLogic<M> & OfType<Type>,
-    options?: ExecuteOptions & EventOptions<HasSnapshot>,
-  ): Promise<ExecuteResult<M, S | NoSnapshot<HasSnapshot>, ReplyTo<EventFromLogic<M>, Type>>>;
+    options?: ExecuteOptions<Id> & EventOptions<HasSnapshot>,
+  ): Promise<
+    ExecuteResult<
+      M,
+      S | NoSnapshot<HasSnapshot> | RemovedSnapshot<Id>,
+      ReplyTo<EventFromLogic<M>, Type>
+    >
+  >;
   /**
    * Waits until the instance is final, and resolves with that snapshot. Rejects with the reason
    * `failed` if the instance has failed, and `missing` if it does not exist or is removed first.
@@ -180,13 +201,15 @@ export interface ReplicatedLogic<
     options?: CallOptions & { readonly messages?: boolean | undefined },
   ): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**
-   * Removes the instance in any state, with its timers and activities. The next event for its key
-   * creates a new one.
+   * Removes the instance in any state, with its timers and activities, and frees its key for a
+   * new one.
    */
   forget(options?: CallOptions): Promise<void>;
   /**
-   * Reads the instance, linearizably unless the consistency is *local*. Returns the initial state
-   * if the instance does not exist. To start an actor at the current state, pass the result to
+   * Reads the instance, linearizably unless the consistency is *local*. Rejects with the reason
+   * `missing` for a workflow that has not been started, and `ended` for an instance that has
+   * finished and was removed. Any other missing instance reads as the initial state, in which its
+   * first event will find it. To start an actor at the current state, pass the result to
    * `createActor` as the `snapshot` option.
    */
   read(options?: ReadOptions): Promise<S>;
@@ -225,6 +248,8 @@ export function replicatedLogic<M extends AnyStateMachine>(
  * cluster reaches that level when its last server has connected.
  */
 const featureLevelWaitMs = 5_000;
+
+type ReadFlags = Pick<InstanceQuery, 'isRead'>;
 
 const emptyState: PackedState = { status: 'active', value: {}, context: {} };
 
@@ -281,7 +306,7 @@ class InstanceProxy {
         this.#actors.transition(snapshot, event, scope),
       getInitialSnapshot: (scope: AnyActorScope, input: unknown) => {
         this.#actors.keepInput(scope, input);
-        return this.#initialSnapshot(input);
+        return this.#initialSnapshot();
       },
       // XState calls `start` with a snapshot and a scope. Users call it with options.
       start: (options?: object, scope?: AnyActorScope) =>
@@ -325,19 +350,24 @@ class InstanceProxy {
     const { outcome, reason, index } = await repairDeadLetters(command, (next) =>
       this.#submit(toStored(next), deadline.nextOptions()),
     );
-    if (outcome === 'done') return { index, snapshot: await this.#read(deadline.nextOptions()) };
+    if (outcome === 'done')
+      return {
+        index,
+        snapshot: (await this.#find(deadline.nextOptions())) ?? this.#emptySnapshot(),
+      };
     if (retried && [noDeadLettersReason, missingReason].includes(reason!)) return retried;
     const error = `${addressOf(command.machine, command.key)}: ${reason}`;
     throw decodeRejection({ error, reason: outcome === 'rejected' ? 'threw' : 'invalid' });
   }
 
   async #read(options?: ReadOptions): Promise<AnyMachineSnapshot> {
-    return (await this.#find(options)) ?? this.#snapshotBeforeStart(undefined);
+    const view = await this.#migratedView(options, { isRead: true });
+    return view === undefined ? this.#snapshotBeforeStart() : this.#snapshotAfter(view);
   }
 
-  #query(options?: ReadOptions): Promise<InstanceView | undefined> {
+  #query(options?: ReadOptions, flags?: ReadFlags): Promise<InstanceView | undefined> {
     checkCallOptions('read', options);
-    return sendRequest(this.#connection, 'query', this.#instanceQuery(), options);
+    return sendRequest(this.#connection, 'query', { ...this.#instanceQuery(), ...flags }, options);
   }
 
   async #find(options?: ReadOptions): Promise<AnyMachineSnapshot | undefined> {
@@ -345,9 +375,9 @@ class InstanceProxy {
     return view && this.#snapshotAfter(view);
   }
 
-  async #migratedView(options?: ReadOptions): Promise<InstanceView | undefined> {
+  async #migratedView(options?: ReadOptions, flags?: ReadFlags): Promise<InstanceView | undefined> {
     const deadline = new Deadline(this.#clock, options);
-    let view = await this.#query(options);
+    let view = await this.#query(options, flags);
     if (view?.awaitsMigration)
       view =
         (await storeMigration(this.#connection, this.#instanceQuery(), deadline.nextOptions())) ??
@@ -361,8 +391,8 @@ class InstanceProxy {
     const start = input === undefined ? {} : { input: copyPacked(pack(input, 'input')) };
     const result = await this.#executeSend({ events: [], start }, options);
     const { index, version, created = false } = result;
-    const snapshot = this.#snapshotAfter(result);
-    if (result.snapshot !== undefined) this.#results.onStarted({ version, snapshot });
+    const snapshot = this.#snapshotIfAny(result);
+    if (snapshot !== undefined) this.#results.onStarted({ version, snapshot });
     return { index, snapshot, created };
   }
 
@@ -370,8 +400,8 @@ class InstanceProxy {
     checkCallOptions('execute', options);
     const packed = copyPacked(pack(event, 'event'));
     const fields = eventFieldsOf(options);
-    if (options?.id === undefined && fields === undefined) {
-      const result = await this.#executeEvent(packed, options);
+    if (options?.id === undefined && fields.start === undefined && !fields.omitsState) {
+      const result = await this.#executeEvent(packed, options, { ...activeTrace(), ...fields });
       const { index, handled } = result;
       return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
@@ -379,12 +409,16 @@ class InstanceProxy {
     // Below feature level 9, `outcomes` is empty if a `start` has used the same id.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw decodeRejection(outcome);
-    const state = fields?.omitsState ? undefined : { snapshot: this.#snapshotAfter(result) };
+    const state = fields.omitsState ? undefined : { snapshot: this.#snapshotIfAny(result) };
     return withReply({ index: result.index, ...state, handled: outcome.handled }, outcome);
   }
 
-  #snapshotAfter(result: InstanceResult | SendResult | InstanceView): AnyMachineSnapshot {
-    if (result.snapshot === undefined) return this.#snapshotBeforeStart(undefined);
+  /** A repeated call has no state if its instance has been removed. */
+  #snapshotIfAny(result: SendResult): AnyMachineSnapshot | undefined {
+    return result.snapshot && this.#snapshotAfter(result as InstanceView);
+  }
+
+  #snapshotAfter(result: InstanceView): AnyMachineSnapshot {
     const snapshot = this.#resolveServerState(result.snapshot, result);
     origins.set(snapshot, [this.#options.hosted.name, this.#options.key, result.version]);
     return snapshot;
@@ -455,8 +489,8 @@ class InstanceProxy {
 
   #executeEvent(
     event: Packed,
-    options?: CallOptions,
-    trace: Pick<SendCommand, 'trace'> | undefined = activeTrace(),
+    options: CallOptions | undefined,
+    fields: Pick<SendCommand, 'trace' | 'strict'>,
   ): Promise<InstanceResult> {
     const { hosted, key, release } = this.#options;
     const command = {
@@ -464,7 +498,7 @@ class InstanceProxy {
       key,
       event: event as never,
       ...senderVersionOf(release, hosted.name, { events: [event] }),
-      ...trace,
+      ...fields,
     };
     return this.#submitWhenSupported(command, options);
   }
@@ -583,23 +617,26 @@ class InstanceProxy {
     return { machine: hosted.name, key };
   }
 
-  #initialSnapshot(input: unknown): AnyMachineSnapshot {
+  #initialSnapshot(): AnyMachineSnapshot {
     const localState = localStateOf(this.#options.connection, this.#instanceQuery());
     return localState?.state === undefined
-      ? this.#snapshotBeforeStart(input)
+      ? this.#emptySnapshot()
       : withoutError(this.#resolveServerState(localState.state, localState));
   }
 
-  /** Returns the initial state. Its context is empty if computing it would require input. */
-  #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
+  /** Returns a snapshot that matches no state. */
+  #emptySnapshot(): AnyMachineSnapshot {
+    return chartlessSnapshot(copyPacked(emptyState), this.#options.machine !== undefined);
+  }
+
+  /** Returns the initial state, or an empty one if this client cannot compute it. */
+  #snapshotBeforeStart(): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
-    if (hosted.begin === undefined) return this.#resolve(copyPacked(emptyState));
-    const givenInput = input === undefined ? undefined : { value: input };
+    if (hosted.begin === undefined) return this.#emptySnapshot();
     try {
-      return this.#resolve(copyPacked(hosted.begin(key, this.#stepContext(), givenInput).state));
-    } catch (error) {
-      if (input !== undefined) throw error;
-      return this.#resolve(copyPacked(emptyState));
+      return this.#resolve(copyPacked(hosted.begin(key, this.#stepContext()).state));
+    } catch {
+      return this.#emptySnapshot();
     }
   }
 

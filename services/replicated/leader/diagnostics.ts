@@ -15,6 +15,7 @@ import type { Packed } from '../model/packing/pack.js';
 import { firesAtMs, parseAddress } from '../model/state/instance.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';
 import { clipEvent, errorLengthMax, shortMessageOf } from '../reads/listing/instanceSummary.js';
+import type { MachineRelease } from '../step/machineVersions.js';
 import type { EndedAttempt } from './activities/activityRun.js';
 
 /** How many retrying instances a scrape of the metrics examines. */
@@ -30,6 +31,8 @@ export class Diagnostics {
   readonly #stacks = new Map<string, string>();
   readonly #attempts = { succeeded: 0, retried: 0, failed: 0 };
   readonly #attemptDurations = new Histogram();
+  /** The machines and reasons that `reportNotCreated` has reported. */
+  readonly #notCreated = new Set<string>();
   #timersWarnedMs = 0;
   #outboxCheckedMs = 0;
   #memoryWaits = 0;
@@ -63,6 +66,15 @@ export class Diagnostics {
       error: message,
       ...this.stackField(address, message),
     });
+  }
+
+  /** Reports each machine once for each reason, unless its option `create` has asked for this. */
+  reportNotCreated(address: string, reason: 'missing' | 'ended', code: MachineRelease): void {
+    const { machine, key } = parseAddress(address);
+    const isChosen = reason === 'missing' && code.explicitMachines?.get(machine) === 'option';
+    if (isChosen || this.#notCreated.has(`${reason} ${machine}`)) return;
+    this.#notCreated.add(`${reason} ${machine}`);
+    this.onWarning({ type: 'instanceNotCreated', machine, key, reason });
   }
 
   reportDeadLetter(address: string, event: Packed, error: string): void {

@@ -20,6 +20,7 @@ import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
 import type { Diagnostics } from './diagnostics.js';
+import { EarlyRemoval } from './earlyRemoval.js';
 import { FeedSwitch } from './feedSwitch.js';
 import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
 import type { SearchHooks } from './searchHooks.js';
@@ -57,6 +58,7 @@ export class LeaderTasks {
   readonly #rateExpiry: RateExpiry;
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
+  readonly #earlyRemoval: EarlyRemoval;
   readonly #feedSwitch: FeedSwitch;
   /** The active code with which each worker was last compared. */
   readonly #comparedWorkers = new Map<string, string>();
@@ -116,11 +118,13 @@ export class LeaderTasks {
       getPauseMs,
       options.groupOf,
     );
-    this.#idExpiry = new IdExpiry({
-      ...options,
+    this.#idExpiry = new IdExpiry({ ...options, leaderContext, getStore });
+    this.#earlyRemoval = new EarlyRemoval({
       leaderContext,
       getStore,
-      onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
+      getMemory: options.getMemory,
+      isBeyondReserve: () => options.memoryGuard.isBeyondReserve,
+      onRemoval: (count) => diagnostics.onWarning({ type: 'finishedRemovedEarly', count }),
     });
     this.#feedSwitch = new FeedSwitch(leaderContext, views);
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
@@ -135,6 +139,7 @@ export class LeaderTasks {
     this.#rateExpiry.reconcile();
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
+    this.#earlyRemoval.reconcile();
     this.#feedSwitch.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
@@ -195,6 +200,7 @@ export class LeaderTasks {
     this.#options.memoryGuard.reset();
     this.#outboxSender.stop();
     this.#idExpiry.stop();
+    this.#earlyRemoval.stop();
     this.#feedSwitch.stop();
   }
 

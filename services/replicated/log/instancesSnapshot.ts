@@ -3,8 +3,8 @@
  * bytes, apart from the error messages of failed instances. A snapshot is written in chunks of
  * about 64 KiB, and consists of UTF-8 lines:
  *
- * - a header: `{"format":"raftchart instances","formatVersion":5,"version":…,"lastNumber":…,
- *   "release":…,"rules":…,"size":…,"charts":…}`. Feature levels 6 to 9 have the formats 2 to 5.
+ * - a header: `{"format":"raftchart instances","formatVersion":6,"version":…,"lastNumber":…,
+ *   "release":…,"rules":…,"size":…,"charts":…}`. Feature levels 6 to 10 have the formats 2 to 6.
  *   Format 1 lacks `charts`. Below format 4, `release` also encodes the rules
  *   (`semanticsVersions.ts`). Format 5 can have `droppedMessages`, and dead letters as messages.
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
@@ -134,6 +134,7 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
 
 /** Each version of the semantics has a format of its own, so that an earlier release refuses it. */
 function formatVersionOf(rules: number): number {
+  if (supports(rules, 'safeCalls')) return 6;
   if (supports(rules, 'keptMessages')) return 5;
   if (supports(rules, 'inboxes')) return 4;
   if (supports(rules, 'rejectionReasons')) return 3;
@@ -261,8 +262,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #readHeader(line: string): void {
     const header = parseObject(line) as SnapshotHeader;
     if (header.format !== format) throw new UnreadableSnapshot('it is not a snapshot of instances');
-    if (![1, 2, 3, 4, 5].includes(header.formatVersion as number)) {
-      const versions = `${String(header.formatVersion)}, and this release reads 1 to 5`;
+    if (![1, 2, 3, 4, 5, 6].includes(header.formatVersion as number)) {
+      const versions = `${String(header.formatVersion)}, and this release reads 1 to 6`;
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
     const { version, lastNumber, size } = header;

@@ -6,10 +6,10 @@ import type { ViewsOptions } from '../reads/instanceViews.js';
 import { MachineCode } from '../step/machineCode.js';
 import { Entries } from './applying/entries.js';
 import { EntryContext } from './applying/entryContext.js';
-import { createParts, currentSemantics } from './applying/semantics.js';
+import { createParts, currentSemantics, type Semantics } from './applying/semantics.js';
 import type { Upgrader } from './applying/upgrader.js';
 import type { DigestChecks } from './legacy/divergenceDetection.js';
-import { LegacyCode, Level7Code } from './legacy/legacyCode.js';
+import { LegacyCode, Level9Code } from './legacy/legacyCode.js';
 import { LegacyEntries } from './legacy/legacyEntries.js';
 import { level7Semantics } from './legacy/level7Semantics.js';
 import { level8Semantics } from './legacy/level8Semantics.js';
@@ -32,14 +32,14 @@ export class Replica {
     const context = (this.context = new EntryContext(options));
     const code = new MachineCode(context);
     this.#current = { code, entries: new Entries(createParts(currentSemantics, context)) };
-    this.#level9 = { code, entries: new Entries(createParts(level9Semantics, context)) };
-    const earlierCode = new Level7Code(context);
-    this.#level8 = {
+    const earlierCode = new Level9Code(context);
+    const earlier = (semantics: Semantics): Implementation => ({
       code: earlierCode,
-      entries: new Entries(createParts(level8Semantics, context)),
-    };
-    const level7Entries = new Entries(createParts(level7Semantics, context));
-    this.#level7 = { code: earlierCode, entries: level7Entries };
+      entries: new Entries(createParts(semantics, context)),
+    });
+    this.#level9 = earlier(level9Semantics);
+    this.#level8 = earlier(level8Semantics);
+    this.#level7 = earlier(level7Semantics);
     this.#legacy = { code: new LegacyCode(context), entries: new LegacyEntries(context, digests) };
     this.chooseSemantics();
   }

@@ -22,7 +22,7 @@ export interface Delivery extends Pick<InstanceFailure, 'onRetry' | 'declined'> 
   /** Set for a client's event, whose step may reply. A call `withId` stores that reply. */
   readonly call?: 'plain' | 'withId';
   /** Set for a client's event that must have no effect unless a transition takes it. */
-  readonly rejectsUnhandled?: true;
+  readonly rejectsUnhandled?: boolean;
 }
 
 /** Adds the version that has made a delivery's event, if that is known. */

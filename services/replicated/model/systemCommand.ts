@@ -76,6 +76,7 @@ export type SystemCommand =
   | { readonly kind: 'check'; readonly index: number; readonly digest: string }
   | UpgradeCommand
   | ExpireIdsCommand
+  | RemoveFinishedCommand
   /** Erases the data in the receipts of an instance that does not exist. It needs level 7. */
   | { readonly kind: 'erase'; readonly machine: string; readonly key: string }
   /** Calls `AppliedEntry.purge`, or does nothing without `resultsUntil`. It needs level 7. */
@@ -88,6 +89,15 @@ export type SystemCommand =
   | Decision
   | RepairCommand
   | OperatorCommand;
+
+/**
+ * Removes finished instances before their time; see `leader/earlyRemoval.ts`. It needs feature
+ * level 10, so a move sends one without addresses to test its destination.
+ */
+export interface RemoveFinishedCommand {
+  readonly kind: 'removeFinished';
+  readonly addresses: readonly string[];
+}
 
 /** Switches the log to a new version of the machines or of the step semantics. */
 export interface UpgradeCommand {
@@ -331,6 +341,12 @@ const parsers: {
   purge: (command) =>
     command.resultsUntil === undefined || isCount(command.resultsUntil) ? command : undefined,
   expireIds: (command) => (isCount(command.keptMs) && isCount(command.count) ? command : undefined),
+  removeFinished: (command) =>
+    Array.isArray(command.addresses) &&
+    command.addresses.length <= commandLimits.removalsMax &&
+    command.addresses.every((address) => typeof address === 'string')
+      ? command
+      : undefined,
   results: (command) =>
     isCount(command.index) && Array.isArray(command.entries) && command.entries.every(Array.isArray)
       ? command

@@ -2,7 +2,6 @@
 
 import type { Packed } from '../model/packing/pack.js';
 import { parseState } from '../model/packing/packedState.js';
-import { Rejection } from '../model/rejection.js';
 import {
   type Activity,
   type Checkpoint,
@@ -17,8 +16,9 @@ import { ConversionCheck } from './adapting/droppedConversions.js';
 import { beginDraft, type DraftOptions, stepDraft } from './evaluation/instanceDraft.js';
 import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
-import type { MachineRelease, Releases } from './machineVersions.js';
+import { type MachineRelease, publicNameOf, type Releases } from './machineVersions.js';
 import type { MachineStep } from './stepRunner.js';
+import { missingRejection } from './workflows.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
   readonly releases: Releases;
@@ -39,8 +39,7 @@ export class MachineCode {
 
   /** Runs a machine. A server that has the step's logged result does not call this. */
   readonly compute = (step: MachineStep): Draft => {
-    if (step.isImplicit && this.release().explicitMachines?.has(parseAddress(step.address).machine))
-      throw this.missingError(step.address);
+    if (step.isImplicit) this.assertCreatable(step.address);
     const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
     const options = this.draftOptions(seed, lastNumber);
     return delivery === undefined
@@ -102,9 +101,11 @@ export class MachineCode {
     );
   }
 
-  protected missingError(address: string): Error {
-    const problem = `${address} does not exist, and its machine has create: false`;
-    return new Rejection('missing', `${problem}; call start() first`);
+  /** Throws unless an event or a message may create this instance. */
+  protected assertCreatable(address: string): void {
+    const [release, { machine }] = [this.release(), parseAddress(address)];
+    const cause = release.explicitMachines?.get(machine);
+    if (cause !== undefined) throw missingRejection(address, publicNameOf(release, machine), cause);
   }
 
   protected withCurrentPayload(step: MachineStep): MachineStep {

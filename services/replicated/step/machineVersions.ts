@@ -2,6 +2,7 @@
  * Holds the versions of the machines that a server can run. The log determines which version
  * applies to an entry.
  */
+
 import type { EventObject, StateValue } from 'xstate';
 import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { maxOf } from '../../../machines/basics/arrays.js';
@@ -19,6 +20,7 @@ import { type Instance, parseAddress } from '../model/state/instance.js';
 import { inSandbox } from '../sandbox/sandbox.js';
 import type { StepContext } from '../sandbox/stepContext.js';
 import type { HostedMachine } from './evaluation/hostedMachine.js';
+import type { ExplicitCause } from './workflows.js';
 
 /** The state of an instance that was written by an earlier version of the machines. */
 export interface OldInstance {
@@ -104,8 +106,8 @@ export interface MachineRelease extends Migrations {
   /** The indexed fields of the contexts, by the stored name of their machine. */
   readonly indexes?: ReadonlyMap<string, readonly string[]>;
   readonly feeds?: FeedSettings;
-  /** The stored names of the machines whose instances no event or message creates. */
-  readonly explicitMachines?: ReadonlySet<string> | undefined;
+  /** The machines whose instances no event or message creates, by their stored names. */
+  readonly explicitMachines?: ReadonlyMap<string, ExplicitCause> | undefined;
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */

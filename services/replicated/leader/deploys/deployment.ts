@@ -256,7 +256,7 @@ export class Deployment {
     if (fit === undefined || !isInformed) return undefined;
     if (!fit.hasResult) return 'wait';
     // No member may have the active code, so a migration that has fitted before gets the reserve.
-    const room = roomFor(store, this.#host.getMemory(), log.clock.wallMs(), reserveFraction);
+    const room = roomFor(store, this.#host.getMemory(), reserveFraction);
     if (describeShortage(fit.totalGrowth, room) !== undefined) return undefined;
     const isSafe = (hasMajority || set.version === store.machinesVersion) && (fits || !holder);
     const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
@@ -402,8 +402,7 @@ export class Deployment {
         (it) => !(lacksCode && it.failure?.refusedBy !== undefined) && tryInstance(it, code),
         (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),
       ),
-      shortageOf: (growth) =>
-        describeShortage(growth, roomFor(store, this.#host.getMemory(), log.clock.wallMs())),
+      shortageOf: (growth) => describeShortage(growth, roomFor(store, this.#host.getMemory())),
       isNeeded: () =>
         this.#check?.fit === fit && this.#host.getStore() === store && this.#code === code,
       onPassEnded: () => {

@@ -304,8 +304,9 @@ export class Evaluator implements StepRunner {
       return draft;
     }
     const { store } = host.view.context;
-    host.memoryGuard.assertFits(draft, base, host.view.context);
-    if (draft.replyJson !== undefined && (step as MachineStep).delivery?.call === 'withId')
+    const hasId = (step as MachineStep).delivery?.call === 'withId';
+    host.memoryGuard.assertFits(draft, base, host.view.context, hasId);
+    if (draft.replyJson !== undefined && hasId)
       host.memoryGuard.reserveReply(address, draft.replyJson, store);
     if (draft.lastNumber === lastNumber) return draft;
     const entry = { index: upcoming.index, term: upcoming.term, at: upcoming.stampMs };

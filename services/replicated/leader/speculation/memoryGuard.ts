@@ -2,11 +2,11 @@
  * Admission control for `maxmemory`. The leader decides inside a step, so the log records a refusal
  * like any other result, and the servers may have different limits.
  *
- * Histories and old event ids give way first, so their memory counts as free. Accepted work must
+ * Histories give way first, so their memory counts as free. Accepted work must
  * end to free memory, but may need more of it first. So there are three stages:
  *
  * 1. Above the limit, clients cannot create instances, or add data to one that stays in its state.
- *    A machine that can end still takes small events, since it may need them to end.
+ *    An id counts as data. A machine that can end still takes small events, since it may need them to end.
  * 2. Accepted work goes on in a reserve of a quarter.
  * 3. Beyond the reserve, steps that add data and attempts of activities must borrow from a further
  *    quarter (`memoryLoans.ts`), or wait.
@@ -14,16 +14,12 @@
  * The outcome of an activity is never refused, because the activity would have to run again.
  */
 
-import type { AnyStateNode } from 'xstate';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { limits } from '../../model/limits.js';
 import { pack } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
-import {
-  expirableIdBytes,
-  expiryLagBytesMax,
-  overdraftFraction,
-} from '../../model/state/ids/idExpiry.js';
+import { exceedsIdShare, overdraftFraction } from '../../model/state/ids/idExpiry.js';
+import { bytesPerReceipt } from '../../model/state/ids/receiptQueue.js';
 import { type Activity, type Message, parseAddress } from '../../model/state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../../model/state/instanceBytes.js';
 import { labelOfInstance } from '../../model/state/instanceIndex.js';
@@ -41,6 +37,7 @@ import type { MachineCode } from '../../step/machineCode.js';
 import { isMessageEvent } from '../../step/messages/encodeMessage.js';
 import type { MessageEvent } from '../../step/messages/sendToInstance.js';
 import { Backpressure } from '../../step/stepRunner.js';
+import { canEnd } from '../../step/workflows.js';
 import { LinkWaits } from './linkWaits.js';
 import { type LoanRequest, MemoryLoans, sizeOf } from './memoryLoans.js';
 
@@ -67,7 +64,6 @@ type StepCause = 'client' | 'timer' | 'message' | 'outcome' | Activity;
 export interface GuardHost {
   readonly getMemory: () => GroupMemory | undefined;
   readonly getStore: () => InstanceStore;
-  readonly wallMs: () => number;
   /** Called whenever accepted work must wait. `work` describes it. */
   readonly onWait: (work: string) => void;
 }
@@ -103,12 +99,13 @@ export class MemoryGuard {
   }
 
   /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
-  assertFits(draft: Draft, base: DraftBase, source: StepSource): void {
+  assertFits(draft: Draft, base: DraftBase, source: StepSource, hasId = false): void {
     const { store, isFromClient } = source;
     const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.machinesVersion;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
-    if (reserveUsed > (isFromClient ? 0 : 1) && !this.#admits(draft, base, source, reserveUsed))
+    const isShort = reserveUsed > (isFromClient ? 0 : 1);
+    if (isShort && !this.#admits(draft, base, source, reserveUsed, hasId))
       throw this.#refusal(`${draft.address} cannot grow`);
     // One entry can start several generations of children, before the outbox shows any of them.
     if (draft.emitted.length > 0) store.uncommittedBytes += sentBytesOf(startsOf(draft));
@@ -199,7 +196,13 @@ export class MemoryGuard {
     this.#loans = this.#host.getStore().onChange = undefined;
   }
 
-  #admits(draft: Draft, base: DraftBase, source: StepSource, reserveUsed: number): boolean {
+  #admits(
+    draft: Draft,
+    base: DraftBase,
+    source: StepSource,
+    reserveUsed: number,
+    hasId: boolean,
+  ): boolean {
     const [{ store }, { address }] = [source, draft];
     const stored = store.get(address);
     const cause = causeOf(base, stored, source);
@@ -214,7 +217,8 @@ export class MemoryGuard {
     const isNew = base.text === '';
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
-    const growth = sizeOf(next) - sizeOf(stored ?? base);
+    const chargesId = hasId && exceedsIdShare(store.receipts.bytes, this.#host.getMemory()!);
+    const growth = sizeOf(next) - sizeOf(stored ?? base) + (chargesId ? bytesPerReceipt : 0);
     const message = cause === 'message' ? source.message : undefined;
     const isChildOutcome = message?.link?.kind === 'outcome';
     if (isChildOutcome) this.#loans?.onOutcome(address);
@@ -232,7 +236,7 @@ export class MemoryGuard {
     }
     if (cause === 'client') {
       const isSignal =
-        sentBytes === 0 && growth <= limits.signalBytesMax && canEnd(machine, source);
+        sentBytes === 0 && growth <= limits.signalBytesMax && machineCanEnd(machine, source);
       if (isNew || (from === to && !isSignal)) return false;
       if (reserveUsed <= 1) return true;
       // The rest of a migration has the first claim on the memory.
@@ -298,11 +302,7 @@ export class MemoryGuard {
     const memory = this.#host.getMemory();
     const freeBytes = store.freeBytes ?? memory?.leastFreeBytes ?? Number.POSITIVE_INFINITY;
     if (store.isSpeculative) store.freeBytes = freeBytes;
-    let excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
-    if (excessBytes > 0 && !isHeapShort(memory!.own)) {
-      const idBytes = expirableIdBytes(this.#host.getStore(), memory, this.#host.wallMs());
-      excessBytes -= Math.min(idBytes, pendingBytes + expiryLagBytesMax);
-    }
+    const excessBytes = store.uncommittedBytes + pendingBytes - freeBytes;
     const share =
       excessBytes <= 0
         ? 0
@@ -336,16 +336,9 @@ function parentOf(address: string, { store, message }: StepSource): string | und
   return message?.link?.kind === 'start' ? message.from : undefined;
 }
 
-function canEnd(machine: string, { code }: StepSource): boolean {
-  const root = code.release().machines.get(machine)?.chart.machine.root;
-  return root !== undefined && canComplete(root);
-}
-
-function canComplete({ type, states }: AnyStateNode): boolean {
-  const children = Object.values(states);
-  return type === 'parallel'
-    ? children.every(canComplete)
-    : children.some((it) => it.type === 'final');
+function machineCanEnd(name: string, { code }: StepSource): boolean {
+  const root = code.release().machines.get(name)?.chart.machine.root;
+  return root !== undefined && canEnd(root);
 }
 
 /** Returns the memory of an output as a message. A short one takes less than its instance frees. */

@@ -9,6 +9,11 @@ import { isTemporary, Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
 import { handlersOf } from '../../model/state/codeIdentity.js';
 import { storedKindOf } from '../../model/state/commandCodec.js';
+import {
+  digestOfEvents,
+  type EventDigest,
+  isOtherEvent,
+} from '../../model/state/ids/eventDigest.js';
 import type { Receipt } from '../../model/state/ids/receiptRecord.js';
 import { truncateErrors } from '../../model/state/ids/receipts.js';
 import { combineReceipts, receiptFor } from '../../model/state/ids/sharedReceipts.js';
@@ -30,6 +35,7 @@ import {
   type SenderVersion,
   type SendResult,
   unpackEvent,
+  usedKeyRejection,
 } from '../../model/state/instanceCommand.js';
 import { resultStateOf, unparsedStateOf } from '../../model/state/stateText.js';
 import type { Delivery, Draft } from '../../model/stepResult.js';
@@ -62,7 +68,12 @@ export class ClientEvents {
     this.assertVersion(command);
     timers.fireBeforeEvent(address);
     const from = versionOfSender(command);
-    const delivery: Delivery = { event: command.event as never, from, call: 'plain' };
+    const delivery: Delivery = {
+      event: command.event as never,
+      from,
+      call: 'plain',
+      rejectsUnhandled: this.isStrict(command),
+    };
     const draft = steps.applyEvent(address, delivery, seedOf(index, address));
     this.#chargeReply(draft);
     return draft;
@@ -129,8 +140,20 @@ export class ClientEvents {
     const from = versionOfSender(command);
     const receipt = this.receiptOf(command, address);
     const obstacle = this.#fireTimers(command, address, receipt);
+    const digest = this.digestOf(command);
+    if (digest !== undefined && isOtherEvent(receipt?.digest, digest)) {
+      const rejection = this.rejectionOf(reusedIdRejection(receipt!));
+      const outcomes = events.map(() => rejection);
+      return { index, outcomes, ...this.#currentView(command, address) };
+    }
     if (receipt !== undefined && receipt.isPartial !== true) {
-      const { address: _, id: _id, unknownType: _type, ...originalResult } = receipt;
+      const {
+        address: _,
+        id: _id,
+        unknownType: _type,
+        digest: _digest,
+        ...originalResult
+      } = receipt;
       for (const outcome of receipt.outcomes) if ('handled' in outcome) this.#chargeReply(outcome);
       return { ...originalResult, ...this.#currentView(command, address), duplicate: true };
     }
@@ -150,6 +173,7 @@ export class ClientEvents {
       steps.start(address, input, seedOf(index, address));
     }
     const call = id === undefined ? 'plain' : 'withId';
+    const isStrict = rejectsUnhandled(start) || this.isStrict(command);
     let draft: Draft | undefined;
     for (const [position, event] of events.entries()) {
       if (position < outcomes.length) continue;
@@ -157,13 +181,12 @@ export class ClientEvents {
       try {
         unpackEvent({ event });
         if (forbidsCreation(start) && store.get(address) === undefined)
-          throw new Rejection(
-            'missing',
-            `${address} does not exist, and the call has create: false`,
-          );
+          throw store.receipts.isKeyUsed(address)
+            ? usedKeyRejection(address)
+            : new Rejection('missing', `${address} does not exist, and the call has create: false`);
         draft = steps.applyEvent(
           address,
-          { event, from, call, ...(rejectsUnhandled(start) && { rejectsUnhandled: true }) },
+          { event, from, call, rejectsUnhandled: isStrict },
           seedOf(index, `${position} ${address}`),
         );
         const { handled, replyJson } = draft;
@@ -183,8 +206,12 @@ export class ClientEvents {
       const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
       const unknownType =
         isIgnored && draft?.replyJson === undefined ? this.unknownTypeOf(command) : undefined;
-      const mark = unknownType !== undefined && { unknownType };
-      this.#remember({ address, id, at: logTimeMs, index, outcomes, ...created, ...mark }, receipt);
+      const marks = {
+        ...(unknownType !== undefined && { unknownType }),
+        ...(digest && { digest }),
+      };
+      const added = { address, id, at: logTimeMs, index, outcomes, ...created, ...marks };
+      this.#remember(added, receipt, this.isBrief(command));
     }
     const instance = isBatched || !this.needsReplies ? store.get(address) : undefined;
     if (instance !== undefined && instance.reason === undefined) {
@@ -220,8 +247,27 @@ export class ClientEvents {
   }
 
   /** Where new receipts go. */
-  protected get receipts(): { reserve(logTimeMs: number): void; add(receipt: Receipt): void } {
+  protected get receipts(): {
+    reserve(logTimeMs: number): void;
+    add(receipt: Receipt, isBrief: boolean): void;
+  } {
     return this.parts.context.store.receipts;
+  }
+
+  protected isStrict(command: InstanceCommand | SendCommand): boolean {
+    return command.strict === true;
+  }
+
+  protected isBrief(command: SendCommand): boolean {
+    return command.isBrief === true;
+  }
+
+  /** A generated id needs no digest, because it cannot be used for another event by mistake. */
+  protected digestOf(command: SendCommand): EventDigest | undefined {
+    const { id, events } = command;
+    if (id === undefined || events.length === 0 || this.isBrief(command)) return undefined;
+    const version = versionOfSender(command) || this.parts.context.store.machinesVersion;
+    return digestOfEvents(events, version);
   }
 
   protected get needsReplies(): boolean {
@@ -248,11 +294,12 @@ export class ClientEvents {
     );
   }
 
-  /** An event that an older chart did not know has not used up its id. */
+  /** An ignored event has not used up its id for a strict call, or if its chart did not know it. */
   protected receiptOf(command: SendCommand, address: string): Receipt | undefined {
     if (command.id === undefined) return undefined;
     const stored = this.parts.context.store.receipts.get(address, command.id);
     const receipt = stored && this.#hasStrictCalls ? receiptFor(command, stored) : stored;
+    if (receipt !== undefined && this.isStrict(command) && wasIgnored(receipt)) return undefined;
     const type = receipt?.unknownType;
     return type !== undefined && this.#knows(command.machine, type) ? undefined : receipt;
   }
@@ -315,19 +362,19 @@ export class ClientEvents {
    * Stores a receipt without the temporary rejections at its end. One that a later event has
    * overtaken is final, because events must keep their order.
    */
-  #remember(receipt: Receipt, earlier: Receipt | undefined): void {
+  #remember(receipt: Receipt, earlier: Receipt | undefined, isBrief: boolean): void {
     const { outcomes } = receipt;
     const count = outcomes.findLastIndex((it) => !('error' in it) || this.isFinal(it)) + 1;
     const kept = { ...receipt, outcomes: truncateErrors(outcomes.slice(0, count)) };
-    if (count === outcomes.length) this.#store(kept);
+    if (count === outcomes.length) this.#store(kept, isBrief);
     else if (count > (earlier?.outcomes.length ?? 0) || (receipt.created && !earlier))
-      this.#store({ ...kept, isPartial: true });
+      this.#store({ ...kept, isPartial: true }, isBrief);
   }
 
-  #store(receipt: Receipt): void {
+  #store(receipt: Receipt, isBrief: boolean): void {
     const { receipts } = this.parts.context.store;
     const stored = this.#hasStrictCalls ? receipts.get(receipt.address, receipt.id) : undefined;
-    this.receipts.add(stored === undefined ? receipt : combineReceipts(stored, receipt));
+    this.receipts.add(stored === undefined ? receipt : combineReceipts(stored, receipt), isBrief);
   }
 
   /** `draft` is that of a recent step. If it is still current, the state need not be parsed. */
@@ -356,6 +403,20 @@ export class ClientEvents {
     const at = context.logTimeMs;
     return { at, version, ...(state && { snapshot: state }), ...context.tagOf(instance) };
   }
+}
+
+function wasIgnored({ outcomes: [first, ...others] }: Receipt): boolean {
+  return first !== undefined && others.length === 0 && 'handled' in first && !first.handled;
+}
+
+function reusedIdRejection({ address, outcomes }: Receipt): Rejection {
+  const hasEffect = outcomes.some((it) => 'handled' in it && it.handled);
+  const first = `which has ${hasEffect ? 'taken effect' : 'had no effect'}`;
+  const problem = `the id was used for another event of ${address}, ${first}`;
+  return new Rejection(
+    'idReused',
+    `${problem}; give each event its own id, and repeat it unchanged`,
+  );
 }
 
 function wholeStateOf({ state, text }: Draft): PackedState {

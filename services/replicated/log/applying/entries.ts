@@ -182,6 +182,8 @@ export class Entries {
         return messages.flush();
       case 'expireIds':
         return store.receipts.expire(command, entry.at, store.serves);
+      case 'removeFinished':
+        return timers.removeFinished(command.addresses);
       case 'erase': {
         const address = addressOf(command.machine, command.key);
         if (store.get(address)) return { exists: true };
@@ -229,6 +231,7 @@ function capabilityOf(command: SystemCommand): Capability {
   const name = command.kind === 'repair' ? command.operation : command.kind;
   if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
+  if (name === 'removeFinished') return 'safeCalls';
   if (name === 'feeds') return 'feeds';
   return name === 'catchUp' ? 'inboxes' : 'basics';
 }

@@ -26,6 +26,8 @@ export interface EntryObserver {
   onUndelivered(sender: string, error: Error): void;
   onDeadLetter(receiver: string, event: Packed, error: string): void;
   onDropped(receiver: string, event: Packed, reason: DropReason, count: number): void;
+  /** Called if an instance was not created, and no caller gets an error for that. */
+  onNotCreated(address: string, reason: 'missing' | 'ended'): void;
   onClaim(pending: PendingActivity): void;
   onOutcome(outcome: SettleCommand): void;
   onHeartbeat(heartbeat: Heartbeat): void;

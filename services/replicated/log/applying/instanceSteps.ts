@@ -11,6 +11,7 @@ import type { Packed } from '../../model/packing/pack.js';
 import { type Link, parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import type { Activity, Instance } from '../../model/state/instance.js';
+import { usedKeyRejection } from '../../model/state/instanceCommand.js';
 import { labelOfInstance } from '../../model/state/instanceIndex.js';
 import { workOf } from '../../model/state/instanceStore.js';
 import { statusAndValueOf } from '../../model/state/stateText.js';
@@ -69,7 +70,8 @@ export class InstanceSteps {
       writer.store(parent === undefined ? initial : { ...initial, parent });
       writer.trace(address, 'start', initEvent, initial);
     } catch (thrown) {
-      writer.recordRejection(address, 'start', initEvent, thrown);
+      if (!isNotCreated(thrown)) writer.recordRejection(address, 'start', initEvent, thrown);
+      else if (parent !== undefined) this.context.observer?.onNotCreated(address, thrown.reason);
       throw thrown;
     }
     writer.record(address, 'start');
@@ -104,13 +106,17 @@ export class InstanceSteps {
       }
       if (delivery.rejectsUnhandled && !draft.handled) {
         if (instance !== undefined) writer.record(address, cause, { event, isIgnored: true });
-        throw new Rejection('unhandled', `no transition of ${address} takes the event at present`);
+        const remedy = 'send it again later, or pass rejectUnhandled: false if it may be ignored';
+        const problem = `no transition of ${address} takes the event at present`;
+        throw new Rejection('unhandled', `${problem}; ${remedy}`);
       }
       writer.store(draft);
     } catch (thrown) {
-      if (thrown instanceof Rejection && ['missing', 'unhandled'].includes(thrown.reason))
-        throw thrown;
-      if (instance === undefined || statusAndValueOf(instance).status === 'active')
+      if (thrown instanceof Rejection && thrown.reason === 'unhandled') throw thrown;
+      if (instance === undefined && isNotCreated(thrown)) {
+        // A strict call has a caller that awaits the error.
+        if (!delivery.rejectsUnhandled) this.context.observer?.onNotCreated(address, thrown.reason);
+      } else if (instance === undefined || statusAndValueOf(instance).status === 'active')
         writer.recordRejection(address, cause, event, thrown);
       throw thrown;
     }
@@ -219,7 +225,8 @@ export class InstanceSteps {
   }
 
   #begin(address: string, input: MachineStep['input'], seed: number, isImplicit = false): Draft {
-    const { instanceCount, machinesVersion, lastNumber } = this.context.store;
+    const { instanceCount, machinesVersion, lastNumber, receipts } = this.context.store;
+    if (receipts.isKeyUsed(address)) throw usedKeyRejection(address);
     if (instanceCount >= limits.instancesMax)
       throw new Rejection('overloaded', `the limit of ${limits.instancesMax} instances is reached`);
     const base = { address, text: '', timers: [], activities: [], release: machinesVersion };
@@ -253,4 +260,9 @@ export class InstanceSteps {
     const text = JSON.stringify({ ...parseState(failed.text), error: failed.reason });
     writer.notify({ address, version: failed.version, text, emitted: [] });
   }
+}
+
+/** Whether an instance may not be created, which is no error of its machine. */
+function isNotCreated(thrown: unknown): thrown is { readonly reason: 'missing' | 'ended' } {
+  return thrown instanceof Rejection && (thrown.reason === 'missing' || thrown.reason === 'ended');
 }

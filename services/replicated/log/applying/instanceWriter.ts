@@ -58,7 +58,7 @@ export class InstanceWriter {
     return failed;
   }
 
-  /** Removes an instance in any state. The next event for its key creates a new one. */
+  /** Removes an instance in any state. */
   forget(instance: Instance, cause: 'expired' | 'forgotten' = 'forgotten'): void {
     const { store } = this.context;
     const { address } = instance;

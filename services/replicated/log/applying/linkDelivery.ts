@@ -43,7 +43,7 @@ export function startChild(
     if (steps.mustWait(thrown)) return false;
     const cause = asError(thrown);
     outgoing.reportFailure(child, {
-      code: 'INSTANCE_FAILED',
+      code: store.receipts.isKeyUsed(address) ? 'INSTANCE_EXISTS' : 'INSTANCE_FAILED',
       problem: 'cannot start',
       cause,
       onRetry,

@@ -10,6 +10,7 @@ import { Rejection } from '../../model/rejection.js';
 import { handlersOf } from '../../model/state/codeIdentity.js';
 import { addressOf, type Instance, parseAddress } from '../../model/state/instance.js';
 import { unpackEvent } from '../../model/state/instanceCommand.js';
+import type { InstanceStore } from '../../model/state/instanceStore.js';
 import {
   channelOf,
   lengthOf,
@@ -370,7 +371,7 @@ export class MessageDelivery {
     const [address, event] = [message.to, JSON.parse(message.event) as Packed];
     try {
       timers.fireBeforeEvent(address, heldSinceMs);
-      if (isMissing(context.store.get(address), message)) return { reason: 'missing' };
+      if (isMissing(context.store, message)) return { reason: 'missing' };
       // A message that is already in the inbox stays there.
       if (this.awaitsRepair(address))
         return heldSinceMs === undefined ? { reason: 'failed' } : 'backpressure';
@@ -385,6 +386,8 @@ export class MessageDelivery {
       if (steps.mustWait(thrown)) return 'backpressure';
       const instance = context.store.get(address);
       if (thrown instanceof Rejection && thrown.reason === 'missing') return { reason: 'missing' };
+      if (instance === undefined && context.store.receipts.isKeyUsed(address))
+        return { reason: 'final' };
       const error = errorTextOf(thrown);
       if (instance === undefined) return { reason: 'threw', error };
       writer.reportRejection(address, event, asError(thrown));
@@ -477,7 +480,7 @@ function errorTextOf(thrown: unknown): string {
   return JSON.parse(JSON.stringify(message.slice(0, messageLimits.errorLengthMax))) as string;
 }
 
-function isMissing(receiver: Instance | undefined, { link, create }: Message): boolean {
-  if (link !== undefined) return receiver?.parent?.id !== link.id;
-  return receiver === undefined && create === false;
+function isMissing(store: InstanceStore, { to, link, create }: Message): boolean {
+  if (link !== undefined) return store.get(to)?.parent?.id !== link.id;
+  return create === false && store.get(to) === undefined && !store.receipts.isKeyUsed(to);
 }

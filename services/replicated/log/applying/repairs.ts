@@ -50,6 +50,7 @@ export class Repairs {
     if (command.kind === 'forget') {
       if (instance !== undefined) writer.forget(instance);
       else this.parts.deadLetters.drop(address, 'discarded');
+      context.store.receipts.freeKey(address, context.logTimeMs);
       return { version: context.store.version };
     }
     if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
@@ -86,6 +87,8 @@ export class Repairs {
     // The filter must see the state that the event will find.
     if (operation === 'send' && store.get(address)?.pause === undefined)
       timers.fireBeforeEvent(address);
+    const freesKey = operation === 'forget' && command.where === undefined;
+    if (freesKey && store.receipts.freeKey(address, context.logTimeMs)) return { outcome: 'done' };
     const instance = store.get(address);
     const reason = skipReasonOf(command, instance, summaryAt(store, address));
     const reply: RepairReply =
@@ -138,7 +141,7 @@ export class Repairs {
   #send(command: RepairCommand, index: number): RepairReply {
     const { context, events } = this.parts;
     const { kind: _, operation: _operation, where: _where, event = null, ...target } = command;
-    const sendCommand = { ...target, kind: 'send', events: [event] } as const;
+    const sendCommand = { ...target, kind: 'send', events: [event], strict: true } as const;
     const { outcomes, duplicate } = events.sendAll(sendCommand, index, context.logTimeMs);
     if (duplicate) return { outcome: 'skipped', reason: 'it has seen this id before' };
     const outcome = outcomes[0]!;

@@ -2,7 +2,7 @@
 import { invariant } from '../../../../machines/basics/invariant.js';
 import { limits } from '../../model/limits.js';
 import { parseState } from '../../model/packing/packedState.js';
-import type { Instance, Timer } from '../../model/state/instance.js';
+import { type Instance, liveTimersOf, type Timer } from '../../model/state/instance.js';
 import { level7MissingPattern } from '../../model/state/instanceCommand.js';
 import { madeBy } from '../../model/stepResult.js';
 import { removeTimer } from '../../step/evaluation/instanceDraft.js';
@@ -75,13 +75,35 @@ export class Timers {
     }
   }
 
+  /** Removes those of these instances that wait for their removal, within the entry's budget. */
+  removeFinished(addresses: readonly string[]): void {
+    const { context, upgrader } = this.parts;
+    const { store } = context;
+    for (const address of addresses) {
+      if (store.isOverBudget) return;
+      if (!store.isServed(address) || upgrader.tryAdapt(address) === 'waits') continue;
+      const instance = store.get(address);
+      if (!liveTimersOf(instance).some(({ event }) => event === undefined)) continue;
+      store.work += instance!.text.length;
+      this.expire(instance!);
+    }
+  }
+
   /** Removes an instance after its retention. One that has ended in an error is kept as failed. */
   protected expire(instance: Instance): void {
     const { writer } = this.parts;
     const { error: reason = null, ...state } = parseState(instance.text);
-    if (state.status !== 'error') return writer.forget(instance, 'expired');
+    if (state.status !== 'error') {
+      this.markKeyUsed(instance.address);
+      return writer.forget(instance, 'expired');
+    }
     const failure = { timers: [], activities: [] };
     writer.update({ ...instance, text: JSON.stringify(state), timers: [], failure, reason });
+  }
+
+  protected markKeyUsed(address: string): void {
+    const { store, logTimeMs } = this.parts.context;
+    store.receipts.markKeyUsed(address, logTimeMs);
   }
 
   /** Backs off, because each try writes to the log. */

@@ -2,6 +2,7 @@
 
 import { supports } from '../../../../actors/capabilities.js';
 import { replyType } from '../../../../machines/xstate/replicatedParts.js';
+import { parseAddress } from '../../model/state/instance.js';
 import { level7MissingMessage } from '../../model/state/instanceCommand.js';
 import type { StepResult } from '../../model/stepResult.js';
 import type { DraftOptions } from '../../step/evaluation/instanceDraft.js';
@@ -13,13 +14,22 @@ import { isExtended } from '../../step/messages/links.js';
 import { Backpressure, type MachineStep } from '../../step/stepRunner.js';
 import { stepSemanticsOf } from '../stepSemanticsOf.js';
 
-export class Level7Code extends MachineCode {
+/** Below feature level 10, an event creates a workflow too. */
+export class Level9Code extends MachineCode {
+  protected override assertCreatable(address: string): void {
+    if (this.hasCreateFalse(address)) super.assertCreatable(address);
+  }
+
+  protected hasCreateFalse(address: string): boolean {
+    return this.release().explicitMachines?.get(parseAddress(address).machine) === 'option';
+  }
+
   override get semantics(): StepSemantics {
     return stepSemanticsOf(this.host.store.semanticsLevel);
   }
 }
 
-export class LegacyCode extends Level7Code {
+export class LegacyCode extends Level9Code {
   /** Throws `CannotApply` if this server lacks the version. */
   override release(senderVersion = this.host.releases.newest.version): MachineRelease {
     const { store, releases } = this.host;
@@ -41,8 +51,8 @@ export class LegacyCode extends Level7Code {
   }
 
   /** An id would remember the reason `missing`, and a message would return with another one. */
-  protected override missingError(): Error {
-    return new Backpressure(level7MissingMessage('create: false'));
+  protected override assertCreatable(address: string): void {
+    if (this.hasCreateFalse(address)) throw new Backpressure(level7MissingMessage('create: false'));
   }
 
   protected override withCurrentPayload(step: MachineStep): MachineStep {

@@ -1,9 +1,34 @@
 /**
  * How the bookkeeping differs at feature level 9 and below. `level8Semantics.ts` extends these
- * classes.
+ * classes, and `legacyCode.ts` lets an event create a workflow.
+ *
+ * A removed instance leaves no record of its key. An id matches any event, and the fields `strict`
+ * and `isBrief` of a call are ignored.
  */
+import { ClientEvents } from '../applying/clientEvents.js';
 import { currentSemantics, type Semantics } from '../applying/semantics.js';
+import { Timers } from '../applying/timers.js';
+
+class Level9Timers extends Timers {
+  protected override markKeyUsed(): void {}
+}
+
+class Level9Events extends ClientEvents {
+  protected override isStrict(): boolean {
+    return false;
+  }
+
+  protected override isBrief(): boolean {
+    return false;
+  }
+
+  protected override digestOf(): undefined {
+    return undefined;
+  }
+}
 
 export const level9Semantics: Semantics = {
   ...currentSemantics,
+  Timers: Level9Timers,
+  ClientEvents: Level9Events,
 };

@@ -198,6 +198,8 @@ export function prerequisiteOf(
   store: InstanceStore,
   shards: Shards,
 ): LevelPrerequisite | undefined {
+  if (supports(store.semanticsLevel, 'safeCalls'))
+    return prerequisite(capabilities.safeCalls, { kind: 'removeFinished', addresses: [] });
   const { first, last } = shards;
   const usesInbox = ({ isParked, atMs, isWakeUp }: Message) =>
     isWakeUp ?? (isParked && atMs !== undefined);

@@ -25,6 +25,8 @@ export interface InstanceCommand extends SenderVersion {
   readonly key: string;
   /** The event, encoded with `pack`, which leaves plain JSON unchanged. */
   readonly event: EventObject;
+  /** Rejects the event unless a transition takes it. It is ignored below feature level 10. */
+  readonly strict?: true;
   /** The caller's W3C `traceparent`. It is ignored below feature level 6. */
   readonly trace?: string;
 }
@@ -45,10 +47,14 @@ export interface SendCommand extends SenderVersion {
    * releases reject a value that they do not know, but would ignore a new field.
    */
   readonly start?: { readonly input?: Packed } | false | StrictStart;
+  /** Like {@link InstanceCommand.strict}. */
+  readonly strict?: true;
   /** Leaves the state out of the result. It is ignored below feature level 7. */
   readonly omitsState?: true;
   /** An idempotency key. A later command with the same id for this instance is not applied. */
   readonly id?: string;
+  /** Set if the client has generated `id` for its own retries. It is ignored below level 10. */
+  readonly isBrief?: true;
   /**
    * If set, the servers stop once the entry has used its budget. The result then has fewer outcomes
    * than there are events, and the sender resends the rest.
@@ -92,6 +98,8 @@ export interface BatchResult {
 
 export const commandLimits = {
   eventsMax: 256,
+  /** The most instances that one command removes. */
+  removalsMax: 1_024,
   /** Maximum length of a command's id, in characters. */
   idLengthMax: 256,
   /** Servers stop applying a batch once its results hold this many characters of state. */
@@ -167,6 +175,12 @@ export function instanceEndedMessage(address: string): string {
   return `${address} is final: it accepts no more events`;
 }
 
+/** Returns the rejection for a key whose instance has ended and was removed. */
+export function usedKeyRejection(address: string): Rejection {
+  const remedy = 'use another key, or call forget() to use this one again';
+  return new Rejection('ended', `${address} has ended, and its final state is gone; ${remedy}`);
+}
+
 /** Says which version of the machines produced the states in a response. */
 export interface ReleaseTag {
   /** The version of the machines; absent means 1. */
@@ -201,6 +215,8 @@ export interface InstanceQuery {
   readonly watch?: true;
   /** The watch cursor: the `version` from the previous response. Absent in the first request. */
   readonly after?: number;
+  /** @internal Rejects the query if the instance is missing, unless an event would create it. */
+  readonly isRead?: true;
   /** @internal Asks for patches; see `changes/statePatches.ts`. */
   readonly base?: string;
   /**

@@ -200,6 +200,21 @@ export class TimerQueue {
     }
   }
 
+  /** Returns the first `count` timers that remove finished instances, in one pass over all timers. */
+  nextRemovals(count: number): readonly QueuedTimer[] {
+    const firstOf = (timers: QueuedTimer[]): QueuedTimer[] =>
+      timers.sort((a, b) => (isBefore(a, b) ? -1 : 1)).slice(0, count);
+    let candidates: QueuedTimer[] = [];
+    let last: QueuedTimer | undefined;
+    for (const queued of this.#heap) {
+      if (queued.timer.event !== undefined || (last && isBefore(last, queued))) continue;
+      if (candidates.push(queued) < 2 * count) continue;
+      candidates = firstOf(candidates);
+      last = candidates.at(-1);
+    }
+    return firstOf(candidates);
+  }
+
   change(before: Instance | undefined, after: Instance | undefined): void {
     const oldTimers = liveTimersOf(before);
     const newTimers = liveTimersOf(after);
@@ -509,7 +524,7 @@ export class InstanceStore {
     return this.#table;
   }
 
-  get timerQueue(): Pick<TimerQueue, 'earliest' | 'inOrder'> {
+  get timerQueue(): Pick<TimerQueue, 'earliest' | 'inOrder' | 'nextRemovals'> {
     return this.#timerQueue;
   }
 

@@ -2,8 +2,8 @@
  * What each server decides for itself about its memory: how much is left for histories, caches,
  * the log and a snapshot that it installs.
  *
- * When memory runs out, histories give way first (here), then old event ids (`ids/idExpiry.ts`),
- * and then new work (`speculation/memoryGuard.ts`).
+ * When memory runs out, histories give way first (here), then new work is refused
+ * (`speculation/memoryGuard.ts`), and then finished instances go early (`leader/earlyRemoval.ts`).
  */
 import type { LogBudget } from '../../../../actors/applying/stateMachine.js';
 import type { ProcessMemory } from '../../../operations/memory/processMemory.js';
@@ -47,9 +47,9 @@ export function describeUsage(store: InstanceStore, memory: ProcessMemory | unde
   const idBytes = isHeapShort(memory) ? receipts.heapBytes : receipts.bytes;
   const holders: [bytes: number, name: string, remedy: string][] = [
     [unfinishedBytes, 'unfinished instances', 'end or forget instances'],
-    [finishedBytes, 'finished instances', 'forget them and lower finalKeptMs'],
+    [finishedBytes, 'finished instances', 'lower finalKeptMs'],
     [backlogBytes, 'waiting messages', 'check their receivers'],
-    [idBytes, 'event ids', 'send fewer ids or shorter replies'],
+    [idBytes, 'remembered ids and keys', 'lower idKeptMs'],
     [feedBytes, 'feeds of changes', 'lower their keptBytes'],
   ];
   const [bytes, name, remedy] = holders.reduce((a, b) => (b[0] > a[0] ? b : a));

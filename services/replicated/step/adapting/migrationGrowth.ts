@@ -1,6 +1,5 @@
 /** Decides before a migration whether the adapted instances will fit into a server's memory. */
 import type { MemorySize } from '../../../operations/memory/processMemory.js';
-import { expirableIdBytes } from '../../model/state/ids/idExpiry.js';
 import { bytesOf, heapBytesOf, type SizedInstance } from '../../model/state/instanceBytes.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { describeUsage, type GroupMemory } from '../../model/state/memoryBudget.js';
@@ -30,28 +29,26 @@ export function addGrowth(a: MemorySize, b: MemorySize): MemorySize {
 
 /**
  * Returns how much a group may grow, or undefined without a limit. All groups of a process migrate,
- * so each gets a share of the free memory, which the growth of the others does not reduce. It
- * also gets the memory of its old event ids.
+ * so each gets a share of the free memory, which the growth of the others does not reduce.
  */
 export function roomFor(
   store: InstanceStore,
   groupMemory: GroupMemory | undefined,
-  nowMs: number,
   reserveFraction = 0,
 ): Room | undefined {
   const memory = groupMemory?.own;
   if (memory === undefined) return undefined;
-  const roomOf = (kind: keyof MemorySize, own: number, idBytes = 0): number => {
+  const roomOf = (kind: keyof MemorySize, own: number): number => {
     const limit = (1 + reserveFraction) * Math.min(memory.limit[kind], memory.limit.bytes);
     const free = limit - memory.used[kind];
     const share = Math.max(
       (free * own) / (memory.used[kind] || 1),
       limit / memory.groupCount - own,
     );
-    return Math.floor(Math.max(Math.min(share, free) + idBytes, toleratedFraction * own));
+    return Math.floor(Math.max(Math.min(share, free), toleratedFraction * own));
   };
   return {
-    bytes: roomOf('bytes', store.heldBytes, expirableIdBytes(store, groupMemory, nowMs)),
+    bytes: roomOf('bytes', store.heldBytes),
     heapBytes: roomOf('heapBytes', store.heapBytes),
     usage: describeUsage(store, memory),
   };

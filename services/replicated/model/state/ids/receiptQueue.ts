@@ -28,8 +28,7 @@ const growthFraction = 1 / 5;
 const usedFractionMin = 3 / 4;
 const spareRecordsMin = 4;
 /** The memory of a record without details, with its slots, in a segment that is almost sparse. */
-const bytesPerReceipt = 56;
-const sampledSlotsMax = 128;
+export const bytesPerReceipt = 56;
 
 interface Segment {
   readonly bytes: Uint8Array;
@@ -74,21 +73,6 @@ export class ReceiptQueue {
   get oldestMs(): number {
     const first = this.#segments[0];
     return first === undefined ? Number.POSITIVE_INFINITY : timeAt(first.view, first.start);
-  }
-
-  /** Estimates the part of `bytes` up to a timestamp. The first slots are a random sample. */
-  bytesUntil(ms: number): number {
-    let length = 0;
-    for (const { view, slots, start } of this.#segments) {
-      if (timeAt(view, start) > ms) break;
-      let last = start;
-      for (let slot = Math.min(slots.length, sampledSlotsMax) - 1; slot >= 0; slot--) {
-        const offset = (slots[slot]! & offsetMask) - 1;
-        if (offset > last && timeAt(view, offset) <= ms) last = offset;
-      }
-      length += last + lengthAt(view, last) - start;
-    }
-    return length && (this.bytes * length) / this.#length;
   }
 
   /** Returns the newest record with this hash. */

@@ -7,6 +7,7 @@
  * | 16    | the hash of the id and the address                                 |
  * | 6, 6  | the timestamp and the index of the log entry                       |
  * | 1, 1  | flags, and the number of outcomes if they are all alike            |
+ * | 1, 4  | with `hasDigest`: the version and the hash of the events            |
  * | 4, n  | with `hasDetails`: the length and the JSON of all remaining fields |
  *
  * The JSON begins with `of`, 64 bits of a hash of the address, by which an erasure finds it. An
@@ -15,6 +16,7 @@
 import { decoder, encoder } from '../../../../../actors/wire/utf8.js';
 import { formatDigest } from '../instance.js';
 import type { EventOutcome } from '../instanceCommand.js';
+import type { EventDigest } from './eventDigest.js';
 import { hashOfId, type IdHash } from './idHash.js';
 
 export interface Receipt {
@@ -25,6 +27,8 @@ export interface Receipt {
   readonly index: number;
   readonly outcomes: readonly EventOutcome[];
   readonly created?: true;
+  /** Identifies the events, so that a call with other events is not taken for a repetition. */
+  readonly digest?: EventDigest;
   /** Set if the last events have no final outcome yet. Repeating the command tries them again. */
   readonly isPartial?: true;
   /** The type of an event that the chart did not know. The receipt lapses once a chart knows it. */
@@ -36,18 +40,26 @@ export interface Receipt {
 /** The length of a record without details. */
 export const plainRecordBytes = 30;
 
-const fields = { at: 16, index: 22, flags: 28, count: 29, detailsLength: 30, details: 34 } as const;
-const flags = { isHandled: 1, isCreated: 2, hasDetails: 4 } as const;
+/** The length of a digest, which follows the plain record. */
+const digestBytes = 5;
+
+const fields = { at: 16, index: 22, flags: 28, count: 29, version: 30, hash: 31 } as const;
+const flags = { isHandled: 1, isCreated: 2, hasDetails: 4, hasDigest: 8 } as const;
+
+/** Returns the length of a record with these flags, up to its details. */
+const headBytesOf = (set: number): number =>
+  plainRecordBytes + ((set & flags.hasDigest) === 0 ? 0 : digestBytes);
 
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-const scratch = new Uint8Array(plainRecordBytes);
+const scratch = new Uint8Array(plainRecordBytes + digestBytes);
+const plainScratch = scratch.subarray(0, plainRecordBytes);
 const scratchView = viewOf(scratch);
 
 /** The result is valid until the next call. */
 export function encodeReceipt(hash: IdHash, receipt: Receipt, isErased = false): Uint8Array {
-  const { address, id: _id, at, index, outcomes, created, ...others } = receipt;
+  const { address, id: _id, at, index, outcomes, created, digest, ...others } = receipt;
   const isHandled = outcomes.some((it) => 'handled' in it && it.handled);
   const areAlike =
     outcomes.length <= 0xff &&
@@ -60,16 +72,22 @@ export function encodeReceipt(hash: IdHash, receipt: Receipt, isErased = false):
   scratch[fields.flags] =
     (isHandled ? flags.isHandled : 0) |
     (created ? flags.isCreated : 0) |
-    (hasDetails ? flags.hasDetails : 0);
+    (hasDetails ? flags.hasDetails : 0) |
+    (digest ? flags.hasDigest : 0);
   scratch[fields.count] = areAlike ? outcomes.length : 0;
-  if (!hasDetails) return scratch;
+  if (digest !== undefined) {
+    scratch[fields.version] = digest.version;
+    scratchView.setInt32(fields.hash, digest.hash);
+  }
+  const head = digest === undefined ? plainScratch : scratch;
+  if (!hasDetails) return head;
   const json = encoder.encode(
     JSON.stringify(isErased ? details : { of: ownerOf(address), ...details }),
   );
-  const record = new Uint8Array(fields.details + json.length);
-  record.set(scratch);
-  viewOf(record).setUint32(fields.detailsLength, json.length);
-  record.set(json, fields.details);
+  const record = new Uint8Array(head.length + 4 + json.length);
+  record.set(head);
+  viewOf(record).setUint32(head.length, json.length);
+  record.set(json, head.length + 4);
   return record;
 }
 
@@ -77,7 +95,8 @@ export function decodeReceipt(record: Uint8Array, address: string, id: string): 
   const view = viewOf(record);
   const has = (flag: number): boolean => (record[fields.flags]! & flag) !== 0;
   const length = record[fields.count]!;
-  const json = has(flags.hasDetails) ? decoder.decode(record.subarray(fields.details)) : '{}';
+  const detailsStart = headBytesOf(record[fields.flags]!) + 4;
+  const json = has(flags.hasDetails) ? decoder.decode(record.subarray(detailsStart)) : '{}';
   const { of: _owner, ...details } = JSON.parse(json);
   return {
     address,
@@ -86,6 +105,9 @@ export function decodeReceipt(record: Uint8Array, address: string, id: string): 
     index: getUint48(view, fields.index),
     outcomes: Array.from({ length }, () => ({ handled: has(flags.isHandled) })),
     ...(has(flags.isCreated) && { created: true }),
+    ...(has(flags.hasDigest) && {
+      digest: { version: record[fields.version]!, hash: view.getInt32(fields.hash) },
+    }),
     ...details,
   };
 }
@@ -118,7 +140,7 @@ export type RecordReplacer = (
 export function recordEraser(address: string): RecordReplacer {
   const prefix = encoder.encode(`{"of":"${ownerOf(address)}"`);
   return (bytes, start, end) => {
-    const detailsStart = start + fields.details;
+    const detailsStart = start + headBytesOf(bytes[start + fields.flags]!) + 4;
     if (detailsStart + prefix.length > end) return undefined;
     for (let n = prefix.length - 1; n >= 0; n--)
       if (bytes[detailsStart + n] !== prefix[n]) return undefined;
@@ -132,9 +154,11 @@ export function recordEraser(address: string): RecordReplacer {
 /** Returns the length of the record at an offset, or `Infinity` if the view ends too early. */
 export function lengthAt(view: DataView, offset: number): number {
   if (offset + plainRecordBytes > view.byteLength) return Number.POSITIVE_INFINITY;
-  if ((view.getUint8(offset + fields.flags) & flags.hasDetails) === 0) return plainRecordBytes;
-  if (offset + fields.details > view.byteLength) return Number.POSITIVE_INFINITY;
-  return fields.details + view.getUint32(offset + fields.detailsLength);
+  const set = view.getUint8(offset + fields.flags);
+  const headBytes = headBytesOf(set);
+  if ((set & flags.hasDetails) === 0) return headBytes;
+  if (offset + headBytes + 4 > view.byteLength) return Number.POSITIVE_INFINITY;
+  return headBytes + 4 + view.getUint32(offset + headBytes);
 }
 
 export function timeAt(view: DataView, offset: number): number {

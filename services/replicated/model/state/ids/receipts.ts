@@ -2,9 +2,13 @@
  * Deduplicates commands by their idempotency keys (ids). A receipt records the outcome of one
  * command. Receipts are replicated state. They outlive their instance and move with its shard.
  *
+ * A finished instance leaves a _key record_ when it is removed: a receipt with the reserved empty
+ * id, which keeps the key from being used again. Each shard has a second queue for _brief_ ids,
+ * which a client has generated for its own retries, and which expire after `keptMsMin`.
+ *
  * - `receiptRecord.ts` packs a receipt, with the hash of `idHash.ts` in place of its id.
  * - `receiptQueue.ts` stores and finds the records of one shard.
- * - `idExpiry.ts` runs on the leader, and decides by its retention and memory which ids expire.
+ * - `idExpiry.ts` runs on the leader, and decides when ids expire and when new ones are refused.
  * - `textReceipts.ts` has the receipts from below feature level 7, until they expire.
  *
  * Invariant: only log entries remove receipts, so servers agree whatever their options and memory.
@@ -27,7 +31,7 @@ import {
 import { TextReceipts } from './textReceipts.js';
 
 export const receiptLimits = {
-  /** The shortest retention, in ms of log time. The retries of the web client end before it. */
+  /** The retention of brief ids, and the least `idKeptMs`, in ms of log time. */
   keptMsMin: 10 * 60 * 1_000,
   expiredPerEntryMax: 4_096,
   erasedPerEntryMax: 4_096,
@@ -36,25 +40,24 @@ export const receiptLimits = {
   bytesPerLine: 48 * 1024,
 } as const;
 
-/** Drops up to `count` receipts that are `keptMs` old, oldest first. It needs feature level 7. */
+/** Drops up to `count` receipts that have expired, earliest first. It needs feature level 7. */
 export interface ExpireIdsCommand {
   readonly kind: 'expireIds';
+  /** The retention of all but the brief ids. */
   readonly keptMs: number;
   readonly count: number;
-  /** Set if `keptMs` is less than the leader's retention, because memory is short. */
-  readonly isEarly?: boolean;
   /** Whether new ids are refused from here on. If it is absent, that does not change. */
   readonly isFull?: boolean;
 }
 
-/** What a lack of memory has done to the ids. */
-export interface IdShortage {
-  readonly isFull?: boolean;
-  /** The timestamp of the newest receipt that has expired early. */
-  readonly forgottenUntilMs?: number;
-}
-
 type Serves = (shard: number) => boolean;
+
+/** The id of a key record. No command can have it. */
+const keyId = '';
+
+/** A shard's ordinary queue has the shard's number, and that of its brief ids follows all those. */
+const queueCount = 2 * shardCount;
+const queuesOf = (shard: number): readonly number[] => [shard, shardCount + shard];
 
 const noBytes: Uint8Array = new Uint8Array(0);
 
@@ -62,7 +65,7 @@ export class Receipts {
   readonly texts: TextReceipts;
   readonly #base: Receipts | undefined;
   readonly #queues = new Map<number, ReceiptQueue>();
-  #shortage: IdShortage = {};
+  #isFull = false;
   #packedCount = 0;
   #packedBytes = 0;
   /** During a restore: the start of a record that continues in the next line. */
@@ -73,7 +76,7 @@ export class Receipts {
     this.#base = base;
     this.texts = new TextReceipts(base?.texts);
     if (base === undefined) return;
-    this.#shortage = base.#shortage;
+    this.#isFull = base.#isFull;
     this.#packedCount = base.#packedCount;
     this.#packedBytes = base.#packedBytes;
   }
@@ -93,44 +96,60 @@ export class Receipts {
 
   /** A number on which all servers agree. `bytes` includes error messages, which vary by engine. */
   get checksum(): number {
-    return this.texts.bytes + 2 * this.#packedCount + Number(this.#shortage.isFull === true);
+    return this.texts.bytes + 2 * this.#packedCount + Number(this.#isFull);
   }
 
-  get shortage(): IdShortage {
-    return this.#shortage;
+  /** Whether new ids are refused. */
+  get isFull(): boolean {
+    return this.#isFull;
   }
 
   /** Returns the memory of the packed receipts in a range of shards. */
   bytesOfShards(first: number, last: number): number {
     let bytes = 0;
-    for (let shard = first; shard <= last; shard++) bytes += this.#queueOf(shard)?.bytes ?? 0;
-    return bytes;
-  }
-
-  /** Estimates the memory of the packed receipts that are old enough to expire early. */
-  oldBytes(nowMs: number, serves: Serves): number {
-    let bytes = 0;
-    for (const [shard, queue] of this.#queues)
-      if (serves(shard)) bytes += queue.bytesUntil(nowMs - receiptLimits.keptMsMin);
+    for (let shard = first; shard <= last; shard++)
+      for (const number of queuesOf(shard)) bytes += this.#queueOf(number)?.bytes ?? 0;
     return bytes;
   }
 
   get(address: string, id: string): Receipt | undefined {
-    const record = this.#queueOf(shardOfAddress(address))?.find(hashOfId(address, id));
+    const shard = shardOfAddress(address);
+    const record =
+      this.#queueOf(shardCount + shard)?.find(hashOfId(address, id)) ??
+      this.#queueOf(shard)?.find(hashOfId(address, id));
     return record === undefined ? this.texts.get(address, id) : decodeReceipt(record, address, id);
   }
 
   /** Throws if there is no memory for another receipt. */
   reserve(): void {
-    if (this.#shortage.isFull !== true) return;
-    const problem = 'the ids of the last ten minutes fill the memory (raise --maxmemory)';
-    throw new Rejection('overloaded', `${problem}; try again later`);
+    if (!this.#isFull) return;
+    const problem = 'remembered ids and keys fill the memory';
+    const remedy = 'lower idKeptMs, or raise --maxmemory';
+    throw new Rejection('overloaded', `${problem} (${remedy}); try again later`);
   }
 
   /** Adds a receipt. It supersedes a partial or lapsed one for the same id. */
-  add(receipt: Receipt): void {
+  add(receipt: Receipt, isBrief = false): void {
     const record = encodeReceipt(hashOfId(receipt.address, receipt.id), receipt);
-    this.#change(shardOfAddress(receipt.address), (queue) => queue.push(record));
+    const number = shardOfAddress(receipt.address) + (isBrief ? shardCount : 0);
+    this.#change(number, (queue) => queue.push(record));
+  }
+
+  /** Whether a finished instance had this key, and was removed within the retention of ids. */
+  isKeyUsed(address: string): boolean {
+    return this.get(address, keyId)?.created === true;
+  }
+
+  /** Adds a key record. It is never refused, because it takes less memory than its instance. */
+  markKeyUsed(address: string, at: number): void {
+    this.add({ address, id: keyId, at, index: 0, outcomes: [], created: true });
+  }
+
+  /** Supersedes a key record. Returns whether there was one. */
+  freeKey(address: string, at: number): boolean {
+    if (!this.isKeyUsed(address)) return false;
+    this.add({ address, id: keyId, at, index: 0, outcomes: [] });
+    return true;
   }
 
   /** Removes the data from an instance's receipts, but not their ids. Returns true when done. */
@@ -140,34 +159,29 @@ export class Receipts {
     const receipts = [...new Set(ids)].flatMap((id) => this.get(address, id) ?? []);
     for (const receipt of receipts) this.add(receipt);
     if (ids.length > 0) this.texts.removeWhere((other) => other === address);
-    const countMax = receiptLimits.erasedPerEntryMax;
-    const rewrite = (queue: ReceiptQueue): number => queue.rewrite(recordEraser(address), countMax);
-    return this.#change(shardOfAddress(address), rewrite) < countMax;
+    let countMax: number = receiptLimits.erasedPerEntryMax;
+    for (const number of queuesOf(shardOfAddress(address)))
+      countMax -= this.#change(number, (queue) => queue.rewrite(recordEraser(address), countMax));
+    return countMax > 0;
   }
 
-  /** Returns the timestamp of the receipt that expires next, or `Infinity`. */
-  oldestMs(serves: Serves): number {
-    const times = this.#oldestTimes(serves);
+  /** Returns the time at which the next receipt expires, or `Infinity`. */
+  nextExpiryMs(keptMs: number, serves: Serves): number {
+    const times = this.#expiryTimes(keptMs, serves);
     return times[indexOfMin(times)]!;
   }
 
   /** Skips the shards that the group does not serve, because a move may be reading them. */
-  expire(command: ExpireIdsCommand, logTimeMs: number, serves: Serves): void {
-    const { keptMs, count, isEarly, isFull = this.#shortage.isFull } = command;
-    let { forgottenUntilMs } = this.#shortage;
-    const times = this.#oldestTimes(serves);
+  expire({ keptMs, count, isFull }: ExpireIdsCommand, logTimeMs: number, serves: Serves): void {
+    const times = this.#expiryTimes(keptMs, serves);
     for (let left = Math.min(count, receiptLimits.expiredPerEntryMax); left > 0; left--) {
-      const shard = indexOfMin(times);
-      if (times[shard]! > logTimeMs - keptMs) break;
-      if (isEarly === true) forgottenUntilMs = Math.max(forgottenUntilMs ?? 0, times[shard]!);
-      if (shard === shardCount) this.texts.shift();
-      else this.#change(shard, (queue) => queue.shift());
-      times[shard] = (this.#queueOf(shard) ?? this.texts).oldestMs;
+      const number = indexOfMin(times);
+      if (times[number]! > logTimeMs) break;
+      if (number === queueCount) this.texts.shift();
+      else this.#change(number, (queue) => queue.shift());
+      times[number] = this.#expiryMsOf(number, keptMs);
     }
-    this.#shortage = {
-      ...(isFull === true && { isFull }),
-      ...(forgottenUntilMs !== undefined && { forgottenUntilMs }),
-    };
+    if (isFull !== undefined) this.#isFull = isFull;
     let copiedBytes = 0;
     for (const queue of this.#queues.values())
       if (copiedBytes < segmentBytesMax) copiedBytes += queue.compact();
@@ -175,15 +189,15 @@ export class Receipts {
 
   /** Takes over the packed receipts of `other`, without copying them. */
   adopt(other: Receipts): void {
-    for (const [shard, arrived] of other.#queues)
-      this.#change(shard, (queue) => queue.adopt(arrived));
+    for (const [number, arrived] of other.#queues)
+      this.#change(number, (queue) => queue.adopt(arrived));
   }
 
   dropShards(isDropped: (shard: number) => boolean): void {
     this.texts.removeWhere((address) => isDropped(shardOfAddress(address)));
-    for (const [shard, { count, bytes }] of this.#queues) {
-      if (!isDropped(shard)) continue;
-      this.#queues.delete(shard);
+    for (const [number, { count, bytes }] of this.#queues) {
+      if (!isDropped(number % shardCount)) continue;
+      this.#queues.delete(number);
       this.#packedCount -= count;
       this.#packedBytes -= bytes;
     }
@@ -191,21 +205,23 @@ export class Receipts {
 
   /** Returns the lines of a snapshot, without copying any receipt. */
   freeze(): Iterable<string> {
-    const [texts, idShortage] = [this.texts.freeze(), this.#shortage];
-    const shards = [...this.#queues].map(([shard, queue]) => [shard, queue.freeze()] as const);
-    shards.sort(([a], [b]) => a - b);
+    const [texts, isFull] = [this.texts.freeze(), this.#isFull];
+    const queues = [...this.#queues].map(([number, queue]) => [number, queue.freeze()] as const);
+    queues.sort(([a], [b]) => a - b);
     return {
       *[Symbol.iterator]() {
         for (const receipt of texts) yield JSON.stringify({ receipt });
-        for (const [shard, parts] of shards) for (const line of linesOf(shard, parts)) yield line();
-        if (Object.keys(idShortage).length > 0) yield JSON.stringify({ idShortage });
+        for (const [number, parts] of queues)
+          for (const line of linesOf(number, parts)) yield line();
+        if (isFull) yield JSON.stringify({ idShortage: { isFull } });
       },
     };
   }
 
   /** Returns the lines with a shard's packed receipts. A line that is not called costs nothing. */
-  linesOfShard(shard: number): Iterable<() => string> {
-    return linesOf(shard, this.#queues.get(shard)?.freeze() ?? []);
+  *linesOfShard(shard: number): Iterable<() => string> {
+    for (const number of queuesOf(shard))
+      yield* linesOf(number, this.#queues.get(number)?.freeze() ?? []);
   }
 
   /** Restores a parsed line. Returns false unless it is a valid line of this class. */
@@ -213,14 +229,14 @@ export class Receipts {
     const { receipt, ids, idShortage } = line as Readonly<Record<string, unknown>>;
     if (Array.isArray(ids)) return this.#restoreRecords(ids[0], ids[1]);
     if (isReceipt(receipt)) this.texts.add(receipt);
-    else if (idShortage) this.#shortage = idShortage;
+    else if (idShortage) this.#isFull = Reflect.get(idShortage, 'isFull') === true;
     else return false;
     return true;
   }
 
-  #restoreRecords(shard: number, base64: unknown): boolean {
+  #restoreRecords(number: number, base64: unknown): boolean {
     const added = typeof base64 === 'string' ? decodeBase64(base64) : undefined;
-    if (added === undefined || !isCount(shard) || shard >= shardCount) return false;
+    if (added === undefined || !isCount(number) || number >= queueCount) return false;
     const bytes = sliceOf(
       [this.#partialRecord, added],
       0,
@@ -229,7 +245,7 @@ export class Receipts {
     const view = viewOf(bytes);
     let [start, end, count] = [0, 0, 0];
     const flush = (): void => {
-      if (count > 0) this.#change(shard, (queue) => queue.push(bytes.subarray(start, end), count));
+      if (count > 0) this.#change(number, (queue) => queue.push(bytes.subarray(start, end), count));
       [start, count] = [end, 0];
     };
     while (end + lengthAt(view, end) <= bytes.length) {
@@ -243,22 +259,30 @@ export class Receipts {
     return true;
   }
 
-  /** Returns the oldest timestamp of each shard, followed by that of the text receipts. */
-  #oldestTimes(serves: Serves): Float64Array {
-    const times = new Float64Array(shardCount + 1).fill(Number.POSITIVE_INFINITY);
+  /** Returns the next expiry of each queue, followed by that of the text receipts. */
+  #expiryTimes(keptMs: number, serves: Serves): Float64Array {
+    const times = new Float64Array(queueCount + 1).fill(Number.POSITIVE_INFINITY);
     for (const queues of [this.#base ? this.#base.#queues : [], this.#queues])
-      for (const [shard, queue] of queues) if (serves(shard)) times[shard] = queue.oldestMs;
-    times[shardCount] = this.texts.oldestMs;
+      for (const [number] of queues)
+        if (serves(number % shardCount)) times[number] = this.#expiryMsOf(number, keptMs);
+    times[queueCount] = this.#expiryMsOf(queueCount, keptMs);
     return times;
   }
 
-  #queueOf(shard: number): ReceiptQueue | undefined {
-    return this.#queues.get(shard) ?? (this.#base && this.#base.#queues.get(shard));
+  #expiryMsOf(number: number, keptMs: number): number {
+    if (number === queueCount) return this.texts.oldestMs + keptMs;
+    const retentionMs = number < shardCount ? keptMs : receiptLimits.keptMsMin;
+    return this.#queueOf(number)!.oldestMs + retentionMs;
   }
 
-  #change<T>(shard: number, change: (queue: ReceiptQueue) => T): T {
-    if (!this.#queues.has(shard)) this.#queues.set(shard, new ReceiptQueue(this.#queueOf(shard)));
-    const queue = this.#queues.get(shard)!;
+  #queueOf(number: number): ReceiptQueue | undefined {
+    return this.#queues.get(number) ?? (this.#base && this.#base.#queues.get(number));
+  }
+
+  #change<T>(number: number, change: (queue: ReceiptQueue) => T): T {
+    if (!this.#queues.has(number))
+      this.#queues.set(number, new ReceiptQueue(this.#queueOf(number)));
+    const queue = this.#queues.get(number)!;
     const { count, bytes } = queue;
     const result = change(queue);
     this.#packedCount += queue.count - count;
@@ -277,12 +301,12 @@ export function truncateErrors(outcomes: readonly EventOutcome[]): readonly Even
 }
 
 /** Cuts the records into lines of equal length, so that all servers write the same lines. */
-function* linesOf(shard: number, parts: readonly Uint8Array[]): Generator<() => string> {
+function* linesOf(queue: number, parts: readonly Uint8Array[]): Generator<() => string> {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const { bytesPerLine } = receiptLimits;
   for (let start = 0; start < length; start += bytesPerLine) {
     const end = Math.min(length, start + bytesPerLine);
-    yield () => `{"ids":[${shard},"${encodeBase64(sliceOf(parts, start, end))}"]}`;
+    yield () => `{"ids":[${queue},"${encodeBase64(sliceOf(parts, start, end))}"]}`;
   }
 }
 
