@@ -117,7 +117,7 @@ export const capabilities = {
   /** Feeds of changes: the command `feeds`, and their records in snapshots and moves. */
   feeds: 9,
 
-  /** Replicated actors: a key is used once, only `start` creates a workflow, an id has one event. */
+  /** Replicated actors: keys are used once, only `start` creates a workflow, calls are strict. */
   safeCalls: 10,
 } as const;
 

@@ -3,11 +3,11 @@
  * an overview. This class passes the server's calls on: entries to `entryGates.ts` and
  * `replica.ts`, reads to `queries.ts`, and leadership to `leaderTasks.ts`.
  *
- * `start` creates an instance, and so does the first event unless it is a workflow. `after` transitions and delayed `raise` become
- * timers, which fire once each, by log time and in deadline order. The leader runs the invoked
- * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
- * it ended, and rejects events meanwhile. After that it is removed, and its key stays used
- * for `idKeptMs`.
+ * `start` creates an instance, and so does the first event unless the machine is a workflow.
+ * `after` transitions and delayed `raise` become timers, which fire once each, by log time and in
+ * deadline order. The leader runs the invoked activities. A final instance is retained for
+ * `finalKeptMs`, so that readers and watchers see how it ended, and rejects events meanwhile. After
+ * that it is removed, and its key stays used for `idKeptMs`.
  */
 
 import type { LeaderCleanup, LeaderContext } from '../../actors/applying/leaderContext.js';

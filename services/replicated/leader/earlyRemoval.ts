@@ -16,7 +16,7 @@ import type { InstanceStore } from '../model/state/instanceStore.js';
 import { type GroupMemory, reserveFraction } from '../model/state/memoryBudget.js';
 import type { RemoveFinishedCommand } from '../model/systemCommand.js';
 
-/** One command frees at most about this share of the used memory, so that no more go than needed. */
+/** The share of the used memory that one command frees, so that few instances go needlessly. */
 const freedFraction = 1 / 32;
 const warningIntervalMs = 10 * 60 * 1_000;
 

@@ -167,7 +167,7 @@ describe('a damaged snapshot', () => {
     ['of another machine', text.replaceAll('order/', 'lamp/'), 'instances of lamp, which this'],
     [
       'of a newer format',
-      text.replace('"formatVersion":1', '"formatVersion":6'),
+      text.replace('"formatVersion":1', '"formatVersion":7'),
       'a newer release',
     ],
     ['with an invalid id', text.replace('"dueMs"', '"id":1,"dueMs"'), 'is not a valid instance'],

@@ -3,6 +3,7 @@ import { createActor, createMachine, waitFor } from 'xstate';
 import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { canRun } from '../leader/activities/workerCode.js';
+import { attachSearch } from '../leader/searchHooks.js';
 import { replicate } from '../replicate.js';
 import { atLevel } from '../testSupport/atLevel.fixture.js';
 import { type JobCall, Jobs } from '../testSupport/jobs.fixture.js';
@@ -138,9 +139,13 @@ it('with full memory, a stream does not wait for an instance that needs its slot
 it('a checkpoint goes to no group and no worker of release 0.5.0', async () => {
   const jobs = await new Jobs().serve();
   await jobs.start('k');
-  expect(jobs.instances.prerequisiteOf(allShards)).toBeUndefined();
+  // A group of level 10 demands its own level, whatever its shards hold.
+  const { store } = jobs.instances[attachSearch]();
+  store.semanticsLevel = 9;
+  const levelNeededFrom9 = () => jobs.instances.prerequisiteOf(allShards)?.level;
+  expect(levelNeededFrom9()).toBeUndefined();
   await jobs.settle(jobs.last.saveCheckpoint(1));
-  expect(jobs.instances.prerequisiteOf(allShards)).toBeDefined();
+  expect(levelNeededFrom9()).toBe(7);
   const heartbeat = { activities: { m: ['work'] }, release: 1 } as never;
   const needed = { machine: 'm', name: 'work', release: 1, key: '1 work' };
   const results = [false, true].map((it) => canRun(heartbeat, { ...needed, hasCheckpoint: it }));

@@ -33,7 +33,7 @@ export function observedInput(key: string, onOtherRead: () => void): object {
   );
 }
 
-/** Returns the rejection of an event for a missing instance. `name` is the machine's in the code. */
+/** Returns the rejection of an event for a missing instance of the machine `name`. */
 export function missingRejection(address: string, name: string, cause: ExplicitCause): Rejection {
   const remedy = `call it first, or set create: { ${name}: true }`;
   const why = {

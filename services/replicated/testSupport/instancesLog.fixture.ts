@@ -33,7 +33,7 @@ export class InstancesLog {
     }
     const createInstances = replicate(
       { m: machine as never },
-      { finalKeptMs: 100, traps: true, ...options },
+      { create: { m: true }, finalKeptMs: 100, traps: true, ...options },
     );
     this.instances = createInstances('s1') as unknown as Instances;
   }

@@ -17,7 +17,6 @@ import {
   withLimits,
 } from '../../../../properties/evidence/testSupport/searches/components/draws.js';
 import { SpeculativeStore } from '../../log/results/speculativeStore.js';
-import { receiptLimits } from '../../model/state/ids/receipts.js';
 import { type Instance } from '../../model/state/instance.js';
 import { roughBytesOf } from '../../model/state/instanceBytes.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
@@ -47,7 +46,6 @@ export class Group {
       leastFreeBytes: limitBytes - this.usedBytes,
       groupCountMax: 1,
     }),
-    wallMs: () => receiptLimits.keptMsMin,
     onWait: () => this.waitCount++,
   });
   waitCount = 0;
@@ -63,19 +61,29 @@ export class Group {
     this.#otherBytes = usedBytes - this.store.heldBytes;
   }
 
-  admits(base: object, next: { text: string; emitted?: object[] }, source: object = {}): boolean {
+  admits(
+    base: object,
+    next: { text: string; emitted?: object[] },
+    source: object = {},
+    hasId = false,
+  ): boolean {
     const draft: any = { emitted: [], ...base, ...next, state: headOf(next.text) };
     const [store, code] = [
       new SpeculativeStore(this.store),
       { release: (): any => ({ machines }) },
     ];
     const error = thrownBy(() =>
-      this.guard.assertFits(draft, base as Instance, {
-        store,
-        code,
-        isFromClient: false,
-        ...source,
-      }),
+      this.guard.assertFits(
+        draft,
+        base as Instance,
+        {
+          store,
+          code,
+          isFromClient: false,
+          ...source,
+        },
+        hasId,
+      ),
     );
     if (error && Reflect.get(error, 'reason') !== 'overloaded') throw error;
     return error === undefined;

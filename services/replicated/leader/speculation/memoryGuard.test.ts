@@ -116,14 +116,16 @@ it.each([
 });
 
 it.each([
-  [0, false],
-  [1, true],
-])('only ids that may expire count as free memory (%#)', (at, isBeyondReserve) => {
+  ['endless/k', 200, 1],
+  ['endless/k', 20, 2],
+  ['m/k', 200, 1.25],
+])('%s takes a new id beside %i others up to %d of the limit', (address, count, share) => {
   const group = new Group();
-  for (let index = 0; index < 200; index++)
-    group.store.receipts.add({ address: 'm/k', id: `${index}`, at, index, outcomes: [] });
-  group.fill(1.26 * limitBytes);
-  expect(group.guard.isBeyondReserve).toBe(isBeyondReserve);
+  for (let index = 0; index < count; index++)
+    group.store.receipts.add({ address, id: `${index}`, at: 0, index, outcomes: [] });
+  const stored = put(group.store, address);
+  const admits = () => group.admits(stored, stored, { isFromClient: true }, true);
+  expect(highestUsage(group, admits)).toBe(share);
 });
 
 it('beyond the reserve, only a finisher reports progress', () => {

@@ -6,7 +6,8 @@
  * end to free memory, but may need more of it first. So there are three stages:
  *
  * 1. Above the limit, clients cannot create instances, or add data to one that stays in its state.
- *    An id counts as data. A machine that can end still takes small events, since it may need them to end.
+ *    An id counts as data. A machine that can end still takes small events, since it may need
+ *    them to end.
  * 2. Accepted work goes on in a reserve of a quarter.
  * 3. Beyond the reserve, steps that add data and attempts of activities must borrow from a further
  *    quarter (`memoryLoans.ts`), or wait.

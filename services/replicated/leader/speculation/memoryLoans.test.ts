@@ -134,7 +134,6 @@ describe('the guard of a group with a limit of 100,000 bytes', () => {
     const guard = new MemoryGuard({
       getMemory: () => memory,
       getStore: () => store,
-      wallMs: () => 0,
       onWait,
     });
     const admits = (cause: string, draft: { address: string }) => {

@@ -428,12 +428,35 @@ describe('timers', () => {
         text: JSON.stringify({ status, value: 'idle', context: {}, error: 'no' }),
         timers: [{ dueMs: 0, number: 0 }],
       });
-      expect(send('note').reason).toBe(status === 'error' ? 'failed' : undefined);
+      expect(send('note').reason).toBe(status === 'error' ? 'failed' : 'ended');
     },
   );
 });
 
+it('an early removal takes only finished instances of served shards, and keeps their keys', () => {
+  const { apply, send, store } = setUp();
+  const finished = { text: '{"status":"done"}', timers: [{ dueMs: 1e6, number: 99 }] };
+  put(store, 'm/far', finished);
+  put(store, 'm/running');
+  store.setServed(allShardsBut('m/far'));
+  send('end');
+  const addresses = ['m/k', 'm/far', 'm/running', 'm/missing'];
+  apply({ duty: 'removeFinished', addresses });
+  expect(addresses.filter((it) => store.get(it))).toEqual(['m/far', 'm/running']);
+  expect(addresses.filter((it) => store.receipts.isKeyUsed(it))).toEqual(['m/k']);
+});
+
 describe('an operator', () => {
+  it('frees a used key, unless the command has a filter', () => {
+    const { repair, store } = setUp();
+    store.receipts.markKeyUsed('m/k', 0);
+    const outcomes = [{ where: {} }, {}, {}].map((fields) => repair('forget', fields).outcome);
+    expect([outcomes, store.receipts.isKeyUsed('m/k')]).toEqual([
+      ['skipped', 'done', 'skipped'],
+      false,
+    ]);
+  });
+
   it('learns what has become of an event', () => {
     lower({ firedPerCommandMax: 0 });
     const { repair, send } = setUp();
@@ -450,7 +473,7 @@ describe('an operator', () => {
       { outcome: 'skipped' },
       { outcome: 'done', value: 'idle' },
       { outcome: 'skipped' },
-      { reason: 'no transition took the event' },
+      { outcome: 'rejected', reason: expect.stringContaining('no transition') },
     ]);
     send(arm('work', 0));
     expect(sendAs('note', { where: { state: 'idle' } })).toMatchObject({
@@ -883,12 +906,23 @@ it('a waiting message causes a pause only if a delivery has sent it', () => {
 });
 
 describe('a child', () => {
-  it('takes the key of an expired instance, waits under backpressure, and starts once', () => {
+  it.each([
+    [9, undefined],
+    [10, 'INSTANCE_EXISTS'],
+  ])('at level %i, the key of an expired instance gives the error %s', (level, code) => {
     lower({ firedPerCommandMax: 0 });
-    const { send, deliver, errors, entry, store } = setUp();
+    const { send, deliver, entry, store } = setUp(level);
     store.setServed(allShardsBut('m/far'));
     send('end');
     entry.at = 100;
+    deliver([{ link }]);
+    const codes = store.outbox.messages().map(({ event }) => JSON.parse(event).error.code);
+    expect([codes[0], store.get('m/k')?.parent?.id]).toEqual([code, code ? undefined : 'i']);
+  });
+
+  it('waits under backpressure, and starts once', () => {
+    const { deliver, errors, store } = setUp();
+    store.setServed(allShardsBut('m/far'));
     errors.set('xstate.init', new Backpressure('full'));
     expect(deliver([{ link }]).reason).toBe('overloaded');
     errors.clear();

@@ -81,7 +81,11 @@ function setUp(level?: number) {
   const interruption: object = { [interrupterOption]: () => new SimulatedInterrupter() };
   const machines = replicate(
     { seller, plain: dealWith({}), picky },
-    { onActionError: (error) => reports.push(error), ...interruption },
+    {
+      create: { seller: true, plain: true, picky: true },
+      onActionError: (error) => reports.push(error),
+      ...interruption,
+    },
   );
   let instances!: Instances;
   const stateMachine = new Proxy(level ? atLevel(level, machines) : machines, {
@@ -376,7 +380,7 @@ it.each([
 it.each([{ isDeclined: true }, { original: { to: 'm/a' } }] as const)(
   'moves a message with %j only to a group of feature level 9',
   (fields) => {
-    const store = emptyStore();
+    const store = emptyStore(9);
     store.outbox.add({ from: 'm/a', to: 'm/b', event: '{}', ...fields }, 0);
     expect(prerequisiteOf(store, shards)?.level).toBe(9);
   },

@@ -416,7 +416,7 @@ it('the reason why an instance does not fit is the message of whatever was throw
 describe('the switch reads the code of `before`, as its check does', () => {
   /** `edited` is version 1 as the new program has it. */
   async function upgraded(first: object, second: object, edited = first) {
-    const group = new InstantGroup(replicate({ m: first as never }));
+    const group = new InstantGroup(replicate({ m: first as never }, { create: { m: true } }));
     group.send('k', 'look');
     const startMs = group.clock.wallMs();
     const before = replicate({ m: edited as never });
@@ -474,7 +474,10 @@ describe.each(['invoke', 'spawn'])('of a named and an unnamed %s, one unnamed st
   function machinesWith(...jobs: { input: string; id?: string }[]) {
     const invoke = jobs.map((job) => ({ ...job, src: activity(() => new Promise(() => {})) }));
     const entry = invoke.map(({ src, ...job }) => spawnChild(src, job as never));
-    return replicate({ m: chart(kind === 'invoke' ? { invoke } : { entry }) });
+    return replicate(
+      { m: chart(kind === 'invoke' ? { invoke } : { entry }) },
+      { create: { m: true } },
+    );
   }
 
   it.each([

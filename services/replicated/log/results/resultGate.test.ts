@@ -107,7 +107,9 @@ it('the results of a step and of an entry are bounded', async () => {
 });
 
 it('a first event from a client with a newer version is applied', async () => {
-  const charts = { door: createMachine({ initial: 'shut', states: { shut: {} } }) };
+  const charts = {
+    door: createMachine({ initial: 'shut', states: { shut: { on: { knock: {} } } } }),
+  };
   const deployment = new Deployment(replicate(charts));
   const door = replicate(charts, { version: 2 }).actor(deployment.connection, 'door', 'k');
   await deployment.wait(1_000);

@@ -49,10 +49,12 @@ it('a group that gets its first charts with a shard adapts its own instances', (
 });
 
 it.each([
-  [6, { order: 'end', isTaken: false }],
-  [7, { order: 'decide' }],
-])('a move of packed ids to a group with rules %i goes on with %j', async (rules, expected) => {
-  const [source, target] = [newestSemantics, rules].map((own) => {
+  [9, 6, { order: 'end', isTaken: false }],
+  [9, 7, { order: 'decide' }],
+  [10, 9, { order: 'end', isTaken: false }],
+  [10, 10, { order: 'decide' }],
+])('a move of packed ids from rules %i to %i goes on with %j', async (from, to, expected) => {
+  const [source, target] = [from, to].map((own) => {
     const log = new InstancesLog(createMachine({}));
     log.instances[attachSearch]().store.semanticsLevel = own;
     return log;
@@ -184,6 +186,7 @@ describe('the shard of one instance', () => {
   it('needs feature level 7 for charts with links, and for a message with newer fields', () => {
     const charts = chartsWith({ skeleton: { config: {}, actors: {}, links: ['child'] } });
     const stores = [emptyStore(), storeWith({ charts }), emptyStore()];
+    for (const store of stores) store.semanticsLevel = 9;
     stores[2]!.outbox.add({ ...createMessage('m/k', 'm/far', 0), create: false }, 0);
     expect(stores.map((store) => !!prerequisiteOf(store, shards))).toEqual([false, true, true]);
   });

@@ -200,7 +200,7 @@ export class TimerQueue {
     }
   }
 
-  /** Returns the first `count` timers that remove finished instances, in one pass over all timers. */
+  /** Returns the first `count` timers that remove finished instances. It reads all timers once. */
   nextRemovals(count: number): readonly QueuedTimer[] {
     const firstOf = (timers: QueuedTimer[]): QueuedTimer[] =>
       timers.sort((a, b) => (isBefore(a, b) ? -1 : 1)).slice(0, count);

@@ -115,7 +115,7 @@ it('repeats a reply after a move and a migration', async () => {
   await client.move({ first: 0, last: 255, to: 'east' });
   await machines.upgrade(client, patient);
   const repeated = await machines.actor(client, 'door', 'k').execute(push, options);
-  expect([repeated.reply === name, repeated.snapshot.context.name.slice(0, 9)]).toEqual([
+  expect([repeated.reply === name, repeated.snapshot!.context.name.slice(0, 9)]).toEqual([
     true,
     'new',
   ]);

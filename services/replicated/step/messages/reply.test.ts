@@ -27,6 +27,7 @@ const desk = setup({ types, actions: { bye: reply('bye') } }).createMachine({
   initial: 'open',
   states: { open: { on: { close: 'closed' } }, closed: { type: 'final', entry: 'bye' } },
   on: {
+    wrong: {},
     take: {
       actions: [
         assign({ count: ({ context }) => context.count + 1 }),
@@ -45,7 +46,7 @@ const take = { type: 'take' } as const;
 const missing = { code: 'RAFT_APPLY_THREW', outcome: 'notDone', reason: 'missing' };
 
 function open(options: ReplicateOptions<{ desk: typeof desk }> = {}, level = 7) {
-  const machines = replicate({ desk }, options);
+  const machines = replicate({ desk }, { create: { desk: true }, ...options });
   const memory = { usedBytes: 1e6, leastFreeBytes: 1e9, groupCountMax: 1 };
   const withMemory = (...args: Parameters<typeof machines>) =>
     Object.assign(machines(...args), { memory });
@@ -92,7 +93,8 @@ it('repeats a reply after its instance has been removed', async () => {
   expect(first).toStrictEqual({ index: expect.any(Number), handled: true, reply: 'bye' });
   await sleep(100);
   expect(await close(false)).toEqual(first);
-  await expect(settled(logic.execute(take, { create: false }))).rejects.toMatchObject(missing);
+  const late = settled(logic.execute(take, { create: false }));
+  await expect(late).rejects.toMatchObject({ reason: 'ended' });
   expect(await settled(logic.exists())).toBe(false);
 });
 
@@ -169,6 +171,9 @@ it('types a reply by its event', async () => {
   const taken = await settled(logic.execute({ type: 'take' }));
   expectTypeOf(taken.reply).toEqualTypeOf<number | undefined>();
   expectTypeOf(taken.snapshot).not.toBeNullable();
+  expectTypeOf(
+    (await settled(logic.execute({ type: 'wrong' }, { id: 'i' }))).snapshot,
+  ).toBeNullable();
   const other = await settled(logic.execute({ type: 'wrong' }, { snapshot: false }));
   expectTypeOf(other.reply).toBeUnknown();
   expectTypeOf(other.snapshot).toBeNullable();
@@ -185,8 +190,8 @@ it('types a reply by its event', async () => {
   await settled(logic.execute({ type: 'take', length: 1 }));
   const wrap = <M extends AnyStateMachine>(inner: ReplicatedLogic<M>): ReplicatedLogic<M> => ({
     ...inner,
-    execute: (event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M>> =>
-      inner.execute(event, options),
+    execute: (event: EventFromLogic<M>, options?: ExecuteOptions) =>
+      inner.execute(event, options) as Promise<ExecuteResult<M>>,
   });
   expect((await settled(wrap(logic).execute(take))).reply).toBe(3);
 });

@@ -19,7 +19,7 @@ import {
 import { emptyStore, scriptedLeader } from '../../../testSupport/stores.fixture.js';
 import { type EventOutcome } from '../instanceCommand.js';
 import { shardOfAddress } from '../shardMapping.js';
-import { expirableIdBytes, IdExpiry, idStatistics } from './idExpiry.js';
+import { IdExpiry } from './idExpiry.js';
 import { hashOfId } from './idHash.js';
 import { type Receipt } from './receiptRecord.js';
 import { Receipts, receiptLimits } from './receipts.js';
@@ -86,6 +86,7 @@ function playReceipts(dice: Dice, replyLengthMax: number): void {
       index: 3 * nowMs,
       outcomes,
       ...dice.pick([{}, {}, { created: true }, { isPartial: true }]),
+      ...(dice.oneIn(2) && { digest: { version: dice.between(0, 255), hash: ~issued.length } }),
     });
     return issued.at(-1)!;
   };
@@ -139,23 +140,16 @@ function playReceipts(dice: Dice, replyLengthMax: number): void {
     const command = {
       keptMs: dice.between(0, 30),
       count: dice.between(0, 20),
-      isEarly: dice.oneIn(2),
       ...(dice.oneIn(3) && { isFull: dice.oneIn(2) }),
     };
-    let { forgottenUntilMs } = real.shortage;
     real.expire({ kind: 'expireIds', ...command }, nowMs, serves);
     isFull = command.isFull ?? isFull;
     for (let count = 0; count < command.count; count++) {
       const gone = oldest();
       if (gone === undefined || nowMs - gone.at < command.keptMs) break;
       [texts, packed] = [texts.filter((it) => it !== gone), packed.filter((it) => it !== gone)];
-      if (command.isEarly) forgottenUntilMs = Math.max(forgottenUntilMs ?? 0, gone.at);
     }
-    checkEqual(
-      'the times of expiry',
-      [real.oldestMs(serves), real.shortage.forgottenUntilMs],
-      [oldest()?.at ?? Infinity, forgottenUntilMs],
-    );
+    checkEqual('the next expiry', real.nextExpiryMs(1, serves), (oldest()?.at ?? Infinity) + 1);
   };
   const erase = (): void => {
     const address = dice.pick(addresses);
@@ -193,7 +187,7 @@ function playReceipts(dice: Dice, replyLengthMax: number): void {
   verify(issued);
   for (const { address, id } of issued.slice(0, 8)) checkHash(address, id);
   const damaged = dice.pick([
-    { ids: [256, ''] },
+    { ids: [512, ''] },
     { ids: [-1, ''] },
     { ids: [0, 0] },
     { receipt: { ...issue(), [dice.pick(['address', 'id', 'at', 'outcomes'])]: null } },
@@ -205,7 +199,7 @@ function playExpiry(dice: Dice): void {
   const [store, { leaderContext, clock, pending, end }] = [emptyStore(), scriptedLeader()];
   const [{ receipts }, { keptMsMin }] = [store, receiptLimits];
   const [idKeptMs, limitBytes] = [keptMsMin * dice.pick([1, 3]), 2_000];
-  let [otherBytes, count, isShortened] = [0, 0, false];
+  let [otherBytes, count] = [0, 0];
   const getMemory = () => ({
     usedBytes: otherBytes + receipts.bytes,
     leastFreeBytes: limitBytes - otherBytes - receipts.bytes,
@@ -217,18 +211,13 @@ function playExpiry(dice: Dice): void {
     idKeptMs,
     getStore: () => store,
     getMemory,
-    onEarlyExpiry: () => void (isShortened = true),
   });
   const pass = (isLossy: boolean): void => {
     clock.advance(1_000);
     while (pending.length > 0) {
       expiry.reconcile();
       check(pending.length === 1, 'several expiries are pending');
-      check(
-        pending[0].keptMs >= (isAbove(0.97) ? keptMsMin : idKeptMs),
-        'ids expire early',
-        pending,
-      );
+      check(pending[0].keptMs === idKeptMs, 'ids expire early', pending);
       const isApplied = !isLossy || dice.oneIn(2);
       if (isApplied) receipts.expire(pending[0], clock.wallMs(), store.serves);
       end(isApplied);
@@ -237,23 +226,17 @@ function playExpiry(dice: Dice): void {
   for (let round = 0; round < 6; round++) {
     otherBytes = dice.between(0, 2_500);
     for (const index of dice.list(0, dice.pick([0, 12]), () => ++count))
-      receipts.add({ address: 'm/a', id: `${index}`, at: clock.wallMs(), index, outcomes: [] });
+      receipts.add(
+        { address: 'm/a', id: `${index}`, at: clock.wallMs(), index, outcomes: [] },
+        dice.oneIn(3),
+      );
     expiry.reconcile();
     pass(true);
     const [startMs, wasFull] = [clock.wallMs(), isAbove(9 / 8)];
-    const keptBytes = getMemory().usedBytes - expirableIdBytes(store, getMemory(), startMs);
     times(4, () => pass(false));
-    check(getMemory().usedBytes <= Math.max(limitBytes, keptBytes), 'ids that count as free stay');
-    check(
-      startMs - receipts.oldestMs(store.serves) < (isAbove(0.97) ? keptMsMin : idKeptMs),
-      'an id does not expire',
-    );
+    check(receipts.nextExpiryMs(idKeptMs, store.serves) > startMs, 'an id does not expire');
     if (wasFull === isAbove(9 / 8))
-      checkEqual('whether ids fill the memory', receipts.shortage.isFull === true, wasFull);
-    check(
-      isShortened || !idStatistics(receipts, idKeptMs, clock.wallMs()).isShortened,
-      'an early expiry is not reported',
-    );
+      checkEqual('whether ids fill the memory', receipts.isFull, wasFull);
   }
   expiry.stop();
   expiry.reconcile();

@@ -6,7 +6,7 @@ import { slow } from '../../../../../properties/evidence/testSupport/sampling.js
 import { emptyStore, scriptedLeader } from '../../../testSupport/stores.fixture.js';
 import { mixBits } from '../instance.js';
 import { shardOfAddress } from '../shardMapping.js';
-import { IdExpiry, idStatistics, nextExpiry } from './idExpiry.js';
+import { areIdsFull, IdExpiry } from './idExpiry.js';
 import { hashOfId } from './idHash.js';
 import { ReceiptQueue, segmentBytesMax } from './receiptQueue.js';
 import { encodeReceipt, plainRecordBytes, type Receipt, viewOf } from './receiptRecord.js';
@@ -79,6 +79,7 @@ describe('receipts', () => {
         at: at++,
         outcomes: dice.list(0, 2, () => dice.pick(outcomes)),
         ...dice.pick<object>([{}, { created: true }, { isPartial: true }, { unknownType: 'x' }]),
+        ...(dice.oneIn(2) && { digest: { version: 255, hash: -at | 0 } }),
       });
     for (let round = 0; round < 60; round++) {
       const [frozen, lines] = [receipts.freeze(), [...receipts.freeze()]];
@@ -129,32 +130,48 @@ describe('receipts', () => {
 });
 
 it.each([
-  ['nothing without a limit', 500, Number.POSITIVE_INFINITY, 59, undefined],
-  ['what is due', 500, 500, 60, { keptMs: 3_600_000, isFull: false }],
-  ['only the excess if memory is short', 500, 10, 30, { count: 2, isEarly: true, isFull: false }],
-  [
-    'no id of the last ten minutes, but refuses new ones',
-    500,
-    -126,
-    9,
-    { keptMs: 3_600_000, isFull: true },
-  ],
-  ['nothing young within the reserve', 500, -125, 9, undefined],
-  ['nothing if instances fill the memory', 100, -1, 30, undefined],
-])('the leader expires %s', (_, bytes, leastFreeBytes, ageMinutes, expected) => {
+  ['not without a limit', 500, Number.POSITIVE_INFINITY, false],
+  ['not within their overdraft', 500, -125, false],
+  ['beyond their overdraft', 500, -126, true],
+  ['not if instances fill the memory', 100, -500, false],
+])('all new ids are refused %s', (_, bytes, leastFreeBytes, expected) => {
   const memory = { usedBytes: Math.max(0, 1_000 - leastFreeBytes), leastFreeBytes };
-  const receipts = { bytes, count: bytes / 10, shortage: {} };
-  const command = nextExpiry(receipts, ageMinutes * 60_000, 3_600_000, memory);
-  expect(command).toEqual(expected && expect.objectContaining(expected));
+  expect(areIdsFull(bytes, memory)).toBe(expected);
 });
 
-it('the leader keeps ids if only the heap is full', () => {
-  const [limit, used] = [
-    { bytes: 9_000, heapBytes: 400 },
-    { bytes: 1_000, heapBytes: 500 },
-  ];
-  const memory = { usedBytes: 1_000, leastFreeBytes: -200, own: { limit, used, groupCount: 1 } };
-  expect(nextExpiry({ bytes: 500, count: 9, shortage: {} }, 1e6, 1e7, memory)).toBeUndefined();
+it.each([
+  [940, true],
+  [941, false],
+])('with %i of 1,000 bytes of heap in use, a shortage refuses ids: %s', (heapBytes, expected) => {
+  const limit = { bytes: 9_000, heapBytes: 1_000 };
+  const own = { limit, used: { bytes: 1_000, heapBytes }, groupCount: 1 };
+  expect(areIdsFull(500, { usedBytes: 1_000, leastFreeBytes: -200, own })).toBe(expected);
+});
+
+it('a key stays used until it is freed or its record expires, also after a restore', () => {
+  const receipts = new Receipts();
+  expect(receipts.freeKey('m/a', 0)).toBe(false);
+  for (const address of ['m/a', 'm/b']) receipts.markKeyUsed(address, 1);
+  expect([receipts.bytes, receipts.freeKey('m/a', 2)]).toEqual([2 * 56, true]);
+  receipts.erase('m/b');
+  const twin = restored(receipts.freeze());
+  const used = () => ['m/a', 'm/b'].map((address) => twin.isKeyUsed(address));
+  expect(used()).toEqual([false, true]);
+  twin.markKeyUsed('m/a', 3);
+  expire(twin, 2);
+  expect(used()).toEqual([true, false]);
+});
+
+it('a brief id expires after ten minutes, although older ids stay', () => {
+  const [source, shard, { keptMsMin }] = [new Receipts(), shardOfAddress('m/k'), receiptLimits];
+  source.add(receiptOf('chosen'));
+  source.add(receiptOf('generated', { at: 1 }), true);
+  const receipts = restored(Array.from(source.linesOfShard(shard), (line) => line()));
+  const keptAt = (nowMs: number) => {
+    receipts.expire({ kind: 'expireIds', keptMs: 1e9, count: 9 }, nowMs, () => true);
+    return ['chosen', 'generated'].filter((id) => receipts.get('m/k', id));
+  };
+  expect([keptAt(keptMsMin), keptAt(keptMsMin + 1)]).toEqual([['chosen', 'generated'], ['chosen']]);
 });
 
 it('an erasure keeps the ids of an instance, and the data of all others', () => {
@@ -200,17 +217,13 @@ it('a shortage lasts through views, restores and expiries, until a command ends 
   const receipts = new Receipts();
   for (const at of [1, 2, 3]) receipts.add(receiptOf(`${at}`, { at }));
   const command = { kind: 'expireIds', keptMs: 0, count: 1 } as const;
-  receipts.expire({ ...command, isEarly: true, isFull: true }, 9, serveAll);
+  receipts.expire({ ...command, isFull: true }, 9, serveAll);
   for (const subject of [new Receipts(receipts), restored(receipts.freeze())]) {
     subject.expire(command, 9, serveAll);
-    expect(() => subject.reserve()).toThrow('fill the memory');
+    expect(() => subject.reserve()).toThrow('lower idKeptMs');
     expect(subject.checksum).toBe(3);
     subject.expire({ ...command, count: 0, isFull: false }, 9, serveAll);
     subject.reserve();
-    expect([10, 11].map((nowMs) => idStatistics(subject, 10, nowMs))).toEqual([
-      { count: 1, bytes: 56, keptMs: 9, isShortened: true },
-      { count: 1, bytes: 56, keptMs: 10, isShortened: false },
-    ]);
   }
 });
 
@@ -227,7 +240,7 @@ it('the receipts of a shard move in lines, with their memory', () => {
   expect([source.count, source.bytes, source.get('m/k', 'a')]).toEqual([1, 56, undefined]);
 });
 
-it.each([{}, { ids: [256, ''] }, { ids: [-1, ''] }, { ids: [0, 1] }, { receipt: { id: 'a' } }])(
+it.each([{}, { ids: [512, ''] }, { ids: [-1, ''] }, { ids: [0, 1] }, { receipt: { id: 'a' } }])(
   'the line %j is no receipt',
   (line) => {
     expect(new Receipts().restore(line)).toBe(false);
@@ -244,26 +257,9 @@ it('expiry frees the buffers of a queue, except in a view', () => {
   expect(queue.find(hashOfId('m/k', '199'))).toBeDefined();
 });
 
-it.each([
-  [9.99, 60, undefined],
-  [10, 60, true],
-  [69.99, 60, true],
-  [70, 60, undefined],
-  [10, 10, undefined],
-])(
-  'in a shortage, ids of %d minutes with a retention of %i expire early: %s',
-  (age, kept, isEarly) => {
-    const memory = { usedBytes: 1_000, leastFreeBytes: 0 };
-    expect(
-      nextExpiry({ bytes: 500, count: 9, shortage: {} }, age * 60_000, kept * 60_000, memory)
-        ?.isEarly,
-    ).toBe(isEarly);
-  },
-);
-
 describe('the task that expires ids', () => {
   function lead(ageMs: number, leastFreeBytes = 1e9, rules?: number) {
-    const [store, leader, onEarlyExpiry] = [emptyStore(rules), scriptedLeader(), vi.fn()];
+    const [store, leader] = [emptyStore(rules), scriptedLeader()];
     const memory = { usedBytes: 200, leastFreeBytes };
     for (const id of 'ab') store.receipts.add(receiptOf(id));
     leader.clock.wallAheadMs = ageMs;
@@ -272,47 +268,34 @@ describe('the task that expires ids', () => {
       idKeptMs: 3_600_000,
       getStore: () => store,
       getMemory: () => memory,
-      onEarlyExpiry,
     });
     const commit = (): void => {
       store.receipts.expire(leader.pending[0], leader.clock.wallMs(), serveAll);
       task.reconcile();
       leader.end();
     };
-    return { ...leader, task, receipts: store.receipts, commit, onEarlyExpiry };
+    return { ...leader, task, receipts: store.receipts, commit, memory };
   }
 
   it('waits for the retention, works off a backlog at once, and then rests', () => {
     onTestFinished(overrideLimits({ expiredPerEntryMax: 1 }));
-    const { clock, pending, commit, receipts, onEarlyExpiry } = lead(3_598_000);
+    const { clock, pending, commit, receipts } = lead(3_598_000);
     clock.advance(1_999);
     expect(pending).toEqual([]);
     clock.advance(1);
     for (let n = 0; n < 2; n++) commit();
-    expect([receipts.count, pending, clock.timers, onEarlyExpiry.mock.calls]).toEqual([
-      0,
-      [],
-      0,
-      [],
-    ]);
+    expect([receipts.count, pending, clock.timers]).toEqual([0, [], 0]);
   });
 
-  it('warns of early expiry once in ten minutes, and ends a refusal after the last id', () => {
-    const { clock, end, commit, receipts, onEarlyExpiry } = lead(600_000, -150);
-    for (const ms of [1_000, 599_000, 1_000]) {
-      end(false);
-      clock.stall(ms);
-      clock.wake();
-    }
-    commit();
-    expect([onEarlyExpiry.mock.calls, receipts.count, receipts.shortage.isFull]).toEqual([
-      [[601_000], [1_201_000]],
-      0,
-      true,
-    ]);
+  it('refuses new ids while memory is short, and lets none expire early', () => {
+    const { clock, commit, receipts, memory } = lead(3_000_000, -150);
     clock.advance(1_000);
     commit();
-    expect([receipts.shortage.isFull, clock.timers]).toEqual([undefined, 0]);
+    expect([receipts.count, receipts.isFull]).toEqual([2, true]);
+    memory.leastFreeBytes = 0;
+    clock.advance(1_000);
+    commit();
+    expect([receipts.count, receipts.isFull]).toEqual([2, false]);
   });
 
   it.each([0, 1_000])('does nothing after a stop at %i ms, or below feature level 7', (ms) => {
@@ -392,7 +375,7 @@ it('a restored record of several lines expires at its own time', () => {
   onTestFinished(overrideLimits({ bytesPerLine: 20 }));
   const receipts = new Receipts();
   receipts.add(receiptOf('i', { at: 7, unknownType: 'x'.repeat(200) }));
-  expect(restored(receipts.freeze()).oldestMs(serveAll)).toBe(7);
+  expect(restored(receipts.freeze()).nextExpiryMs(1, serveAll)).toBe(8);
 });
 
 it('a restore finds a receipt that follows a record of 4 MiB in its line', slow, () => {
@@ -401,42 +384,4 @@ it('a restore finds a receipt that follows a record of 4 MiB in its line', slow,
   const receipts = new Receipts();
   receipts.restore({ ids: [shardOfAddress('m/k'), records.toString('base64')] });
   expect([receipts.count, receipts.get('m/k', 'short')]).toEqual([2, all[1]]);
-});
-
-it.each([
-  [0, 0],
-  [-150, 1],
-])('with %i bytes free, %i early expiries follow one at once', (leastFreeBytes, count) => {
-  const [store, leader] = [emptyStore(), scriptedLeader()];
-  for (const id of 'ab') store.receipts.add(receiptOf(id));
-  leader.clock.wallAheadMs = receiptLimits.keptMsMin;
-  const task = new IdExpiry({
-    ...leader,
-    idKeptMs: 3_600_000,
-    getStore: () => store,
-    getMemory: () => ({ usedBytes: 200, leastFreeBytes }),
-    onEarlyExpiry: () => {},
-  });
-  leader.clock.advance(1_000);
-  expect([leader.end().isEarly, leader.pending.length]).toEqual([true, count]);
-  task.stop();
-});
-
-it.each([
-  [940, true],
-  [941, undefined],
-])(
-  'with %i of 1,000 bytes of heap in use, the shortage of a peer counts: %s',
-  (heapBytes, isEarly) => {
-    const limit = { bytes: 9_000, heapBytes: 1_000 };
-    const own = { limit, used: { bytes: 1_000, heapBytes }, groupCount: 1 };
-    const memory = { usedBytes: 1_000, leastFreeBytes: 0, own };
-    const command = nextExpiry({ bytes: 500, count: 9, shortage: {} }, 1e6, 1e7, memory);
-    expect(command?.isEarly).toBe(isEarly);
-  },
-);
-
-it('a group without ids refuses none, however far a server is above its limit', () => {
-  const memory = { usedBytes: 100, leastFreeBytes: -200 };
-  expect(nextExpiry({ bytes: 0, count: 0, shortage: {} }, -Infinity, 1e7, memory)).toBeUndefined();
 });
