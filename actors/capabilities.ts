@@ -130,7 +130,7 @@ export const ownFeatureLevel: number = Object.values(capabilities).reduce<number
 );
 
 /** The version of this package. A test compares it with `package.json`. */
-export const ownRelease = '0.8.0';
+export const ownRelease = '0.9.0';
 
 /** The lowest level that a server can hold. */
 export const holdLevelMin = 5;

@@ -111,7 +111,7 @@ spec:
       containers:
         - name: raftchart
           # Replace it with the image that you built from deploy/Dockerfile and pushed.
-          image: raftchart:0.8.0
+          image: raftchart:0.9.0
           # A pod with an empty volume waits for an operator. It never creates a cluster.
           args: [serve, --wait-for-init]
           env:

@@ -18,7 +18,7 @@ spec:
   containers:
     - name: raftchart
       # Use the image of kubernetes.yaml.
-      image: raftchart:0.8.0
+      image: raftchart:0.9.0
       command: [sleep, infinity]
       securityContext:
         allowPrivilegeEscalation: false

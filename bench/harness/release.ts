@@ -16,12 +16,13 @@ const commits = {
   '0.5.0': '6e51ab7',
   '0.6.0': '5f7fcfcc',
   '0.7.0': '47bd6dd0',
+  '0.8.0': '3e1b898b',
 } as const;
 
 export type Release = keyof typeof commits;
 
 /** The latest release, against which the next one is qualified. */
-export const previousRelease = { version: '0.7.0', featureLevel: 8 } as const;
+export const previousRelease = { version: '0.8.0', featureLevel: 9 } as const;
 
 export interface BuiltRelease {
   /** The checkout. Its `dist` has the package, and its `.build` a module for each source. */
