@@ -488,9 +488,11 @@ describe('a file', () => {
   it('has no unfinished-work markers and no absolute local paths', () => {
     // The pattern is assembled from parts so that this file does not match it.
     const unfinished = new RegExp(`\\b(${['TO', 'DO|FIX', 'ME|X', 'XX'].join('')})\\b`, 'u');
-    expect(matchingLines(files, unfinished)).toEqual([]);
+    // Compressed bytes can spell anything.
+    const texts = files.filter(({ path }) => !path.endsWith('.gz'));
+    expect(matchingLines(texts, unfinished)).toEqual([]);
     const folders = ['work', 'root', 'tmp', 'home'].join('|');
-    expect(matchingLines(files, new RegExp(`(?<![\\w.])/(${folders})/`, 'u'))).toEqual([]);
+    expect(matchingLines(texts, new RegExp(`(?<![\\w.])/(${folders})/`, 'u'))).toEqual([]);
   });
 });
 

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ownRelease } from '../../actors/capabilities.js';
+import { ownFeatureLevel, ownRelease } from '../../actors/capabilities.js';
 import { buildRelease, historyOf } from '../../bench/harness/release.js';
 import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import { needs } from '../../properties/evidence/testSupport/programs.js';
@@ -55,7 +55,9 @@ describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
     for (const n of clients.keys()) await write(n);
     expect(await command('finalize', 1)).toContain('upgrade it first');
     await roll(mainPath, '--hold-level=5');
-    expect(runs[0]!.output()).toContain(`raftchart ${ownRelease}, feature level 9, held at 5`);
+    expect(runs[0]!.output()).toContain(
+      `raftchart ${ownRelease}, feature level ${ownFeatureLevel}, held at 5`,
+    );
     expect(await command('status')).toMatch(new RegExp(`${ownRelease} +5 \\(held\\)`, 'u'));
     await expect(clients[0]!.call('RAFTCHART', 'SCRIPT-LIMIT', '0')).rejects.toThrow(
       'not every group',
@@ -72,7 +74,7 @@ describe('with release 0.4.0', needs(historyOf('0.4.0')), () => {
     for (const n of [0, 1]) await start(n, mainPath);
     for (const n of clients.keys()) await write(n);
     await expectInfo(0, 'feature_level:5');
-    expect(await command('finalize')).toContain('feature level 9 is active');
+    expect(await command('finalize')).toContain(`feature level ${ownFeatureLevel} is active`);
     expect(await outputOf(await start(2, oldPath), 1)).toContain('upgrade this server');
     await start(2, mainPath, '--hold-level=5');
     await write(2);

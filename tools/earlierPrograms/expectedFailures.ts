@@ -15,40 +15,7 @@ export interface ExpectedFailure {
   readonly programs: readonly string[];
 }
 
-/** Returns the names of a test of `checkChart` that runs with and without `children`. */
-const searchTests = (title: string): string[] =>
-  [false, true].map(
-    (children) =>
-      `testing/completeness.all.test.ts: a complete search with children: ${children} ${title}`,
-  );
-
-export const expectedFailures: readonly ExpectedFailure[] = [
-  {
-    reason:
-      'In 0.7.0, a call could overtake the messages of the call before it. This test expects a ' +
-      "search to find that race. A call's first 64 messages are applied before the next call.",
-    programs: [
-      'properties/actors/assertActorLaws.all.test.ts: the search of replicated actors ' +
-        'finds what only calls that share an entry',
-    ],
-  },
-  {
-    reason:
-      'In 0.7.0, checkChart gave no verdict on correct charts with opaque values or overlapping ' +
-      'timers. These tests expect such a search to be incomplete.',
-    programs: [
-      'testing/checkChart.test.ts: checkChart neither passes nor invents a counterexample',
-      'testing/completeness.all.test.ts: a complete search is not needed for a counterexample',
-      ...searchTests('is impossible: instance of Counter'),
-      ...searchTests('is impossible: instance of WeakSet'),
-      ...searchTests('is impossible: creates a function'),
-    ],
-  },
-  {
-    reason: 'The verdict is the same, but the text of its assumption names each opaque value.',
-    programs: searchTests('passes, and says that the hidden state'),
-  },
-];
+export const expectedFailures: readonly ExpectedFailure[] = [];
 
 /** Returns a report, and whether exactly the expected programs have failed. */
 export function judge(

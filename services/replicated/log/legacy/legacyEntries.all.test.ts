@@ -23,6 +23,9 @@ it.each([
   [7, 7, '851385c487d6'],
   [7, 8, '5460463ebf5c'],
   [8, 8, 'df4a682c7584'],
+  // Release 0.8.0 has given these.
+  [8, 9, '3cd97af5be77'],
+  [9, 9, 'df38c6b599ac'],
 ])('logs under rules %i and then %i keep their results and snapshots', (rules, later, expected) => {
   const hash = createHash('sha1');
   for (const seed of [1, 2, 3, 4])

@@ -43,7 +43,7 @@ const children = {
   link: instance('m', ({ input }: any) => 'k'.repeat(input)),
 };
 
-const semanticsLevels = [1, 2, 4, 5, 7, 8, newestSemantics];
+const semanticsLevels = [1, 2, 4, 5, 7, 8, 9, newestSemantics];
 /** The versions of the semantics that have systems of actors. */
 const systemRules = semanticsLevels.slice(2);
 

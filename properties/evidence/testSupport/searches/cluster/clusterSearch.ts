@@ -137,7 +137,7 @@ export function drawClusterSchedule(dice: Dice, first = dice.pick(weighted)): Cl
       .map(aimed),
   ];
   const windows = isCalm ? [] : drawWindows(dice, layout, hardships.includes('wrongClocks'));
-  const oldPeers = { featureLevel: dice.between(5, 8), untilMs: dice.between(1_000, 6_000) };
+  const oldPeers = { featureLevel: dice.between(5, 9), untilMs: dice.between(1_000, 6_000) };
   return {
     ...layout,
     ...(hardships.includes('oldPeers') && !hardships.includes('deploy') && { oldPeers }),

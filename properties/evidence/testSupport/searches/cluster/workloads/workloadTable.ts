@@ -148,7 +148,7 @@ const rows = {
   erasure: { draw: erasureWorkload, tolerates: ['deploy'], needsRaft: true },
   desks: { draw: deskWorkload, groups: 2, deploys: true, disturbs: true, weight: 7 },
   peers: { draw: peerWorkload(false), ...peers, groups: 3 },
-  oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6, 8] },
+  oldLevelPeers: { draw: peerWorkload(true), ...peers, groups: 2, firstLevels: [5, 6, 8, 9] },
   backlogs: {
     draw: backlogWorkload,
     keepsBudgets: true,
