@@ -52,7 +52,7 @@ const themes = [
 const keys = ['a', 'b'];
 const semanticsLevels = [1, 2, 4, 5, 6, 7];
 /** A log has these levels only if it begins with one; see `clerkInboxes.fixture.ts`. */
-const inboxLevels = [8, 9];
+const inboxLevels = [8, 9, 10];
 
 /** Returns a function that draws commands, most of which fit the present state. */
 function commandSource(
@@ -408,7 +408,7 @@ function timeOut(ms: number): void {
 function playLog(dice: Dice, hasSeals: boolean): void {
   const [log, firstRules] = [
     new SharedLog(),
-    dice.pick([...semanticsLevels, ...inboxLevels, ...(hasSeals ? [5, 5] : [7, 7, 8, 9, 9, 9])]),
+    dice.pick([...semanticsLevels, ...inboxLevels, ...(hasSeals ? [5, 5] : [7, 7, 8, 9, 10, 10])]),
   ];
   log.hasSeals = hasSeals;
   const hasLinks = firstRules >= 7;

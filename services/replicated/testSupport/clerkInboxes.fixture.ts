@@ -1,5 +1,5 @@
 /**
- * Extends `ClerkModel` with the messages of feature levels 8 and 9: one inbox for paused and failed
+ * Extends `ClerkModel` with the messages from feature level 8 on: one inbox for paused and failed
  * instances, late outputs, dead letters, and the precedence of a call's own messages.
  *
  * It does not model the messages that wait while a log switches from a level below 8.
