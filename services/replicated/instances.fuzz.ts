@@ -414,6 +414,7 @@ function playLog(dice: Dice, hasSeals: boolean): void {
   const hasLinks = firstRules >= 7;
   const options = {
     history: { m: { entries: 1_000 } },
+    create: { m: true },
     finalKeptMs: clerkKeptMs,
     traps: dice.oneIn(2),
     [interrupterOption]: () => new SimulatedInterrupter(),

@@ -51,6 +51,8 @@ export class ClerkCommands extends ClerkInboxes {
   /** The number of the latest message that was taken from the other group, by its receiver. */
   readonly #received = new Map<string, number>();
   readonly #receipts = new Map<string, Sent>();
+  /** The JSON of the events that each id was used for, from feature level 10 on. */
+  readonly #eventsById = new Map<string, string | undefined>();
 
   /** `channels` gives the order in which a flush serves the pairs of instances, which is free. */
   apply(entry: SharedEntry, channels: readonly string[]): unknown {
@@ -157,6 +159,9 @@ export class ClerkCommands extends ClerkInboxes {
     const { key, id, events, start, isDivisible } = command;
     this.fireDue(limits.firedPerCommandMax);
     const [known, obstacle] = [this.#receiptOf(command), orDenial(() => this.#prepare(command))];
+    const json = events.length > 0 && this.rules >= 10 ? JSON.stringify(events) : undefined;
+    if (known && json && json !== (this.#eventsById.get(id) ?? json))
+      return { outcomes: events.map(() => 'idReused'), created: false, duplicate: false };
     if (known?.duplicate) return known;
     if (obstacle && known) {
       const outcomes = events.map((_: Order, n: number) => known.outcomes[n] ?? obstacle.message);
@@ -166,6 +171,7 @@ export class ClerkCommands extends ClerkInboxes {
     const created = known?.created ?? (typeof start === 'object' && !this.clerks.has(key));
     if (created && !known) {
       if (key === badKey) throw new Denial('needsInput');
+      if (this.usedKeys.has(key)) throw new Denial('ended');
       this.clerks.set(key, newClerk());
       this.record(key, 'start');
     }
@@ -181,36 +187,42 @@ export class ClerkCommands extends ClerkInboxes {
     const kept = [...outcomes];
     while (this.rules >= 5 && temporaryReasons.includes(kept.at(-1)!)) kept.pop();
     const duplicate = kept.length === outcomes.length;
-    if (id && (duplicate || created || kept.length > 0))
+    if (id && (duplicate || created || kept.length > 0)) {
       this.#receipts.set(events.length > 0 ? id : `start ${id}`, {
         outcomes: kept,
         created,
         duplicate,
       });
+      if (events.length > 0) this.#eventsById.set(id, json);
+    }
     return { outcomes, created, duplicate: false };
   }
 
   /** A call without events repeats one with events only if that one has created the instance. */
-  #receiptOf({ id, events }: any): Sent | undefined {
+  #receiptOf({ id, events, strict }: any): Sent | undefined {
     const ofEvents = this.#receipts.get(id);
+    if (strict && ofEvents?.outcomes.join() === 'false') return undefined;
     if (events.length > 0) return ofEvents;
     const creation = { outcomes: [], created: true, duplicate: true };
     return this.#receipts.get(`start ${id}`) ?? (ofEvents?.created ? creation : undefined);
   }
 
   /** Returns the reason for which the options of a call reject its event, if they do. */
-  #refusalOf({ key, start }: any, { type }: Order): string | undefined {
+  #refusalOf({ key, start, strict }: any, { type }: Order): string | undefined {
     const mustExist = start === false || start === 'strictExisting';
+    if (this.usedKeys.has(key) && type !== '*') return 'ended';
     if (mustExist && !this.clerks.has(key) && type !== '*') return 'missing';
     const { status, failure } = this.clerks.get(key) ?? newClerk();
     const takesStep = status === 'active' && !failure && key !== badKey;
-    if (typeof start !== 'string' || type !== 'unknown' || !takesStep) return undefined;
+    if ((typeof start !== 'string' && !strict) || type !== 'unknown' || !takesStep)
+      return undefined;
     this.record(key, 'event');
     return 'unhandled';
   }
 
   #repair({ key, operation, where, event, id }: any): string {
     if (operation === 'send' && !this.clerks.get(key)?.inbox) this.fireOwn(key);
+    if (operation === 'forget' && !where && this.usedKeys.delete(key)) return 'done';
     const clerk = this.clerks.get(key);
     const isMatch = !where || (where.state === clerk?.value && !(where.context && this.rules >= 6));
     const isRunning = clerk?.status === 'active' && isLive(clerk);
@@ -231,7 +243,10 @@ export class ClerkCommands extends ClerkInboxes {
       return 'done';
     }
     if (operation === 'send') {
-      const { outcomes, duplicate } = this.#send({ key, id, events: [event] }, false);
+      const { outcomes, duplicate } = this.#send(
+        { key, id, events: [event], strict: this.rules >= 10 },
+        false,
+      );
       if (duplicate) return 'skipped';
       return /^(?:true|false|")/u.test(String(outcomes[0])) ? 'done' : 'rejected';
     }

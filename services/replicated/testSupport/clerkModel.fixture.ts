@@ -165,6 +165,8 @@ function without(alarms: readonly Alarm[], gone: Alarm | undefined): Alarm[] {
 
 export class ClerkModel {
   readonly clerks = new Map<string, Clerk>();
+  /** The keys of the instances that have ended and were removed, from feature level 10 on. */
+  readonly usedKeys = new Set<string>();
   rules = 1;
   nowMs = 0;
   outbox: Letter[] = [];
@@ -217,6 +219,7 @@ export class ClerkModel {
   /** Applies the event of a client or a message. */
   receive(key: string, order: Order, cause = 'message'): boolean {
     if (key === badKey) throw new Denial('needsInput');
+    if (this.usedKeys.has(key)) throw new Denial('ended');
     const [clerk, isNew] = [this.clerks.get(key) ?? newClerk(), !this.clerks.has(key)];
     const result = orDenial(() => this.step(key, clerk, order));
     if (result instanceof Denial && result.message === 'timedOut')
@@ -265,6 +268,7 @@ export class ClerkModel {
     if (clerk.child) this.sent.push({ ...cancellationOf(clerk), from: key });
     if (clerk.status !== 'done') this.#tellParent(key, clerk.parent, 'INSTANCE_FORGOTTEN');
     this.clerks.delete(key);
+    this.usedKeys.delete(key);
     this.recorded = this.recorded.filter((it) => !it.startsWith(key));
     for (const letter of clerk.inbox ?? []) this.bounce(letter, 'final');
     this.unpark(key);
@@ -360,6 +364,7 @@ export class ClerkModel {
       if (clerk.status === 'error' && this.rules > 1)
         this.fail(key, { ...clerk, alarms: [] }, noOrder);
       else this.forget(key);
+      if (this.rules >= 10 && !this.clerks.has(key)) this.usedKeys.add(key);
       return true;
     }
     if (this.impose(key, { ...clerk, alarms: without(clerk.alarms, alarm) }, order, 'timer'))
@@ -370,7 +375,8 @@ export class ClerkModel {
 
   #deliverEvent(letter: Letter): void {
     const { to, kind, order } = letter;
-    if (kind === 'visit' && !this.clerks.has(to)) return this.reject(letter, 'missing');
+    if (kind === 'visit' && !this.clerks.has(to) && !this.usedKeys.has(to))
+      return this.reject(letter, 'missing');
     const result = orDenial(() => this.receive(to, order));
     if (result === false && (kind === 'insist' || letter.isDead || letter.isKept))
       this.reject(letter, 'unhandled');
@@ -392,8 +398,9 @@ export class ClerkModel {
     const { from, to, kind, link, order } = letter;
     const [clerk, parent] = [this.clerks.get(to), { to: from, link: link! }];
     if (kind === 'start') {
-      if (clerk || to === badKey)
-        return this.#tellParent(to, parent, clerk ? 'INSTANCE_EXISTS' : 'INSTANCE_FAILED', [
+      const isTaken = clerk !== undefined || this.usedKeys.has(to);
+      if (isTaken || to === badKey)
+        return this.#tellParent(to, parent, isTaken ? 'INSTANCE_EXISTS' : 'INSTANCE_FAILED', [
           letter,
         ]);
       this.clerks.set(to, { ...newClerk(), parent });

@@ -100,7 +100,7 @@ function setUp(level?: number) {
   });
   const logic = (name: string, key = 'ann'): any => machines.actor(cluster, name as never, key);
   const send = async (name: string, type: string, credits: number[] = [], to = 'ann') => {
-    await cluster.settled(logic(name).execute({ type, credits, to }));
+    await cluster.settled(logic(name).execute({ type, credits, to }, { rejectUnhandled: false }));
     await cluster.advance(1_000);
   };
   const admin = (method: string, request: object = ann): Promise<any> =>

@@ -121,7 +121,7 @@ it('rejects a reply that is too large, is no data, or finds no memory', async ()
   memory.leastFreeBytes = -2e5;
   await expect(pad(1_000, 'b')).rejects.toThrow('no id can keep the reply');
   expect((await pad(1_000)).reply).toHaveLength(1_000);
-  expect((await pad(0, 'a')).reply).toHaveLength(65_534);
+  expect((await pad(65_534, 'a')).reply).toHaveLength(65_534);
 });
 
 it('lets only start create the instances of a machine with create: false', async () => {

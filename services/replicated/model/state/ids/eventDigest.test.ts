@@ -17,7 +17,12 @@ it('tells values, their types and their places apart', () => {
 });
 
 it('keeps its value, because snapshots hold it', () => {
-  expect(digestOf({ type: 'pay', cents: [5, null] }, 257)).toMatchInlineSnapshot();
+  expect(digestOf({ type: 'pay', cents: [5, null] }, 257)).toMatchInlineSnapshot(`
+    {
+      "hash": 1857233995,
+      "version": 1,
+    }
+  `);
 });
 
 it('takes an event of another version, or a receipt without a digest, for the same event', () => {

@@ -160,7 +160,7 @@ export class Receipts {
     for (const receipt of receipts) this.add(receipt);
     if (ids.length > 0) this.texts.removeWhere((other) => other === address);
     let countMax: number = receiptLimits.erasedPerEntryMax;
-    for (const number of queuesOf(shardOfAddress(address)))
+    for (const number of queuesOf(shardOfAddress(address)).filter((it) => this.#queueOf(it)))
       countMax -= this.#change(number, (queue) => queue.rewrite(recordEraser(address), countMax));
     return countMax > 0;
   }
