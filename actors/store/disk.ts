@@ -112,15 +112,16 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
-/** The error with which `Disk.prepare` fails when another store holds the folder lock. */
+/** The error with which `Disk.prepare` fails when another store holds, or may hold, the lock. */
 export class StoreLocked extends Error {
   readonly code = 'RAFT_STORE_LOCKED';
   /** `place` is the location of the folder, as in {@link Disk.place}. */
-  constructor(place: string) {
-    super(
-      `a server is running on ${place} already; ` +
-        'stop that one first, or choose another folder with --data',
-    );
+  constructor(
+    place: string,
+    message: string = `a server is running on ${place} already; ` +
+      'stop that one first, or choose another folder with --data',
+  ) {
+    super(message);
     this.name = 'StoreLocked';
   }
 }

@@ -6,7 +6,7 @@ import { walStore } from './wal/walStore.js';
 /**
  * Creates a log store in the folder at `path`, which is created if necessary. Only one store may
  * use the folder at a time: opening a second one, in any process, fails with `RAFT_STORE_LOCKED`.
- * If the file system cannot guarantee the lock or durable syncs, `warn` is called on every `open`.
+ * If other machines may share the file system, `warn` is called on every `open`.
  * It also names the entry in which a server died. The default emits a Node process warning.
  *
  * @example

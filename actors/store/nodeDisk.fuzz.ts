@@ -111,12 +111,22 @@ function modelFileSystem(dice: Dice) {
       Object.entries(calls).map(([name, it]) => [name, withCallback(name, it)]),
     ),
     unlinkSync: (path: string) => inodes.delete(path) || fail('ENOENT'),
-    renameSync: (from: string, to: string) => inodes.set(to, find(from)).delete(from),
+    openSync(path: string) {
+      const inode = { bytes: new Uint8Array(), isDirty: false };
+      inodes.set(path, inode);
+      descriptors.set(++lastDescriptor, { inode, flags: 0 });
+      return lastDescriptor;
+    },
+    closeSync: calls.close,
+    statSync: (path: string) => ({ ino: find(path) }),
+    fstatSync: (fd: number) => ({ ino: (descriptors.get(fd) ?? fail('EBADF')).inode }),
     linkSync: (from: string, to: string) =>
       inodes.has(to) ? fail('EEXIST') : inodes.set(to, find(from)),
     readFileSync: (path: string) => Buffer.from(find(path).bytes).toString(),
-    writeFileSync: (path: string, text: string) =>
-      inodes.set(path, { bytes: Buffer.from(text), isDirty: false }),
+    writeFileSync: (file: string | number, text: string) =>
+      typeof file === 'number'
+        ? Object.assign(descriptors.get(file)!.inode, { bytes: Buffer.from(text) })
+        : inodes.set(file, { bytes: Buffer.from(text), isDirty: false }),
   };
   return { inodes, descriptors, state, functions };
 }
@@ -196,7 +206,7 @@ function useDisk(
     for (const release of prepare(owner === 'alive' || owner === 'EPERM') ?? []) {
       try {
         prepare(true);
-        const actual = Number(functions.readFileSync(`${folder}/lock`));
+        const actual = Number.parseInt(functions.readFileSync(`${folder}/lock`), 10);
         same('a lock names its owner', actual, process.pid);
       } finally {
         state.odds = 0;

@@ -28,9 +28,10 @@ import {
   writeAll,
   writeThroughFlags,
 } from './nodeDiskFile.js';
-import { lockFileName, lockFolder, noRelease } from './nodeDiskLock.js';
+import { lockFolder, noRelease } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
 import { FolderWatch } from './nodeFolderWatch.js';
+import { lockFileName } from './nodeLockFile.js';
 import { nodeProgressNote, progressFileName } from './nodeProgressNote.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 import type { ProgressNote } from './progressNote.js';
@@ -77,20 +78,20 @@ class NodeDisk implements Disk {
       const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
       this.#syncFolders(parents, (syncError) => {
         if (syncError !== undefined) return done(syncError, noRelease);
-        lockFolder(this.place, (lockError, release, hasLockSocket) => {
+        lockFolder(this.place, (lockError, release) => {
           if (lockError !== undefined || this.#warn === undefined) return done(lockError, release);
-          this.#warnIfUnsafe(hasLockSocket, () => done(undefined, release));
+          this.#warnIfUnsafe(() => done(undefined, release));
         });
       });
     });
   }
 
-  #warnIfUnsafe(hasLockSocket: boolean, done: () => void): void {
+  #warnIfUnsafe(done: () => void): void {
     fs.statfs(this.place, (error, stats) => {
       // File system type numbers are stable only on Linux.
       const isTypeKnown = !error && process.platform === 'linux';
       const fileSystem = isTypeKnown ? stats.type : undefined;
-      const warning = folderWarning({ path: this.place, fileSystem, hasLockSocket });
+      const warning = folderWarning(this.place, fileSystem);
       if (warning !== undefined) this.#warn?.(warning);
       done();
     });

@@ -15,7 +15,8 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { needs, probe } from '../../properties/evidence/testSupport/programs.js';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
-import { lockByFile, lockFileName, lockFolder } from './nodeDiskLock.js';
+import { lockByFile, lockFolder } from './nodeDiskLock.js';
+import { lockFileName } from './nodeLockFile.js';
 import { createLockSocket } from './nodeLockSocket.js';
 
 const root = mkdtempSync(join(tmpdir(), 'raftchart-lock-'));
@@ -77,23 +78,6 @@ const lockScript = (folder: string): string => `
     console.log(error?.code ?? 'claimed');
     if (error === undefined) setInterval(() => {}, 1_000);
   });`;
-
-describe('lockFolder', () => {
-  const hasLockSocketIn = (folder: string): Promise<boolean> =>
-    new Promise((resolve, reject) => {
-      lockFolder(folder, (error, release, hasLockSocket) => {
-        release(() => (error === undefined ? resolve(hasLockSocket) : reject(error)));
-      });
-    });
-
-  it('reports that other containers can see the lock', async () => {
-    expect(await hasLockSocketIn(newFolder())).toBe(true);
-  });
-
-  it.runIf(isLinux)('reports a file system without sockets', async () => {
-    expect(await hasLockSocketIn('/proc/self/fdinfo')).toBe(false);
-  });
-});
 
 describe('the lock across network namespaces', () => {
   /** Locks `folder` from a child process in a new namespace. The child is killed after the test. */
@@ -160,7 +144,7 @@ describe('the PID file lock', () => {
   it('contains the PID, and is removed on release', async () => {
     const folder = newFolder();
     const held = await acquire(lockByFile, folder);
-    expect(readFileSync(lockPathOf(folder), 'utf8')).toBe(`${process.pid}\n`);
+    expect(readFileSync(lockPathOf(folder), 'utf8')).toMatch(new RegExp(`^${process.pid}\n`));
     await releaseLock(held);
     expect(existsSync(lockPathOf(folder))).toBe(false);
   });
@@ -170,7 +154,7 @@ describe('the PID file lock', () => {
       const folder = newFolder();
       writeFileSync(lockPathOf(folder), owner);
       expect(await acquire(lockByFile, folder), owner).toBeInstanceOf(Function);
-      expect(readFileSync(lockPathOf(folder), 'utf8')).toBe(`${process.pid}\n`);
+      expect(readFileSync(lockPathOf(folder), 'utf8')).toMatch(new RegExp(`^${process.pid}\n`));
     }
   });
 

@@ -1,11 +1,17 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { resultOf } from '../../testing/contracts/contractHelpers.js';
-import { errorWith, spyOnBuiltin, temporaryFolder } from '../testSupport/nodeBuiltins.fixture.js';
+import {
+  errorWith,
+  failListening,
+  spyOnBuiltin,
+  temporaryFolder,
+} from '../testSupport/nodeBuiltins.fixture.js';
 import type { Release } from './disk.js';
-import { lockByFile, lockFileName, lockFolder } from './nodeDiskLock.js';
+import { lockByFile, lockFolder } from './nodeDiskLock.js';
+import { lockFileName } from './nodeLockFile.js';
 import { createLockSocket } from './nodeLockSocket.js';
 
 const locked = { name: 'StoreLocked', code: 'RAFT_STORE_LOCKED' };
@@ -22,13 +28,28 @@ describe.runIf(process.platform === 'linux')('the lock of a folder', () => {
   it.each([
     ['EADDRINUSE', locked],
     ['EMFILE', { code: 'EMFILE' }],
-  ])('whose socket reports %s fails with %j', (code, expected) => {
-    const [server, done] = [Object.assign(new net.Server(), { listen() {} }), vi.fn()];
-    spyOnBuiltin(net, 'createServer', () => server);
-    spyOnBuiltin(fs, 'stat', (...args) => args.at(-1)(null, { dev: 1n, ino: 1n }));
-    lockFolder(temporaryFolder(), done);
-    server.emit('error', errorWith(code));
-    expect(done.mock.lastCall![0]).toMatchObject(expected);
+  ])('whose socket reports %s fails with %j', async (code, expected) => {
+    failListening(() => true, code);
+    await expect(lock(temporaryFolder())).rejects.toMatchObject(expected);
+  });
+
+  it.each(['ENOSPC', 'EMFILE'])(
+    'fails and holds nothing if the socket in the folder reports %s',
+    async (code) => {
+      const folder = temporaryFolder();
+      let isFailing = true;
+      failListening((path) => isFailing && !path.startsWith('\0'), code);
+      await expect(lock(folder)).rejects.toMatchObject({
+        code,
+        message: expect.stringMatching(/^cannot take the lock in .+: .+; .+/u),
+      });
+      isFailing = false;
+      await new Promise<void>(await lock(folder));
+    },
+  );
+
+  it('fails for a folder in which it can create nothing', async () => {
+    await expect(lock('/proc/self/fdinfo')).rejects.toThrow(/^cannot take the lock in /u);
   });
 
   it('is refused while another container holds it, and keeps no process alive', async () => {
@@ -65,6 +86,24 @@ describe('a PID file', () => {
     await expect(lock(temporaryFolder())).rejects.toMatchObject({ code: 'EPERM' });
   });
 
+  it('fails if it cannot be read, and stays', async () => {
+    const folder = temporaryFolder();
+    fs.writeFileSync(join(folder, lockFileName), '');
+    spyOnBuiltin(fs, 'readFileSync').mockImplementationOnce(() => {
+      throw errorWith('EACCES');
+    });
+    await expect(lock(folder)).rejects.toMatchObject({ code: 'EACCES' });
+    expect(fs.readdirSync(folder)).toEqual([lockFileName]);
+  });
+
+  it('excludes a second path to the same folder', async () => {
+    const [folder, link] = [temporaryFolder(), join(temporaryFolder(), 'link')];
+    fs.symlinkSync(folder, link);
+    const release = await lock(folder);
+    await expect(lock(link)).rejects.toMatchObject(locked);
+    await new Promise<void>(release);
+  });
+
   it.each([false, true])(
     'stays with a running process (which has just taken it: %s)',
     async (isRace) => {
@@ -72,11 +111,21 @@ describe('a PID file', () => {
       fs.writeFileSync(join(folder, lockFileName), owner);
       spyOnBuiltin(process, 'kill', () => true);
       if (isRace) spyOnBuiltin(fs, 'readFileSync').mockReturnValueOnce('');
-      const rename = spyOnBuiltin(fs, 'renameSync');
       await expect(lock(folder)).rejects.toMatchObject(locked);
       expect(fs.readFileSync(join(folder, lockFileName), 'utf8')).toBe(owner);
-      // A third process could take the lock while the file is renamed.
-      if (!isRace) expect(rename).not.toHaveBeenCalled();
     },
   );
+
+  it('that is stale is left to the process that is taking it over, until that one dies', async () => {
+    const folder = temporaryFolder();
+    fs.writeFileSync(join(folder, lockFileName), '');
+    fs.writeFileSync(join(folder, `${lockFileName}.takeover`), `${process.pid + 1}\n`);
+    const kill = spyOnBuiltin(process, 'kill', () => true);
+    await expect(lock(folder)).rejects.toMatchObject(locked);
+    kill.mockImplementation(() => {
+      throw errorWith('ESRCH');
+    });
+    await new Promise<void>(await lock(folder));
+    expect(fs.readdirSync(folder)).toEqual([]);
+  });
 });

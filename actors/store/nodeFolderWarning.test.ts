@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { folderWarning } from './nodeFolderWarning.js';
 
-const warningFor = (fileSystem: number | undefined, hasLockSocket = true) =>
-  folderWarning({ path: 'data/s1', fileSystem, hasLockSocket });
+const warningFor = (fileSystem: number | undefined) => folderWarning('data/s1', fileSystem);
 
 describe('folderWarning', () => {
   it('does not warn about local or unknown file systems', () => {
@@ -22,9 +21,5 @@ describe('folderWarning', () => {
 
   it('recognizes the negative type numbers of 32-bit systems', () => {
     expect(warningFor(0xff534d42 | 0)).toContain('is on SMB:');
-  });
-
-  it('warns if other containers cannot see the lock', () => {
-    expect(warningFor(0xef53, false)).toMatch(/without sockets: a server in another container/);
   });
 });

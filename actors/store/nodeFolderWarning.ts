@@ -18,26 +18,15 @@ const sharedFileSystems: ReadonlyMap<number, string> = new Map([
   [0x65735546, 'FUSE'],
 ]);
 
-/** Facts about a folder, collected when it was locked. */
-export interface LockedFolder {
-  readonly path: string;
-  /** The file system's type number, from `statfs` on Linux; undefined on other platforms. */
-  readonly fileSystem: number | undefined;
-  /** Whether the folder contains a lock socket, which other containers can see. */
-  readonly hasLockSocket: boolean;
-}
-
-/** Returns a one-line warning with a remedy, or undefined if the folder is safe. */
-export function folderWarning(folder: LockedFolder): string | undefined {
-  const { path, fileSystem, hasLockSocket } = folder;
+/**
+ * Returns a one-line warning with a remedy, or undefined if the folder is safe. `fileSystem` is the
+ * type number from `statfs` on Linux, and undefined on other platforms.
+ */
+export function folderWarning(path: string, fileSystem: number | undefined): string | undefined {
   // On 32-bit systems the type number may be negative, so convert it to unsigned.
   const sharedName = fileSystem === undefined ? undefined : sharedFileSystems.get(fileSystem >>> 0);
+  if (sharedName === undefined) return undefined;
+  const risk = 'a server on another machine could use it unnoticed';
   const remedy = 'make sure that none does, or choose a folder on a local disk with --data';
-  if (sharedName !== undefined) {
-    const risk = 'a server on another machine could use it unnoticed';
-    return `${path} is on ${sharedName}: ${risk}, and a sync may not reach the disk; ${remedy}`;
-  }
-  if (hasLockSocket) return undefined;
-  const risk = 'a server in another container could use it unnoticed';
-  return `${path} is on a file system without sockets: ${risk}; ${remedy}`;
+  return `${path} is on ${sharedName}: ${risk}, and a sync may not reach the disk; ${remedy}`;
 }

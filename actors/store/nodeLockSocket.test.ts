@@ -3,7 +3,12 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { errorWith, spyOnBuiltin, temporaryFolder } from '../testSupport/nodeBuiltins.fixture.js';
+import {
+  errorWith,
+  failListening,
+  spyOnBuiltin,
+  temporaryFolder,
+} from '../testSupport/nodeBuiltins.fixture.js';
 import { createLockSocket } from './nodeLockSocket.js';
 
 describe.runIf(process.platform === 'linux')('a lock socket', () => {
@@ -29,7 +34,7 @@ describe.runIf(process.platform === 'linux')('a lock socket', () => {
   it.each([
     ['higher', 'held', false],
     ['higher', 'timeout', false],
-    ['higher', 'EACCES', false],
+    ['higher', 'EAGAIN', false],
     ['lower', 'wanted', false],
     ['lower', 'ECONNREFUSED', true],
     ['lower', 'ENOENT', true],
@@ -63,14 +68,53 @@ describe.runIf(process.platform === 'linux')('a lock socket', () => {
     },
   );
 
-  it('fails on a file system without sockets, and closes the folder', async () => {
-    const [server, handles] = [new net.Server(), spyOnBuiltin(fs.promises, 'open')];
-    server.listen = () => {
-      queueMicrotask(() => server.emit('error', errorWith('EPERM')));
-      return server;
-    };
-    spyOnBuiltin(net, 'createServer', () => server);
-    await expect(createLockSocket(temporaryFolder())).rejects.toThrow('EPERM');
-    expect((await handles.mock.results[0]!.value).fd).toBe(-1);
+  it.each([
+    ['EACCES', 'it belongs to another user'],
+    ['EMFILE', 'its socket reports EMFILE'],
+  ])('is refused if a probe fails with %s, and closes the folder', async (code, cause) => {
+    const [folder, handles] = [temporaryFolder(), spyOnBuiltin(fs.promises, 'open')];
+    fs.writeFileSync(join(folder, rivals.lower), '');
+    spyOnBuiltin(net, 'connect', () => new net.Socket().destroy(errorWith(code)));
+    await expect(createLockSocket(folder)).rejects.toMatchObject({
+      code: 'RAFT_STORE_LOCKED',
+      message:
+        `cannot verify the lock of ${folder}: ${cause}; ` +
+        `if no server is running on that folder, remove ${join(folder, rivals.lower)}`,
+    });
+    const { fd } = await handles.mock.results[0]!.value;
+    expect([fs.readdirSync(folder), fd]).toEqual([[rivals.lower], -1]);
+  });
+
+  describe('on a file system without sockets', () => {
+    /** Returns a folder with the marker of a dead process, after `edit` has changed its name. */
+    async function folderWithMarker(edit: (name: string) => string): Promise<string> {
+      failListening((path) => !path.startsWith('\0'), 'EPERM');
+      const folder = temporaryFolder();
+      const remove = await createLockSocket(folder);
+      const [name] = fs.readdirSync(folder);
+      expect(await createLockSocket(folder)).toBeUndefined();
+      await remove!();
+      fs.writeFileSync(join(folder, edit(name!)), '');
+      return folder;
+    }
+
+    it.each([
+      ['this namespace', (name: string) => name],
+      ['another boot', (name: string) => name.replace(/[^.]+\.\d+$/u, '0-0.1')],
+    ])('has one holder, and replaces a stale marker of %s', async (_, edit) => {
+      const folder = await folderWithMarker(edit);
+      await (await createLockSocket(folder))!();
+      expect(fs.readdirSync(folder)).toEqual([]);
+    });
+
+    it('is refused until the marker of another container is removed', async () => {
+      const folder = await folderWithMarker((name) => name.replace(/\d+$/u, '1'));
+      const marker = join(folder, fs.readdirSync(folder)[0]!);
+      const attempt = createLockSocket(folder);
+      await expect(attempt).rejects.toThrow('another container took it');
+      await expect(attempt).rejects.toThrow(`remove ${marker}`);
+      fs.rmSync(marker);
+      await (await createLockSocket(folder))!();
+    });
   });
 });

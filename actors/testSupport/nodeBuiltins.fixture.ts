@@ -1,6 +1,7 @@
 /** Temporary folders, and replacements of Node's functions, that last until a test ends. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
@@ -26,6 +27,16 @@ export function spyOnBuiltin<T extends object>(owner: T, name: keyof T, fake?: A
   install(spy);
   onTestFinished(() => install(original));
   return spy;
+}
+
+/** Makes `listen` fail with `code` for the Unix sockets whose path matches. */
+export function failListening(matches: (path: string) => boolean, code: string): void {
+  const listen = Reflect.get(net.Server.prototype, 'listen') as AnyFunction;
+  spyOnBuiltin(net.Server.prototype, 'listen', function (this: net.Server, options, done) {
+    if (!matches(options.path)) return listen.call(this, options, done);
+    queueMicrotask(() => this.emit('error', errorWith(code)));
+    return this;
+  });
 }
 
 export function useFakeTimeouts(): void {

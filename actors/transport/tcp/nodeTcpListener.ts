@@ -73,7 +73,8 @@ export class TcpListener {
         host: (bindableAddress ?? resolution[0]!).address,
         port: address.port,
       };
-      server.listen(boundAddress, () => {
+      // Without `exclusive`, `node:cluster` would divide the connections among its workers.
+      server.listen({ ...boundAddress, exclusive: true }, () => {
         server.off('error', onListenError);
         server.on('error', (error) => this.#reportError(error.message));
         if (isLoopback(boundAddress) && !isLoopback(address))

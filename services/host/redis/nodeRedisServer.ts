@@ -69,7 +69,8 @@ function createListener(
         : { server: createServer(listenerOptions, onPlainSocket) };
       const { server } = listener;
       server.once('error', done);
-      server.listen(tcpPort, host, () => {
+      // Without `exclusive`, `node:cluster` would divide the connections among its workers.
+      server.listen({ port: tcpPort, host, exclusive: true }, () => {
         server.off('error', done).on('error', handlers.onError);
         done();
       });

@@ -38,7 +38,10 @@ export class HttpListener {
         const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
         reject(new Error(`${problem}; ${remedy}`, { cause }));
       });
-      server.listen(address, () => resolve((server.address() as AddressInfo).port));
+      // Without `exclusive`, `node:cluster` would divide the connections among its workers.
+      server.listen({ ...address, exclusive: true }, () =>
+        resolve((server.address() as AddressInfo).port),
+      );
     });
   }
 

@@ -82,9 +82,9 @@ export class VirtualSockets {
     const server: EventEmitter & { listening: boolean } = Object.assign(new EventEmitter(), {
       listening: false,
       unref: () => lock?.unref(),
-      listen: (address: { port: number } | string, done: () => void): unknown => {
+      listen: (address: { port: number } | { path: string }, done: () => void): unknown => {
         // The locks of a folder are Unix sockets, which stay real.
-        if (typeof address === 'string') {
+        if ('path' in address) {
           lock = createRealServer(accept).on('error', (error) => server.emit('error', error));
           return lock.listen(address, done);
         }

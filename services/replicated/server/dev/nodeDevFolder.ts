@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { bootstrapServer } from '../../../../actors/bootstrap.js';
-import { StoreLocked } from '../../../../actors/store/disk.js';
 import { directoryStore } from '../../../../actors/store/nodeDirectoryStore.js';
+import { nodeDisk } from '../../../../actors/store/nodeDisk.js';
 import { systemClock } from '../../../../actors/time/clock.js';
 import { writeAtomically } from '../../../operations/backup/nodeBackupFile.js';
 import type { ChartSet, ChartSkeleton } from '../../model/state/storedCharts.js';
@@ -40,12 +41,11 @@ export async function prepareFolder(folder: string): Promise<ChartSet | undefine
   return version === undefined ? undefined : { id: names.marker, version, charts };
 }
 
-/** Deletes all instances. Leaves any other folder alone, and rejects while a server runs on it. */
+/** Deletes all instances. Leaves any other folder alone, and rejects if it cannot take the lock. */
 export async function resetFolder(folder: string): Promise<void> {
   if (!existsSync(join(folder, names.marker))) return;
-  const store = platformOf(folder).createStore();
-  const error = await new Promise<Error | undefined>((resolve) => store.open(resolve));
-  if (error instanceof StoreLocked) throw error;
-  if (error === undefined) await new Promise<void>((resolve) => store.close(() => resolve()));
+  const disk = nodeDisk(join(folder, names.log));
+  const release = await promisify(disk.prepare.bind(disk))();
+  await new Promise<void>((resolve) => release(resolve));
   await rm(join(folder, names.log), { recursive: true, force: true });
 }
