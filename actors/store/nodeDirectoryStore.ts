@@ -6,6 +6,7 @@ import { walStore } from './wal/walStore.js';
 /**
  * Creates a log store in the folder at `path`, which is created if necessary. Only one store may
  * use the folder at a time: opening a second one, in any process, fails with `RAFT_STORE_LOCKED`.
+ * A worker of `node:cluster` first waits up to 30 s for the folder, and tells `warn` so.
  * If other machines may share the file system, `warn` is called on every `open`.
  * It also names the entry in which a server died. The default emits a Node process warning.
  *

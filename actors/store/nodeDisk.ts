@@ -45,8 +45,8 @@ const noGrowingFile = undefined as unknown as GrowingFile;
 type DiskCallback = (error: NodeDiskError | undefined) => void;
 
 /**
- * Receives a one-line warning when a folder cannot guarantee locking or durability, or shows that
- * an entry killed its server.
+ * Receives a one-line warning when a folder cannot guarantee locking or durability, makes a cluster
+ * worker wait, or shows that an entry killed its server.
  */
 export type Warn = (warning: string) => void;
 
@@ -78,10 +78,11 @@ class NodeDisk implements Disk {
       const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
       this.#syncFolders(parents, (syncError) => {
         if (syncError !== undefined) return done(syncError, noRelease);
-        lockFolder(this.place, (lockError, release) => {
+        const onLocked: Done<Release> = (lockError, release) => {
           if (lockError !== undefined || this.#warn === undefined) return done(lockError, release);
           this.#warnIfUnsafe(() => done(undefined, release));
-        });
+        };
+        lockFolder(this.place, onLocked, this.#warn);
       });
     });
   }

@@ -21,10 +21,28 @@ import { createLockSocket, listenForProbes } from './nodeLockSocket.js';
 /** Placeholder result, passed to a callback together with an error. */
 export const noRelease: Release = (done) => done();
 
-/** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */
-export function lockFolder(path: string, done: Done<Release>): void {
-  if (process.platform === 'linux') lockBySockets(path, done);
-  else lockByFile(path, done);
+/** How long a worker of `node:cluster` waits for a folder that is in use, in ms. */
+const workerWaitMs = 30_000;
+const retryIntervalMs = 100;
+
+/**
+ * Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked.
+ *
+ * A worker of `node:cluster` first waits for the folder, and tells `warn` so. A reload starts the
+ * new worker before it stops the old one, and PM2 does not restart a module whose `await` rejects.
+ */
+export function lockFolder(path: string, done: Done<Release>, warn?: (text: string) => void): void {
+  const lock = process.platform === 'linux' ? lockBySockets : lockByFile;
+  if (!cluster.isWorker) return lock(path, done);
+  const deadlineMs = performance.now() + workerWaitMs;
+  const attempt = (isFirst: boolean): void =>
+    lock(path, (error, release) => {
+      if (!(error instanceof StoreLocked) || performance.now() >= deadlineMs)
+        return done(error, release);
+      if (isFirst) warn?.(`waiting up to ${workerWaitMs / 1_000} s for the lock: ${error.message}`);
+      setTimeout(attempt, retryIntervalMs, false);
+    });
+  attempt(true);
 }
 
 function lockBySockets(path: string, done: Done<Release>): void {
