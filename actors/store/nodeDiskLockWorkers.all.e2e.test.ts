@@ -19,7 +19,7 @@ async function compete(kind: string, resource: string, system = 'native'): Promi
 }
 
 const oneOwner = (refusal: RegExp): unknown[][] =>
-  Array(2).fill(['owner', ...Array(3).fill(expect.stringMatching(refusal))]);
+  Array.from({ length: 2 }, () => ['owner', ...Array(3).fill(expect.stringMatching(refusal))]);
 
 describe.each(['native', 'withoutSockets', 'darwin'])('a folder (%s)', (system) => {
   it('goes to one cluster worker, and to one again after that worker is killed', async () => {

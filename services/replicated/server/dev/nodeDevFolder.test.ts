@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { failListening } from '../../../../actors/testSupport/nodeBuiltins.fixture.js';
 import { temporaryFolder } from '../testSupport/localServer.fixture.js';
 import { prepareFolder, resetFolder } from './nodeDevFolder.js';
 
@@ -29,3 +30,14 @@ it('a folder in which no log can be created is refused', async () => {
   for (const name of ['charts.json', 'log']) writeFileSync(join(folder, name), '{}');
   await expect(prepareFolder(folder)).rejects.toThrow(folder);
 });
+
+it.runIf(process.platform === 'linux')(
+  'a reset that cannot take the lock deletes nothing',
+  async () => {
+    const folder = folderWithLog();
+    writeFileSync(join(folder, 'charts.json'), '{}');
+    failListening(() => true, 'EMFILE');
+    await expect(resetFolder(folder)).rejects.toThrow('cannot take the lock');
+    expect(readdirSync(join(folder, 'log'))).toEqual(['identity']);
+  },
+);
