@@ -116,7 +116,7 @@ describe('a PID file', () => {
     },
   );
 
-  it('that is stale is left to the process that is taking it over, until that one dies', async () => {
+  it('that is stale is left to the process that takes it over, until that one dies', async () => {
     const folder = temporaryFolder();
     fs.writeFileSync(join(folder, lockFileName), '');
     fs.writeFileSync(join(folder, `${lockFileName}.takeover`), `${process.pid + 1}\n`);

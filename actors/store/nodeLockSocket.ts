@@ -91,7 +91,7 @@ export function listenForProbes(
   });
 }
 
-/** Returns the address of a marker's socket. It is padded, as only some versions of Node do that. */
+/** Returns the address of a marker's socket, at full length: only some versions of Node pad it. */
 function abstractAddress(id: string): string {
   return `\0raftchart-lock-${id}`.padEnd(addressBytes, '-');
 }

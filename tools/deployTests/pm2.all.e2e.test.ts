@@ -3,24 +3,24 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../actors/testSupport/nodeBuiltins.fixture.js';
 import { freePorts } from '../../cli/freePorts.js';
 import { mainPath } from '../../cli/testSupport/commandRun.fixture.js';
+import { eventually, shortSleep } from '../../properties/evidence/testSupport/eventually.js';
 import { documentBlocks } from '../docTests/documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const pm2Path = createRequire(import.meta.url).resolve('pm2/bin/pm2');
-const patience = { timeout: 120_000, interval: 50 };
 
 const machinesModule = `
   import { replicate } from 'raftchart';
   import { assign, createMachine } from 'xstate';
   const add = { actions: assign({ seen: ({ context, event }) => [...context.seen, event.n] }) };
-  export const machines = replicate({ till: createMachine({ context: { seen: [] }, on: { add } }) });`;
+  const till = createMachine({ context: { seen: [] }, on: { add } });
+  export const machines = replicate({ till });`;
 
 /** Returns a web server that reaches the cluster through the value of the expression `access`. */
 const webServerModule = (access: string, port: number): string => `
@@ -79,28 +79,28 @@ async function request(url: string): Promise<number[]> {
   return (await response.json()) as number[];
 }
 
-/** Runs the PM2 commands under load, restarts everything, and compares the state with the ledger. */
+/** Runs PM2 commands under load, restarts everything, and compares the state with the ledger. */
 async function expectNoLoss(
   { url, pm2 }: Awaited<ReturnType<typeof install>>,
   commands: readonly string[],
 ): Promise<void> {
   const acknowledged: number[] = [];
   const load = { isActive: true, sentCount: 0 };
-  const callers = Array.from({ length: 4 }, async () => {
+  const callers = Array.from({ length: 2 }, async () => {
     while (load.isActive) {
       const n = load.sentCount++;
       await request(`${url}${n}`).then(
         () => acknowledged.push(n),
         () => {},
       );
-      await sleep(40);
+      await shortSleep();
     }
   });
   try {
     for (const command of commands) {
       await pm2(command);
       const goal = acknowledged.length + 40;
-      await vi.waitUntil(() => acknowledged.length >= goal, patience);
+      await eventually(() => expect(acknowledged.length).toBeGreaterThanOrEqual(goal));
     }
   } finally {
     load.isActive = false;
@@ -108,7 +108,7 @@ async function expectNoLoss(
   }
   await pm2('stop all');
   await pm2('start all');
-  const stored = await vi.waitFor(() => request(url), patience);
+  const stored = await eventually(() => request(url));
   expect(acknowledged.filter((n) => !stored.includes(n))).toEqual([]);
   expect(new Set(stored).size).toBe(stored.length);
 }
@@ -120,12 +120,13 @@ it("the guide's deployment keeps every acknowledged event through reloads", asyn
 
 /** A server inside the web server, which stops in order when PM2 asks for that. */
 const embedded: AccessOf = (_address, adminPort) => `
-  serveMachines(machines, { id: 's1', folder: 'data/s1', adminPort: ${adminPort} }).then((server) => {
-    process.once('SIGINT', () => server.stop().then(() => sleep(500)).then(() => process.exit()));
-    return server;
-  })`;
+  serveMachines(machines, { id: 's1', folder: 'data/s1', adminPort: ${adminPort} })
+    .then((server) => {
+      process.once('SIGINT', () => server.stop().then(() => sleep(500)).then(() => process.exit()));
+      return server;
+    })`;
 
-it('a server inside one cluster worker keeps every acknowledged event through reloads', async () => {
+it('a server in one cluster worker keeps every acknowledged event through reloads', async () => {
   await expectNoLoss(await install(embedded), [
     'start webServer.js -i 1',
     'reload all',
@@ -140,5 +141,5 @@ it('a second cluster worker is told the remedy, and nothing is lost', async () =
     'reload all',
   ]);
   const readErrors = (): string => readFileSync(join(app.folder, 'errors.log'), 'utf8');
-  await vi.waitFor(() => expect(readErrors()).toContain('in fork mode'), patience);
+  await eventually(() => expect(readErrors()).toContain('in fork mode'));
 });
