@@ -141,8 +141,8 @@ export const storageMutants: readonly Mutant[] = [
     searchSpace: 'components',
     text: replaceIn(
       'actors/store/nodeDiskLock.ts',
-      'return done(inUse(path), noRelease);',
-      'return done(undefined, noRelease);',
+      "=== 'EADDRINUSE' ? inUse(path)",
+      "=== 'EADDRINUSE' ? undefined",
     ),
   },
   {

@@ -1,6 +1,14 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { recordedAt } from '../../model/state/storedCharts.js';
 import { chartSetOf } from '../../step/adapting/skeleton.js';
@@ -36,12 +44,15 @@ it('the charts in the marker of an earlier release are read', async () => {
   });
 });
 
-it('a new folder is hidden from git, and a reset closes its log', async () => {
+it('a new folder is hidden from git, and a reset releases its lock', async () => {
   const folder = join(temporaryFolder(), 'new');
   await prepareFolder(folder);
   expect(readFileSync(join(folder, '.gitignore'), 'utf8')).toBe('*\n');
-  const close = vi.spyOn(Object.getPrototypeOf(platformOf(folder).createStore()), 'close');
-  onTestFinished(() => close.mockRestore());
+  // A second name keeps the folder's lock within reach after the reset.
+  const [log, target] = [join(folder, 'log'), join(folder, 'target')];
+  renameSync(log, target);
+  symlinkSync(target, log);
   await resetFolder(folder);
-  expect([close.mock.calls.length, existsSync(join(folder, 'log'))]).toEqual([1, false]);
+  expect(existsSync(log)).toBe(false);
+  expect(readdirSync(target).filter((name) => name.startsWith('lock'))).toEqual([]);
 });
