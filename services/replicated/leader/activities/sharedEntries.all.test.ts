@@ -115,7 +115,7 @@ it.each([
   const first = await deployment.settle(Promise.all(keys.map(add)));
   expect(counts.commands).toBe(commands);
   const second = await deployment.settle(Promise.all(keys.map(add)));
-  expect(second.map(({ index, snapshot }) => [index, snapshot.context])).toEqual(
+  expect(second.map(({ index, snapshot }) => [index, snapshot!.context])).toEqual(
     first.map(({ index }) => [index, { count: 1 }]),
   );
 });

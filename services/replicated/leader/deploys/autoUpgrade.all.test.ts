@@ -35,7 +35,10 @@ async function start(machines: Replicated<any> = first, names = ['order'], seed 
   await deployment.wait(1_000);
   const send = (code: Replicated<any>, name: string, type: string) =>
     deployment.settle(code.actor(deployment.connection, name, 'a').execute({ type }));
-  for (const name of names) await send(machines, name, 'note');
+  for (const name of names) {
+    await deployment.settle(machines.actor(deployment.connection, name, 'a').start());
+    await send(machines, name, 'note');
+  }
   return { deployment, send };
 }
 

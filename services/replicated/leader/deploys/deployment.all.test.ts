@@ -8,7 +8,7 @@ import { Deployment } from '../../testSupport/deployment.fixture.js';
 const shop = (states: object, options: object = {}, delays: object = {}): Replicated<any> =>
   replicate(
     { order: createMachine({ initial: 'open', states } as never, { delays } as never) },
-    options,
+    { create: { order: true }, ...options },
   );
 
 const first = shop({ open: { on: { hold: 'held' } }, held: {} });
@@ -18,7 +18,8 @@ async function start(machines = first, servers = 3) {
   const deployment = new Deployment(machines, servers);
   await deployment.wait(1_000);
   const order = (key: string, code = machines) => code.actor(deployment.connection, 'order', key);
-  const send = (key: string, type: string) => deployment.settle(order(key).execute({ type }));
+  const send = (key: string, type: string) =>
+    deployment.settle(order(key).execute({ type }, { rejectUnhandled: false }));
   const read = (key: string, code = machines) => deployment.settle(order(key, code).read());
   const leader = () => Number(deployment.leader.id.slice(1)) - 1;
   const followers = () => [0, 1, 2].filter((server) => server !== leader());

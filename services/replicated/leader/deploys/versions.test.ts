@@ -251,9 +251,11 @@ describe('versions of replicated machines', () => {
 async function expectMigrated(logic: ReplicatedLogic<any>, cups: number): Promise<void> {
   const migrated = { value: 'running', context: { kinds: new Map([['any', cups]]) } };
   expect(await logic.read()).toMatchObject(migrated);
-  expect((await logic.execute({ type: 'look' })).snapshot).toMatchObject(migrated);
+  expect(
+    (await logic.execute({ type: 'look' }, { rejectUnhandled: false })).snapshot,
+  ).toMatchObject(migrated);
   const actor = createActor(logic).start();
-  await eventually(() => expect(actor.getSnapshot().context.kinds.get('any') === cups).toBe(true));
+  await eventually(() => expect(actor.getSnapshot().context.kinds?.get('any') === cups).toBe(true));
   expect(actor.getSnapshot()).toMatchObject(migrated);
   actor.stop();
 }

@@ -16,13 +16,14 @@ import { InstancesLog } from '../../testSupport/instancesLog.fixture.js';
 import { attachSearch } from '../searchHooks.js';
 
 const machinesOf = (config: object, options = {}): Replicated<any> =>
-  replicate({ m: createMachine(config as never) }, options);
+  replicate({ m: createMachine(config as never) }, { create: { m: true }, ...options });
 
 async function start(machines: Replicated<any>) {
   const deployment = new Deployment(machines, 1);
   await deployment.wait(1_000);
   const logic = machines.actor(deployment.connection, 'm', 'k');
-  const send = (type: string, id?: string) => deployment.settle(logic.execute({ type }, { id }));
+  const send = (type: string, id?: string) =>
+    deployment.settle(logic.execute({ type }, { id, rejectUnhandled: false }));
   return { deployment, send };
 }
 

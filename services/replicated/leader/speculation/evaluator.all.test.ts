@@ -9,7 +9,7 @@ import { Deployment } from '../../testSupport/deployment.fixture.js';
 
 it('calls during a migration do not wait for a sweep for each reader', async () => {
   const [instanceCount, migrationMs, instancesPerSweep] = [150, 10, 6];
-  const charts = { m: createMachine({}) };
+  const charts = { m: createMachine({ on: { poke: {} } }) };
   const options = { traps: false, [interrupterOption]: () => new SimulatedInterrupter() };
   const first = replicate(charts, options);
   const deployment = new Deployment(first);

@@ -62,7 +62,7 @@ function start(level?: number) {
     states: { open: { on: { end: 'closed' } }, closed: { type: 'final' } },
     output: ({ context }) => context.n,
   });
-  const machines = replicate({ desk, child });
+  const machines = replicate({ desk, child }, { create: { desk: true } });
   let views: any;
   const watched = new Proxy(level ? atLevel(level, machines) : machines, {
     apply(target, _, [id, surroundings]) {
@@ -74,7 +74,8 @@ function start(level?: number) {
   const deployment = new Deployment(watched, 1);
   const admin = actorAdmin(deployment.connection);
   const desks = (key = 'k'): any => machines.actor(deployment.connection, 'desk', key);
-  const send = (event: object, key?: string) => deployment.settle(desks(key).execute(event));
+  const send = (event: object, key?: string) =>
+    deployment.settle(desks(key).execute(event, { rejectUnhandled: false }));
   const show = async (key = 'k') => (await deployment.settle(admin.describe({ ...name, key })))!;
   return {
     world,
@@ -240,7 +241,7 @@ it('a full inbox still takes the outputs of children, and leaves other messages'
 });
 
 it('a shard with an inbox moves only to a group of feature level 8', async () => {
-  const { repair, send, store, tell } = start();
+  const { repair, send, store, tell } = start(9);
   const all = { first: 0, last: 255 };
   await send({ type: 'hello' });
   await repair('pause');

@@ -51,16 +51,19 @@ it('an output in an outbox outlives a deploy that drops its conversion', async (
   const toChild = (type: string) =>
     original
       .actor(second.server, 'child', childKey)
-      .execute({ type }, { ...patient, create: false });
+      .execute({ type }, { ...patient, rejectUnhandled: false });
   await original.actor(server, 'parent', parentKey).start(patient);
   await eventually(() => toChild('look'));
   await server.stop();
   await toChild('finish');
   await second.server.stop();
 
-  await (await deploy(edition(2, inCents))).execute({ type: 'look' }, patient);
+  await (await deploy(edition(2, inCents))).execute(
+    { type: 'look' },
+    { ...patient, rejectUnhandled: false },
+  );
   const parent = await deploy(edition(3));
-  await parent.execute({ type: 'look' }, patient);
+  await parent.execute({ type: 'look' }, { ...patient, rejectUnhandled: false });
   stoppedLater(await serveMachines(edition(3), second.options));
   const error = { message: expect.stringContaining('keep actors.job.output') };
   await eventually(async () => expect(await parent.read()).toMatchObject({ error }));

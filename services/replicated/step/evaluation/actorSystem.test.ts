@@ -76,7 +76,7 @@ it('children, with their timers and activities, survive the loss of the leader',
   const machines = replicate({ order }, { effects: 'leader' });
   const cluster = createTestCluster({ seed: 1, stateMachine: machines });
   const logic = machines.actor(cluster, 'order', '7');
-  const { snapshot } = await cluster.settled(logic.execute(go));
+  const { snapshot } = await cluster.settled(logic.start());
   expect(snapshot.children['parcel']!.getSnapshot().matches('packing')).toBe(true);
   cluster.crash(cluster.leader()!);
   await cluster.advance(10_000);

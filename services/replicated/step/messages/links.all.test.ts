@@ -90,7 +90,10 @@ async function start(invoke: object = {}, level?: number) {
   };
   const errors: unknown[] = [];
   const onActionError = (error: unknown) => void errors.push(error);
-  const machines = replicate({ parent: parentWith(invoke), child }, { onActionError });
+  const machines = replicate(
+    { parent: parentWith(invoke), child },
+    { create: { parent: true, child: true }, onActionError },
+  );
   const deployment = new Deployment(level ? atLevel(level, machines) : machines, 1);
   const admin = actorAdmin(deployment.connection);
   const nameOf = (key: string) => ({ machine: key === 'p' ? 'parent' : 'child', key });
@@ -113,7 +116,7 @@ async function start(invoke: object = {}, level?: number) {
         const isEvent = first.length === 1;
         await deployment.settle(
           isEvent
-            ? logicOf(first).execute({ type: second })
+            ? logicOf(first).execute({ type: second }, { rejectUnhandled: false })
             : admin[first as 'retry'](nameOf(second)),
         );
         await deployment.wait(100);
@@ -324,10 +327,14 @@ describe("the children of a parent's last step", () => {
     ['if it is also its first', { invoke: { src: nested } }, [seenByA]],
   ])('start %s', async (_, config, expected) => {
     const parent: any = setup({ actors: { src } }).createMachine(config as never);
-    const machines = replicate({ parent, child });
+    const machines = replicate({ parent, child }, { create: { parent: true } });
     const deployment = new Deployment(machines, 1);
     const { connection } = deployment;
-    await deployment.settle(machines.actor(connection, 'parent', 'p').execute({ type: 'end' }));
+    await deployment.settle(
+      machines
+        .actor(connection, 'parent', 'p')
+        .execute({ type: 'end' }, { rejectUnhandled: false }),
+    );
     const { instances } = await deployment.settle(machines.list(connection, { machine: 'child' }));
     const seen: string[][] = instances.map(({ snapshot }: any) => snapshot.context.seen);
     expect(seen.sort((x, y) => x[0]!.localeCompare(y[0]!))).toEqual(expected);

@@ -75,7 +75,7 @@ it.each([true, false])('assertActorLaws starts instances, with create: %s', (cre
 it.each([undefined, {}])('an invariant sees replies, with start: %j', (start) => {
   const violationWith = (allowed: readonly string[]) =>
     searchActors<{ door: typeof door }>({
-      machines: replicate({ door }, { storedAs: { door: 'gate' } }),
+      machines: replicate({ door }, { create: { door: true }, storedAs: { door: 'gate' } }),
       command: fc.constant({ machine: 'door', key: 'a', event: push, start }),
       invariants: { Known: ({ replies }) => replies!.every((it) => allowed.includes(it.reply)) },
       faults: [],
