@@ -27,7 +27,7 @@ export function parseRequest(body: string): ClientRequest {
   const fields = asFields(parseJson(body), 'the body');
   switch (fields['op']) {
     case 'read':
-      return { op: 'read', ...parseAddress(fields) };
+      return { op: 'read', ...parseAddress(fields), ...flagOf(fields, 'strict') };
     case 'send':
       return parseSend(fields);
     case 'poll':
@@ -60,6 +60,10 @@ function asCount(value: unknown, name: string): number {
   throw badRequest(`${name} must be an integer of at least 0`);
 }
 
+function flagOf<Name extends string>(fields: Fields, name: Name): Partial<Record<Name, true>> {
+  return fields[name] === true ? ({ [name]: true } as Record<Name, true>) : {};
+}
+
 export function parseAddress({ machine, key }: Fields): Address {
   const { keyLengthMax } = limits;
   return {
@@ -84,7 +88,9 @@ function parseSend(fields: Fields): SendRequest {
     id: asText(id, 'id', idLengthMax),
     events,
     ...version,
-    ...(fields['omitsState'] === true && { omitsState: true as const }),
+    ...flagOf(fields, 'isBrief'),
+    ...flagOf(fields, 'strict'),
+    ...flagOf(fields, 'omitsState'),
     ...(timeoutMs !== undefined && { timeoutMs: parseTimeout(timeoutMs) }),
   } as const;
   if (start === undefined) return request;
@@ -108,7 +114,7 @@ function parsePoll({ waitMs, cursors }: Fields): PollRequest {
     return {
       ...parseAddress(fields),
       after: after === undefined ? after : asCount(after, 'after'),
-      ...(fields['untilEnd'] === true && { untilEnd: true }),
+      ...flagOf(fields, 'untilEnd'),
     };
   });
   const addresses = new Set(parsed.map(idOf));

@@ -25,14 +25,20 @@ export function idOf({ machine, key }: Address): string {
 
 export interface ReadRequest extends Address {
   readonly op: 'read';
+  /** Asks for an error if the instance is missing, unless an event would create it. */
+  readonly strict?: true;
 }
 
 /** Starts an instance, sends it events, or both. The cluster applies each `id` once. */
 export interface SendRequest extends Address {
   readonly op: 'send';
   readonly id: string;
+  /** Set if the client has generated `id`, which the cluster then keeps for ten minutes only. */
+  readonly isBrief?: true;
   /** As in a `SendCommand`. Earlier handlers reject the values that they do not know. */
   readonly start?: { readonly input?: Packed } | false | StrictStart;
+  /** Rejects an event that no transition takes. Earlier handlers ignore it. */
+  readonly strict?: true;
   readonly omitsState?: true;
   readonly events: readonly Packed[];
   /** The version of the machines that the page was written for. */
@@ -96,6 +102,8 @@ export interface AppliedEvent {
 export interface SendResponse {
   /** The instance's state. Absent if the instance does not exist or the client may not read it. */
   readonly state?: VisibleState | undefined;
+  /** Set if `state` is absent because the instance does not exist. Only a reader gets it. */
+  readonly isMissing?: true;
   /** The cursor that follows `state`. Only the response to a start has it. */
   readonly after?: number;
   readonly created: boolean;

@@ -17,6 +17,7 @@
  *
  * Invariants:
  * - A client can only read, start and send. The handler builds each command from validated fields.
+ * - A client creates an instance, also by an event, only if the app's rules allow it to `start`.
  * - Apart from state values, tags and status, a client receives only what the app's rules return.
  * - The events of one client for one instance are applied in order, and each at most once.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
@@ -43,7 +44,10 @@ export interface WebHandlerOptions<Ms extends MachinesByName, User> extends Acce
   readonly origins?: readonly string[];
   /** Limits on requests and responses; see {@link WebLimits}. */
   readonly limits?: Partial<WebLimits>;
-  /** Receives errors that the app's functions throw. Default: `console.error`. */
+  /**
+   * Receives errors that the app's functions throw, and once for each machine an error if events
+   * are rejected because `authorize` does not allow `start`. Default: `console.error`.
+   */
   readonly onError?: (error: unknown) => void;
   /** Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
@@ -143,17 +147,13 @@ export function createEndpoint<Ms extends MachinesByName, User>(
     if (/^[a-z][a-z\d+.-]*:\/\/[^/*\s]+$/u.test(origin)) continue;
     throw new RangeError(`origins: ${origin} is not an origin such as https://app.example.com`);
   }
+  const report = (error: unknown): void => notify(onError, error);
   const service = new ActorService(
     machines,
     connection,
     options as AccessRules<any, unknown>,
     clock,
+    report,
   );
-  return new HttpEndpoint({
-    service,
-    clock,
-    limits,
-    origins,
-    onError: (error) => notify(onError, error),
-  });
+  return new HttpEndpoint({ service, clock, limits, origins, onError: report });
 }

@@ -98,11 +98,14 @@ export class HttpChannel {
     this.#calls.add(controller);
     let isInDoubt = false;
     let lastError: RaftError | undefined;
+    const assertInTime = (): void => {
+      if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timeoutReason);
+      controller.signal.throwIfAborted();
+    };
     try {
       if (before !== undefined) await untilAborted(before(), controller.signal);
       for (let failures = 1; ; failures++) {
-        if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timeoutReason);
-        controller.signal.throwIfAborted();
+        assertInTime();
         const remainingMs = deadlineMs - this.clock.wallMs();
         const isOverloaded =
           lastError?.code === 'RAFT_OVERLOADED' && lastError.reason === undefined;
@@ -111,7 +114,10 @@ export class HttpChannel {
         const { epoch } = this;
         try {
           const timed = withTimeout(request, remainingMs);
-          return { response: await this.attempt(timed, controller.signal), isInDoubt };
+          return {
+            response: await this.attempt(timed, controller.signal, assertInTime),
+            isInDoubt,
+          };
         } catch (error) {
           const isAborted = controller.signal.aborted;
           const mayBeApplied = isAborted || (error as RaftError).outcome !== 'notDone';
@@ -142,8 +148,15 @@ export class HttpChannel {
     }
   }
 
-  /** Sends a request once. Rejects with a `RaftError`, or with the reason of the signal. */
-  async attempt<R extends ClientRequest>(request: R, signal: AbortSignal): Promise<ResponseTo<R>> {
+  /**
+   * Sends a request once. Rejects with a `RaftError`, or with the reason of the signal. Calls
+   * `beforeFetch` once the app has supplied its headers, as the device may have slept meanwhile.
+   */
+  async attempt<R extends ClientRequest>(
+    request: R,
+    signal: AbortSignal,
+    beforeFetch?: () => void,
+  ): Promise<ResponseTo<R>> {
     const { url } = this;
     const controller = new AbortController();
     const stopForwarding = forwardAbort(signal, controller);
@@ -153,7 +166,7 @@ export class HttpChannel {
     let status: number;
     let text: string;
     try {
-      const responsePromise = this.#post(url, request, controller.signal);
+      const responsePromise = this.#post(url, request, controller.signal, beforeFetch);
       const response = await untilAborted(responsePromise, controller.signal);
       // Allow more time for the body than for the headers, since it may be large and the link slow.
       cancelTimer();
@@ -177,7 +190,12 @@ export class HttpChannel {
     for (const controller of this.#calls) controller.abort(error);
   }
 
-  async #post(url: URL, request: ClientRequest, signal: AbortSignal): ReturnType<Fetch> {
+  async #post(
+    url: URL,
+    request: ClientRequest,
+    signal: AbortSignal,
+    beforeFetch?: () => void,
+  ): ReturnType<Fetch> {
     const { fetch: post, headers: appHeaders, credentials } = this.#options;
     const headers = {
       ...(typeof appHeaders === 'function' ? await appHeaders() : appHeaders),
@@ -185,6 +203,7 @@ export class HttpChannel {
       [hostHeader]: url.host,
     };
     const body = JSON.stringify(request);
+    beforeFetch?.();
     return post(url.href, { method: 'POST', headers, body, credentials, signal });
   }
 

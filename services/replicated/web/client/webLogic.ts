@@ -19,6 +19,7 @@ import {
   type EventOptions,
   eventFieldsOf,
   type NoSnapshot,
+  type RemovedSnapshot,
 } from '../../client/eventOptions.js';
 import {
   type ActorSelf,
@@ -36,11 +37,12 @@ import type { OfType, ReplyTo } from '../../step/messages/reply.js';
 import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
 import type { Subscriptions } from './subscriptions.js';
-import { timeoutMsMax, type WebSender } from './webSender.js';
+import { type SubmitResult, timeoutMsMax, type WebSender } from './webSender.js';
 import {
   type AnyWebSnapshot,
+  emptySnapshot,
   type PartialContext,
-  placeholderSnapshot,
+  snapshotBeforeStart,
   snapshotOf,
   stateOf,
   type WebSnapshot,
@@ -53,12 +55,16 @@ export interface WebCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export interface WebExecuteOptions extends WebCallOptions {
+export interface WebExecuteOptions<Id extends string | undefined = string | undefined>
+  extends WebCallOptions {
   /**
    * An idempotency key of 1 to 128 characters. A call with an id that this user has sent to this
-   * instance before is not applied again, and has the outcome of the first call. Default: random.
+   * instance before is not applied again, and has the outcome of the first call. It has no
+   * `snapshot` if the instance has been removed since. Another event under the same id is rejected
+   * with the reason `idReused`. Ids are kept for `idKeptMs`. Default: a random id, which covers
+   * only the retries of this call.
    */
-  readonly id?: string | undefined;
+  readonly id?: Id | undefined;
 }
 
 /** Actor logic for `createActor` and `@xstate/react`. Its methods reject with a `RaftError`. */
@@ -74,20 +80,28 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
     'start'
   > {
   /** Creates the instance with this input, unless it already exists. */
-  start(
-    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions,
-  ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly created: boolean }>;
+  start<Id extends string | undefined = undefined>(
+    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions<Id>,
+  ): Promise<{
+    readonly snapshot: WebSnapshot<M, Context> | RemovedSnapshot<Id>;
+    readonly created: boolean;
+  }>;
   /** Called by XState when an actor starts. */
   start(snapshot: WebSnapshot<M, Context>, scope: AnyActorScope): void;
   /**
-   * Sends an event, and resolves when it is applied. If the user may not read the instance, the
-   * snapshot is empty and its `exists` is undefined.
+   * Sends an event, and resolves when it is applied. Rejects if no transition takes it. The event
+   * creates a missing instance only if the user may `start` it, and never a workflow. If the user
+   * may not read the instance, the snapshot is empty and its `exists` is undefined.
    */
-  execute<Type extends string, HasSnapshot extends boolean = true>(
+  execute<
+    Type extends string,
+    HasSnapshot extends boolean = true,
+    Id extends string | undefined = undefined,
+  >(
     event: EventFromLogic<M> & OfType<Type>,
-    options?: WebExecuteOptions & EventOptions<HasSnapshot>,
+    options?: WebExecuteOptions<Id> & EventOptions<HasSnapshot>,
   ): Promise<{
-    readonly snapshot: WebSnapshot<M, Context> | NoSnapshot<HasSnapshot>;
+    readonly snapshot: WebSnapshot<M, Context> | NoSnapshot<HasSnapshot> | RemovedSnapshot<Id>;
     readonly handled: boolean;
     readonly reply?: ReplyTo<EventFromLogic<M>, Type>;
   }>;
@@ -96,7 +110,11 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
    * read. Rejects with the reason `failed` or `missing`, and has no time limit by default.
    */
   result(options?: ResultOptions): Promise<WebSnapshot<M, Context> & { readonly status: 'done' }>;
-  /** Reads the instance linearizably. `snapshot.exists` tells whether the instance exists. */
+  /**
+   * Reads the instance linearizably. Rejects with the reason `missing` for a workflow that has not
+   * been started, and `ended` for an instance that has finished and was removed. For any other
+   * missing instance, `exists` is false, and the state is the initial one of `chart`, or empty.
+   */
   read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
 }
 
@@ -127,7 +145,7 @@ export class WebProxy {
     this.#chart = chart;
     this.#results = new ResultCalls(idOf(address), parts.channel.clock, async (after, signal) => {
       const state = await parts.subscriptions.waitForEnd(address, after, signal);
-      return state && this.#snapshotOrPlaceholder(state, false);
+      return state && this.#snapshotOrEmpty(state, false);
     });
   }
 
@@ -145,7 +163,7 @@ export class WebProxy {
       transition: actors.transition.bind(actors),
       getInitialSnapshot: (scope: AnyActorScope, input: unknown) => {
         actors.keepInput(scope, input);
-        return this.#initialSnapshot(input);
+        return this.#initialSnapshot();
       },
       // XState calls `start` with a snapshot and a scope. Users call it with options.
       start: (options?: object, scope?: AnyActorScope) =>
@@ -157,30 +175,41 @@ export class WebProxy {
       restoreSnapshot: (persisted: object) => this.#restore(persisted),
       execute: (event: EventObject, options?: WebExecuteOptions) => this.#execute(event, options),
       result: (options?: ResultOptions) => this.#results.call(options),
-      read: async (options: WebCallOptions = {}) => {
-        checkCallOptions('read', options);
-        const request = { op: 'read', ...this.#address } as const;
-        const call = this.#parts.channel.call(request, withTimeout(options));
-        return this.#snapshotOrPlaceholder((await call).response.state, false);
-      },
+      read: (options?: WebCallOptions) => this.#read(options),
     };
   }
 
-  #snapshotOrPlaceholder(
-    state: VisibleState | undefined,
-    exists: false | undefined,
-    input?: unknown,
-  ) {
-    const chart = this.#chart;
-    const snapshot = state
-      ? snapshotOf(copyPacked(state), chart)
-      : placeholderSnapshot(exists, chart, input);
+  async #read(options: WebCallOptions = {}): Promise<AnyWebSnapshot> {
+    checkCallOptions('read', options);
+    const { channel } = this.#parts;
+    const request = { op: 'read', ...this.#address, strict: true } as const;
+    const { state } = (await channel.call(request, withTimeout(options))).response;
+    if (state !== undefined) return this.#snapshotOrEmpty(state, false);
+    const initial = snapshotBeforeStart(this.#chart, this.#address.key);
+    return withClusterTime(initial, channel.clusterNowMs);
+  }
+
+  #snapshotOrEmpty(state: VisibleState | undefined, exists: false | undefined): AnyWebSnapshot {
+    if (state === undefined) return emptySnapshot(exists, this.#chart);
+    const snapshot = snapshotOf(copyPacked(state), this.#chart);
     return withClusterTime(snapshot, this.#parts.channel.clusterNowMs);
   }
 
-  #initialSnapshot(input?: unknown): AnyWebSnapshot {
+  /**
+   * A repeated call has no state if its instance has been removed. The client also repeats a call
+   * without an `id`, whose type promises a snapshot, so that call gets an empty one.
+   */
+  #snapshotAfter(
+    { state, isMissing }: SubmitResult,
+    id: string | undefined,
+  ): AnyWebSnapshot | undefined {
+    if (isMissing && id !== undefined) return undefined;
+    return this.#snapshotOrEmpty(state, isMissing && false);
+  }
+
+  #initialSnapshot(): AnyWebSnapshot {
     const latest = this.#parts.subscriptions.latest(this.#address);
-    return withoutError(this.#snapshotOrPlaceholder(latest?.state, latest && false, input));
+    return withoutError(this.#snapshotOrEmpty(latest?.state, latest && false));
   }
 
   /** Restores a snapshot from `read` (possibly via JSON) or from `getPersistedSnapshot`. */
@@ -190,7 +219,7 @@ export class WebProxy {
     const ownState = instance === idOf(this.#address) ? state : undefined;
     const restored = instance === undefined ? stateOf(persisted as AnyWebSnapshot) : ownState;
     return restored
-      ? withoutError(this.#snapshotOrPlaceholder(restored, false))
+      ? withoutError(this.#snapshotOrEmpty(restored, false))
       : this.#initialSnapshot();
   }
 
@@ -200,8 +229,9 @@ export class WebProxy {
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
-    const snapshot = this.#snapshotOrPlaceholder(result.state, undefined);
-    if (result.after !== undefined) this.#results.onStarted({ version: result.after, snapshot });
+    const snapshot = this.#snapshotAfter(result, id);
+    if (snapshot && result.after !== undefined)
+      this.#results.onStarted({ version: result.after, snapshot });
     return { snapshot, created: result.created };
   }
 
@@ -213,9 +243,7 @@ export class WebProxy {
     if (!('handled' in outcome)) throw outcome;
     const { handled, reply } = outcome;
     return {
-      ...(!submission.omitsState && {
-        snapshot: this.#snapshotOrPlaceholder(result.state, undefined),
-      }),
+      ...(!submission.omitsState && { snapshot: this.#snapshotAfter(result, id) }),
       handled,
       ...(reply !== undefined && { reply: unpack(reply, 'reply') }),
     };
@@ -252,7 +280,7 @@ export class WebProxy {
         return fail(new Error(`${idOf(this.#address)} was removed`));
       }
       hasExisted = change.state !== undefined;
-      onUpdate(this.#updateOf(change, isCompacted && hasExisted, input));
+      onUpdate(this.#updateOf(change, isCompacted && hasExisted));
     };
     const subscribe = (onError: (error: RaftError) => void) => {
       if (isCancelled) return;
@@ -271,18 +299,26 @@ export class WebProxy {
     };
   }
 
-  #updateOf(change: VisibleChange, isCompacted: boolean, input: unknown): ProxyUpdate {
+  #updateOf(change: VisibleChange, isCompacted: boolean): ProxyUpdate {
     const events = copyPacked(change.emitted ?? []).map(
       (event) => unpack(event, 'event') as EventObject,
     );
     try {
-      const received = this.#snapshotOrPlaceholder(change.state, false, input);
+      const received = this.#snapshotOrEmpty(change.state, false);
       const snapshot = this.#parts.whenFailed === 'wait' ? withFailure(received) : received;
-      return { emitted: isCompacted ? [{ type: '@compacted' }] : events, snapshot: () => snapshot };
+      return {
+        emitted: isCompacted ? [{ type: '@compacted' }] : events,
+        // An actor that was given the result of `read` keeps it while the instance is missing.
+        snapshot: (before) => (isOfMissing(before) && isOfMissing(snapshot) ? before : snapshot),
+      };
     } catch (error) {
       return failureUpdate(error);
     }
   }
+}
+
+function isOfMissing(snapshot: object): boolean {
+  return (snapshot as AnyWebSnapshot).exists === false;
 }
 
 function withTimeout({ signal, timeoutMs = callTimeoutMs }: CallOptions) {

@@ -18,7 +18,7 @@ import {
 import { type HttpChannel, withUnknownOutcome } from './httpChannel.js';
 import type { Subscriptions } from './subscriptions.js';
 
-export type Submission = Pick<SendRequest, 'start' | 'events' | 'omitsState'> & {
+export type Submission = Pick<SendRequest, 'start' | 'events' | 'strict' | 'omitsState'> & {
   readonly id?: string | undefined;
 };
 
@@ -49,7 +49,7 @@ const queuedMax = 10_000;
 
 /**
  * How long `actor.send` retries, and the longest timeout of any call, in ms. Retries must end
- * before the cluster forgets the idempotency key, which it keeps for at least ten minutes.
+ * before the cluster forgets a generated idempotency key, which it keeps for ten minutes.
  */
 export const timeoutMsMax = 9 * 60_000;
 
@@ -142,8 +142,14 @@ export class WebSender {
   ): Promise<SubmitResult> {
     if (options.timeoutMs <= 0)
       throw new RaftError('RAFT_TIMEOUT', 'notDone', `the event was queued for ${timeoutMsMax} ms`);
-    const id = submission.id ?? this.#createId();
-    const request = { op: 'send', ...address, ...submission, id, version: this.#version } as const;
+    const request: SendRequest = {
+      op: 'send',
+      ...address,
+      ...submission,
+      id: submission.id ?? this.#createId(),
+      ...(submission.id === undefined && { isBrief: true }),
+      version: this.#version,
+    };
     const { response, isInDoubt } = await this.#channel.call(request, options, async () => {
       await turn;
       // Wait until the subscription is active, so that a new actor sees what this event emits.

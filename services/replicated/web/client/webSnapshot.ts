@@ -68,7 +68,7 @@ export function withFailure(snapshot: AnyWebSnapshot): AnyWebSnapshot {
   return { ...snapshot, status: 'active', error: undefined, failure: snapshot.error } as never;
 }
 
-/** The inverse of `snapshotOf`. Returns undefined for a placeholder. */
+/** The inverse of `snapshotOf`. Returns undefined unless the instance exists. */
 export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
   const { exists, status, value, tags, context, output } = snapshot;
   if (exists !== true) return undefined;
@@ -82,24 +82,28 @@ export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
   };
 }
 
-/** Returns the snapshot to show until a state arrives: the initial state, or an empty state. */
-export function placeholderSnapshot(
+/** Returns a snapshot that matches no state and takes no event. */
+export function emptySnapshot(
   exists: false | undefined,
   chart: AnyStateMachine | undefined,
-  input: unknown,
 ): AnyWebSnapshot {
-  const empty = { status: 'active', value: {}, tags: [], context: {} } as const;
-  if (chart === undefined) return { ...snapshotOf(empty, undefined), exists };
+  const empty = snapshotOf({ status: 'active', value: {}, tags: [], context: {} }, undefined);
+  return { ...empty, exists, ...(chart && { can: () => false }) };
+}
+
+/** Returns the state in which an event would create the instance, if this page can compute it. */
+export function snapshotBeforeStart(
+  chart: AnyStateMachine | undefined,
+  key: string,
+): AnyWebSnapshot {
+  if (chart === undefined) return emptySnapshot(false, chart);
   try {
-    const { value, context } = getInitialSnapshot(chart, input) as AnyMachineSnapshot;
-    return {
-      ...chart.resolveState({ value, context: copyValue(context) }),
-      status: 'active',
-      exists,
-    } as never;
+    const { value, context } = getInitialSnapshot(chart, { key }) as AnyMachineSnapshot;
+    const initial = chart.resolveState({ value, context: copyValue(context) });
+    return { ...initial, status: 'active', exists: false } as never;
   } catch {
-    // Computing the initial state failed, as it needs input that this client does not have.
-    return { ...chart.resolveState(empty as never), status: 'active', exists } as never;
+    // The initial state needs input or code that only the servers have.
+    return emptySnapshot(false, chart);
   }
 }
 

@@ -10,7 +10,7 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
-import type { RaftError } from '../../../../actors/raftError.js';
+import type { RaftError, RejectionReason } from '../../../../actors/raftError.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import { type Extension, type Packed, pack } from '../../model/packing/pack.js';
 import { withoutBuffers } from '../../model/packing/tagPaths.js';
@@ -72,7 +72,9 @@ export interface AccessRules<Ms extends MachinesByName, User> {
   ) => User | undefined | null | PromiseLike<User | undefined | null>;
   /**
    * Allows an action by returning `true`. Events and input come from the client unchecked, whatever
-   * their declared types. Default: everything is refused.
+   * their declared types. If an allowed event finds no instance, the handler also asks for `start`
+   * without an input, and the event creates the instance only if that is allowed. Default:
+   * everything is refused.
    */
   readonly authorize?: (request: AccessRequest<Ms, User>) => boolean | PromiseLike<boolean>;
   /**
@@ -121,6 +123,11 @@ export class InstanceAccess {
   /** Throws RAFT_FORBIDDEN unless the app allows the action in the instance's current state. */
   async assertAllowed(action: Action): Promise<void> {
     if (!(await this.#allows(action, this.#find))) throw this.refusal(action);
+  }
+
+  /** Whether an event of the user may create the instance. */
+  mayCreate(): Promise<boolean> {
+    return this.#allows({ action: 'start', input: undefined }, this.#find);
   }
 
   /**
@@ -190,19 +197,34 @@ export class InstanceAccess {
 
   /**
    * Returns what the client sees of an error. Its reason tells about the instance's status, so only
-   * a reader gets it, or a user to whom the app explains the error.
+   * a reader gets it and its remedy, or a user to whom the app explains the error.
    */
   explain(
     error: Error & ReasonFields,
     fallback: string,
     isReader: boolean,
+    remedy = error.reason && remedies[error.reason],
   ): ReasonFields & { readonly message: string } {
     const { machine, key } = this.#subject;
     const message = this.#rules.explain?.({ ...this.#subject, message: error.message, error });
     if (typeof message === 'string') return { message, ...reasonFieldsOf(error) };
-    return { message: `${machine}/${key} ${fallback}`, ...(isReader && reasonFieldsOf(error)) };
+    const summary = `${machine}/${key} ${fallback}`;
+    if (!isReader && !senderReasons.has(error.reason)) return { message: summary };
+    return { message: remedy ? `${summary}: ${remedy}` : summary, ...reasonFieldsOf(error) };
   }
 }
+
+/** The reasons that every sender gets: they concern its own id, or say what `handled` would. */
+const senderReasons: ReadonlySet<ReasonFields['reason']> = new Set(['unhandled', 'idReused']);
+
+const remedies: Partial<Record<RejectionReason, string>> = {
+  missing: 'the instance does not exist; call start() first',
+  ended: 'the instance has ended; use another key',
+  unhandled:
+    'no transition takes it at present; send it again later, or pass rejectUnhandled: false',
+  idReused:
+    'its id was used for another event; give each event its own id, and repeat it unchanged',
+};
 
 /** Serializes child actors as just their id, and errors as just their name and message. */
 const clientExtension: Extension = {

@@ -2,13 +2,19 @@
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
+import { Deadline } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { Clock } from '../../../../actors/time/clock.js';
 import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import type { ActorConnection } from '../../client/followChanges.js';
 import type { ReplicatedLogic } from '../../client/replicatedLogic.js';
-import { isUnsupported, levelProblemOf, sendRequest } from '../../client/sendRequest.js';
+import {
+  isUnsupported,
+  levelProblemOf,
+  rejectionTextOf,
+  sendRequest,
+} from '../../client/sendRequest.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import type { PackedState } from '../../model/packing/packedState.js';
 import { withBarePaths, withBufferPaths, withoutBuffers } from '../../model/packing/tagPaths.js';
@@ -17,6 +23,8 @@ import { toStored } from '../../model/state/commandCodec.js';
 import type { SenderVersion } from '../../model/state/instanceCommand.js';
 import {
   type EventOutcome,
+  forbidsCreation,
+  type InstanceQuery,
   level4MissingReason,
   type Rejected,
   type ReleaseTag,
@@ -31,6 +39,7 @@ import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
   type Address,
   type AppliedEvent,
+  idOf,
   type ReadRequest,
   type ReadResponse,
   type SendRequest,
@@ -58,12 +67,24 @@ export const readTimeoutMs = 3_000;
 
 type Outcome = SendResponse['outcomes'][number];
 
+interface CheckedResult extends SendResult {
+  /** Set if the instance is missing, and the user may not create it. */
+  readonly isCreationRefused?: true;
+}
+
+const creationRemedy =
+  'the instance does not exist, and the user may not start it; ' +
+  'call start() on the server first, or let authorize allow the action start';
+
 export class ActorService {
   readonly connection: ActorConnection;
   readonly watches: SharedWatches;
   readonly #machines: Replicated<any>;
   readonly #rules: AccessRules<any, unknown>;
   readonly #clock: Clock;
+  readonly #onError: (error: unknown) => void;
+  /** The machines for which a refused creation has been reported. */
+  readonly #reportedMachines = new Set<string>();
   /** How far the cluster's time was ahead of the local clock in the latest result, in ms. */
   #clockOffsetMs = 0;
   /** When the read of an idle poll last reached the cluster's leader, in monotonic ms. */
@@ -74,7 +95,9 @@ export class ActorService {
     connection: ActorConnection,
     rules: AccessRules<any, unknown>,
     clock: Clock,
+    onError: (error: unknown) => void,
   ) {
+    this.#onError = onError;
     this.#clock = clock;
     this.#machines = machines;
     this.connection = connection;
@@ -107,7 +130,22 @@ export class ActorService {
     const { access, find } = this.open(caller, request);
     await access.assertAllowed({ action: 'read' });
     const snapshot = await find();
-    return { state: snapshot && access.visibleState(snapshot) };
+    if (snapshot !== undefined) return { state: access.visibleState(snapshot) };
+    if (request.strict !== true) return {};
+    // The cluster rejects this query for a missing workflow or a used key.
+    const machine = this.#machines.storedNameOf(request.machine);
+    const query: InstanceQuery = { machine, key: request.key, isRead: true };
+    try {
+      const view = await sendRequest(this.connection, 'query', query, { timeoutMs: readTimeoutMs });
+      if (view === undefined) return {};
+    } catch (error) {
+      if (!(error instanceof RaftError) || !['missing', 'ended'].includes(error.reason!))
+        throw error;
+      const visible = access.explain(error, 'cannot be read', true);
+      throw new RejectedRequest(error.code, visible.message, visible);
+    }
+    // The instance has been created between the two queries, and the rules have not seen it yet.
+    return this.read(caller, request);
   }
 
   /** Proposes the allowed events of a request as one log entry. */
@@ -128,30 +166,38 @@ export class ActorService {
       key,
       events,
       id,
+      ...(request.isBrief && { isBrief: true }),
       ...(start !== undefined && { start }),
+      ...(request.strict && { strict: true }),
       ...(request.omitsState && { omitsState: true }),
       ...this.#versionOf(request, machine, { events, start }),
       ...activeTrace(),
     };
     // Without a timeout, the call could wait in a queue for longer than the page waits.
     const options = { signal, timeoutMs: request.timeoutMs ?? defaultTimeoutMs };
-    const result = await this.#execute(command, access, options);
+    const result = await this.#executeChecked(command, instance, options).catch((error: unknown) =>
+      rethrowForClient(error, command, access),
+    );
     this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const snapshot = request.omitsState ? undefined : instance.resolve(result.snapshot, result);
     const mayRead = request.omitsState
       ? result.outcomes.some((it) => 'error' in it) && (await access.isReader())
       : await access.mayRead([snapshot]).catch(rethrowAsUnknown);
+    const remedy = result.isCreationRefused && creationRemedy;
+    // Only a reader that awaits `execute` is sure to learn the remedy from its error.
+    if (remedy && !(request.strict && mayRead)) this.#reportRefusedCreation(request.machine);
     const outcomes = result.outcomes.map((outcome): Outcome => {
       if (!('error' in outcome)) return appliedEventOf(outcome);
       const error = decodeRejection(outcome);
-      const visible = access.explain(error, 'rejected the event', mayRead);
+      const visible = access.explain(error, 'rejected the event', mayRead, remedy);
       return { error: { code: 'RAFT_APPLY_THREW', outcome: error.outcome, ...visible } };
     });
     return {
       state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
+      ...(mayRead && !snapshot && !request.omitsState && { isMissing: true }),
       ...(mayRead && snapshot && typeof start === 'object' && { after: result.version }),
       created: result.created === true,
-      outcomes: mergeOutcomes(refusals, outcomes),
+      outcomes: mergeOutcomes(refusals, outcomes, result.outcomes.some(hasReason('idReused'))),
     };
   }
 
@@ -171,35 +217,60 @@ export class ActorService {
     };
   }
 
-  async #execute(
+  /**
+   * Executes a command whose events create the instance only if the user may start it. The first
+   * attempt forbids that, so the rules are asked about `start` only for a missing instance. A
+   * rejection as `missing` leaves the id usable for the second attempt.
+   */
+  async #executeChecked(
     command: SendCommand,
-    access: InstanceAccess,
+    { access, find }: InstanceHandle,
     options: CallOptions,
-  ): Promise<SendResult> {
+  ): Promise<CheckedResult> {
+    const { start } = command;
+    if (typeof start === 'object' || forbidsCreation(start)) return this.#execute(command, options);
+    const deadline = new Deadline(this.#clock, options);
+    const existingOnly: SendCommand = { ...command, start: start ? 'strictExisting' : false };
+    let result: SendResult;
     try {
-      const stored = withBufferPaths(withBarePaths(toStored(command)));
-      return await sendRequest(this.connection, 'execute', stored, options);
+      result = await this.#execute(existingOnly, options);
     } catch (error) {
-      const problem = levelProblemOf(error, command);
-      if (problem !== undefined) throw new RejectedRequest('RAFT_VERSION', problem);
-      if (isUnsupported(error))
-        throw new RejectedRequest(
-          'RAFT_VERSION',
-          `sending needs feature level 4: ${level4MissingReason}`,
-        );
-      if (
-        !(error instanceof RaftError) ||
-        error.reason === undefined ||
-        error.code === 'RAFT_TOO_LARGE'
-      )
+      // Below feature level 7, a command cannot forbid the creation, so a read takes its place.
+      if (start !== undefined || rejectionTextOf(error, 'noCreateOption') === undefined)
         throw error;
-      // This handler is ahead of the servers, so the client retries and `onError` is told.
-      if (error.reason === 'unknownMachine') throw error;
-      // A client retries after RAFT_OVERLOADED, and gives up after RAFT_APPLY_THREW.
-      const code = error.outcome === 'notDone' ? 'RAFT_OVERLOADED' : error.code;
-      const visible = access.explain(error, 'rejected the request', await access.isReader());
-      throw new RejectedRequest(code, visible.message, visible);
+      if ((await find()) === undefined)
+        await access.assertAllowed({ action: 'start', input: undefined });
+      return this.#execute(command, deadline.nextOptions());
     }
+    if (!result.outcomes.some(hasReason('missing'))) return result;
+    if (await this.#mayCreate(access)) return this.#execute(command, deadline.nextOptions());
+    const error = `${idOf(command)}: ${creationRemedy}`;
+    const outcomes = result.outcomes.map((it) =>
+      hasReason('missing')(it) ? { ...it, error } : it,
+    );
+    return { ...result, outcomes, isCreationRefused: true };
+  }
+
+  /** A rule that needs an input throws for every attempt, so the client must not retry. */
+  async #mayCreate(access: InstanceAccess): Promise<boolean> {
+    try {
+      return await access.mayCreate();
+    } catch (error) {
+      if (error instanceof RaftError) throw error;
+      this.#onError(error);
+      return false;
+    }
+  }
+
+  #reportRefusedCreation(machine: string): void {
+    if (this.#reportedMachines.has(machine)) return;
+    this.#reportedMachines.add(machine);
+    this.#onError(new Error(`an event of a page for ${machine} was rejected: ${creationRemedy}`));
+  }
+
+  #execute(command: SendCommand, options: CallOptions | undefined): Promise<SendResult> {
+    const stored = withBufferPaths(withBarePaths(toStored(command)));
+    return sendRequest(this.connection, 'execute', stored, options);
   }
 
   #logicOf({ machine, key }: Address): ReplicatedLogic<AnyStateMachine> {
@@ -211,6 +282,37 @@ export class ActorService {
       throw new RejectedRequest('RAFT_BAD_REQUEST', `there is no machine ${machine}`, fields);
     }
   }
+}
+
+/** Rethrows the error of a whole command in the form that a client may see. */
+async function rethrowForClient(
+  error: unknown,
+  command: SendCommand,
+  access: InstanceAccess,
+): Promise<never> {
+  const problem = levelProblemOf(error, command);
+  if (problem !== undefined) throw new RejectedRequest('RAFT_VERSION', problem);
+  if (isUnsupported(error))
+    throw new RejectedRequest(
+      'RAFT_VERSION',
+      `sending needs feature level 4: ${level4MissingReason}`,
+    );
+  if (
+    !(error instanceof RaftError) ||
+    error.reason === undefined ||
+    error.code === 'RAFT_TOO_LARGE'
+  )
+    throw error;
+  // This handler is ahead of the servers, so the client retries and `onError` is told.
+  if (error.reason === 'unknownMachine') throw error;
+  // A client retries after RAFT_OVERLOADED, and gives up after RAFT_APPLY_THREW.
+  const code = error.outcome === 'notDone' ? 'RAFT_OVERLOADED' : error.code;
+  const visible = access.explain(error, 'rejected the request', await access.isReader());
+  throw new RejectedRequest(code, visible.message, visible);
+}
+
+function hasReason(reason: Rejected['reason']): (outcome: EventOutcome) => boolean {
+  return (outcome) => 'error' in outcome && outcome.reason === reason;
 }
 
 /** A machine addresses its reply to the caller, so the permission to send covers it. */
@@ -250,13 +352,18 @@ async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
 /**
  * Merges the errors of denied events with the outcomes of applied events, in request order. For a
  * retried request, `applied` comes from the first attempt, which may have allowed different events.
+ * If the cluster notices that, it reports a reused id, although the events may have been applied.
  */
 function mergeOutcomes(
   refusals: readonly (Outcome | undefined)[],
   applied: readonly Outcome[],
+  isIdReused: boolean,
 ): readonly Outcome[] {
-  if (applied.length === refusals.length) return applied;
-  if (applied.length === refusals.filter((refusal) => refusal === undefined).length) {
+  if (applied.length === refusals.length && (!isIdReused || applied.length === 1)) return applied;
+  if (
+    !isIdReused &&
+    applied.length === refusals.filter((refusal) => refusal === undefined).length
+  ) {
     let next = 0;
     return refusals.map((refusal) => refusal ?? applied[next++]!);
   }
