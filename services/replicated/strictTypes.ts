@@ -13,7 +13,6 @@ import type {
   StateValueFrom,
 } from 'xstate';
 import type { ContextFilter, ContextQuery } from '../operations/admin/actorAdmin.js';
-import type { RemovedSnapshot } from './client/eventOptions.js';
 import type { ActorConnection } from './client/followChanges.js';
 import type { ExecuteOptions, ReplicatedLogic, StartResult } from './client/replicatedLogic.js';
 import type { InstanceCounts } from './reads/listing/scanInstances.js';
@@ -64,9 +63,13 @@ export type StrictListOptions<Ms extends MachinesByName, K extends keyof Ms & st
 /** The logic of an instance that cannot begin without input. */
 export interface LogicWithInput<M extends AnyStateMachine> extends ReplicatedLogic<M> {
   // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
-  start<Id extends string | undefined = undefined>(
-    options: { readonly input: InputFrom<M> } & ExecuteOptions<Id>,
-  ): Promise<StartResult<M, SnapshotFrom<M> | RemovedSnapshot<Id>>>;
+  start(
+    options: { readonly input: InputFrom<M> } & ExecuteOptions<undefined>,
+  ): Promise<StartResult<M>>;
+  // oxlint-disable-next-line typescript/no-misused-promises -- see above
+  start(
+    options: { readonly input: InputFrom<M> } & ExecuteOptions,
+  ): Promise<StartResult<M, SnapshotFrom<M> | undefined>>;
   // oxlint-disable-next-line typescript/no-misused-promises -- see above
   start(snapshot: SnapshotFrom<M>, scope: any): void;
 }

@@ -157,9 +157,14 @@ export interface ReplicatedLogic<
    * if an instance with this key has finished and was removed.
    */
   // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
-  start<Id extends string | undefined = undefined>(
-    options?: { readonly input?: InputFrom<M> } & ExecuteOptions<Id>,
-  ): Promise<StartResult<M, S | RemovedSnapshot<Id>>>;
+  start(
+    options?: { readonly input?: InputFrom<M> } & ExecuteOptions<undefined>,
+  ): Promise<StartResult<M, S>>;
+  /** A call with an `id` has no `snapshot` if it is repeated after its instance was removed. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- see above
+  start(
+    options?: { readonly input?: InputFrom<M> } & ExecuteOptions,
+  ): Promise<StartResult<M, S | undefined>>;
   /** Called by XState when an actor starts. */
   // oxlint-disable-next-line typescript/no-misused-promises -- see above
   start(snapshot: S, scope: any): void;

@@ -80,12 +80,13 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
     'start'
   > {
   /** Creates the instance with this input, unless it already exists. */
-  start<Id extends string | undefined = undefined>(
-    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions<Id>,
-  ): Promise<{
-    readonly snapshot: WebSnapshot<M, Context> | RemovedSnapshot<Id>;
-    readonly created: boolean;
-  }>;
+  start(
+    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions<undefined>,
+  ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly created: boolean }>;
+  /** A call with an `id` has no `snapshot` if it is repeated after its instance was removed. */
+  start(
+    options?: { readonly input?: InputFrom<M> } & WebExecuteOptions,
+  ): Promise<{ readonly snapshot: WebSnapshot<M, Context> | undefined; readonly created: boolean }>;
   /** Called by XState when an actor starts. */
   start(snapshot: WebSnapshot<M, Context>, scope: AnyActorScope): void;
   /**
