@@ -123,7 +123,7 @@ const box = setup({
   },
 });
 const noItems: Item[] = [];
-const machines = replicate({ box, queue });
+const machines = replicate({ box, queue }, { create: { box: true } });
 
 interface Subject extends OpenConnection {
   readonly boxOf: (key: string) => ReplicatedLogic<typeof box>;
@@ -168,7 +168,11 @@ async function copiesEventsAndResults({ boxOf }: Subject): Promise<void> {
   const numbers = [1, 2, 3, 4, 5, 6];
   const calls = numbers.map((n) => {
     const logic = boxOf(`a${n}`);
-    if (n % 3 > 0) return call(logic.execute, put(n), { ...patient, id: n > 3 ? 'id' : undefined });
+    if (n % 3 > 0)
+      return call(logic.execute<'put', true, string>, put(n), {
+        ...patient,
+        id: n > 3 ? 'id' : undefined,
+      });
     return call((input: { items: Item[] }) => logic.start({ ...patient, input }), {
       items: [itemOf(n)],
     });
@@ -207,7 +211,10 @@ async function copiesForEachActor({ boxOf }: Subject): Promise<void> {
 async function honoursOptions({ boxOf }: Subject): Promise<void> {
   const logic = boxOf('c');
   for (const n of [1, 2])
-    expectBox((await call(logic.execute, put(n), { ...patient, id: 'once' })).snapshot, 1);
+    expectBox(
+      (await call(logic.execute<'put', true, string>, put(n), { ...patient, id: 'once' })).snapshot,
+      1,
+    );
   const signal = AbortSignal.abort('no need');
   const aborted = [
     logic.execute(put(3), { signal }),
@@ -265,7 +272,7 @@ async function givesReasons({ boxOf, connection, isWeb }: Subject): Promise<void
   await actorAdmin(connection).pause({ machine: 'box', key: 'paused' });
   await boxOf('failed').execute(put(1), patient);
   const watcher = createActor(machines.actor(connection, 'box', 'failed')).start();
-  await waitFor(watcher, ({ context }) => context.items.length === 1);
+  await waitFor(watcher, ({ context }) => context.items?.length === 1);
   const rejected = new Promise((resolve) => watcher.on('@rejected', resolve));
   watcher.send({ type: 'break' });
   const cause = { name: 'Jammed', slot: 3 };
@@ -445,7 +452,7 @@ it('every client has the types of the events and the context', () => {
   const logicsOf = (native: MachinesClient<{ box: typeof box }>, web: WebClient<typeof machines>) =>
     [machines.actor(native, 'box', 'k'), native.actor('box', 'k'), web.actor('box', 'k')] as const;
   type Execute = ReturnType<typeof logicsOf>[number]['execute'];
-  type Items = Awaited<ReturnType<Execute>>['snapshot']['context']['items'];
+  type Items = NonNullable<Awaited<ReturnType<Execute>>['snapshot']>['context']['items'];
   expectTypeOf<Parameters<Execute>[0]>().toEqualTypeOf<BoxEvent>();
   expectTypeOf<NonNullable<Items>>().toEqualTypeOf<Item[]>();
 });

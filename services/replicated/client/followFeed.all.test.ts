@@ -20,7 +20,15 @@ const m = setup({}).createMachine({
   },
 });
 const edition = (options: object = {}) =>
-  replicateStrict({ m, other: m }, { feeds: { m: true, other: true }, finalKeptMs: 0, ...options });
+  replicateStrict(
+    { m, other: m },
+    {
+      feeds: { m: true, other: true },
+      create: { m: true, other: true },
+      finalKeptMs: 0,
+      ...options,
+    },
+  );
 const machines = edition();
 const tiny = edition({ feeds: { m: { keptBytes: 1_024 } } });
 const expired = { code: 'RAFT_CURSOR_EXPIRED' };
@@ -73,7 +81,7 @@ describe('a feed', () => {
     const { cursor, lines } = await read(group);
     expect(lines).toEqual(['changed a', 'changed b', 'changed c']);
     group.send('a', 'end');
-    apply(group, 'forget', 'b');
+    for (const key of 'ba') apply(group, 'forget', key);
     for (const text of ['skipped', 'again']) group.send('a', 'set', { text });
     apply(group, 'repair', 'c', { operation: 'pause' });
     restart(group);
@@ -159,7 +167,7 @@ describe('a cursor', () => {
     for (const key of keys) group.send(key, 'end');
     const { cursor } = await read(group, { limit: 1 }, 1);
     expect((await read(group, { cursor })).lines[0]).toBe('changed b');
-    for (const key of keys) group.send(key, 'end');
+    for (const key of keys) group.send(`${key}b`, 'end');
     restart(group, tiny);
     expect(group.store.feeds!.bytes).toBeLessThanOrEqual(1_024);
     await expect(read(group, { cursor })).rejects.toMatchObject(expired);

@@ -157,16 +157,13 @@ it('an actor sends the input that it was created with, and ends its watch when i
   ]);
 });
 
-it('a result without a state gives the initial one, with the time of the cluster', async () => {
+it('a result without a state has no snapshot, and gives the time of the cluster', async () => {
   const { logic, respond, clock } = setUp();
   const result = logic.execute({ type: 'a' }, { id: 'i' });
   await respond('execute', { at: 999, outcomes: [] });
-  const { snapshot, handled } = await result;
-  expect([handled, snapshot.context, snapshot.can({ type: 'late' })]).toEqual([
-    false,
-    { n: 0 },
-    false,
-  ]);
+  expect(await result).toEqual({ snapshot: undefined, handled: false });
+  const [snapshot] = await Promise.all([logic.read(), respond('query', undefined)]);
+  expect([snapshot.context, snapshot.can({ type: 'late' })]).toEqual([{ n: 0 }, false]);
   clock.advance(1);
   expect(snapshot.can({ type: 'late' })).toBe(true);
 });

@@ -52,7 +52,7 @@ interface Watcher {
 
 class ProxyClient {
   readonly #dice: Dice;
-  readonly #machines = replicate({ m: tallyChart });
+  readonly #machines = replicate({ m: tallyChart }, { create: { m: true } });
   readonly #group = new InstantGroup(this.#machines);
   readonly #native: ActorConnection;
   readonly #endpoint: HttpEndpoint;
@@ -164,10 +164,11 @@ class ProxyClient {
         this.#items.get(key),
       );
     for (const watcher of this.#watchers) {
-      const { status, context } = watcher.actor.getSnapshot();
+      const { status, context, value } = watcher.actor.getSnapshot();
       checkEqual('what an actor has seen', { ...watcher.seen, status }, watcher.expected);
+      const items = this.#items.get(watcher.key);
       if (status === 'active')
-        checkEqual("an actor's items", context.items ?? [], this.#items.get(watcher.key) ?? []);
+        checkEqual("an actor's state", [value, context.items], [items ? 'open' : {}, items]);
       else this.#watchers.delete(watcher);
     }
     const isWatching = this.#watchers.size > 0;

@@ -58,7 +58,8 @@ const order = setup({
   output: ({ context }) => ({ lines: context.lines.size }),
 });
 
-const machines = replicate({ order });
+const create = { order: true };
+const machines = replicate({ order }, { create });
 
 /** Simulates a remote client: only JSON gets through, and there is no local server. */
 function remote(cluster: ActorConnection): ActorConnection {
@@ -86,20 +87,22 @@ describe.each([
   const logicOf = (key = `${name} ${++keyCount}`) => machines.actor(connection(), 'order', key);
 
   it('has snapshots like any other actor', async () => {
-    const actor = createActor(logicOf('o1'));
+    const actor = createActor(logicOf('o1'), { input: { key: 'o1' } }).start();
+    await waitFor(actor, (snapshot) => snapshot.matches('open'));
     expect(actor.getSnapshot().context.id).toBe('o1');
-    expect(actor.getSnapshot().matches('open')).toBe(true);
     expect(actor.getSnapshot().hasTag('busy')).toBe(true);
     expect(actor.getSnapshot().can({ type: 'pay' })).toBe(true);
     expect(actor.getSnapshot().can({ type: 'nothing' } as never)).toBe(false);
+    actor.stop();
   });
 
   it('sees what it sends, in order', async () => {
-    const actor = createActor(logicOf()).start();
+    const logic = logicOf();
+    const actor = createActor(logic, { snapshot: await logic.read() }).start();
     const sizes: number[] = [];
     actor.subscribe(({ context }) => sizes.push(context.lines.size));
     for (const item of ['apple', 'pear', 'fig']) actor.send({ type: 'add', item });
-    const { context } = await waitFor(actor, ({ context }) => context.lines.size === 3);
+    const { context } = await waitFor(actor, ({ context }) => context.lines?.size === 3);
     expect([...context.lines.keys()]).toEqual(['apple', 'pear', 'fig']);
     expect(sizes).toEqual(sizes.toSorted((a, b) => a - b));
     actor.stop();
@@ -109,7 +112,7 @@ describe.each([
     const logic = logicOf();
     const actor = createActor(logic).start();
     await logic.execute({ type: 'add', item: 'apple' });
-    await waitFor(actor, ({ context }) => context.lines.has('apple'));
+    await waitFor(actor, ({ context }) => context.lines?.has('apple'));
     actor.stop();
   });
 
@@ -169,8 +172,8 @@ describe.each([
     first.stop();
     expect(first.getSnapshot().status).toBe('stopped');
     other.send({ type: 'add', item: 'apple' });
-    await waitFor(other, ({ context }) => context.lines.size === 1);
-    expect(first.getSnapshot().context.lines.size).toBe(0);
+    await waitFor(other, ({ context }) => context.lines?.size === 1);
+    expect(first.getSnapshot().context).toEqual({});
     other.stop();
   });
 
@@ -181,7 +184,7 @@ describe.each([
     actor.on('added', ({ item }) => received.push(item));
     const items = Array.from({ length: 20 }, (_, n) => `item ${n}`);
     await Promise.all(items.map((item) => logic.execute({ type: 'add', item })));
-    await waitFor(actor, ({ context }) => context.lines.size === 20);
+    await waitFor(actor, ({ context }) => context.lines?.size === 20);
     expect(received).toEqual(items);
     actor.stop();
   });
@@ -202,10 +205,10 @@ describe('an actor on a cluster in this process', () => {
     const received: string[] = [];
     actor.on('*', ({ type }) => received.push(type));
     await logic.execute({ type: 'add', item: 'apple' });
-    await waitFor(actor, ({ context }) => context.lines.size === 1);
+    await waitFor(actor, ({ context }) => context.lines?.size === 1);
     dropsChanges = true;
     await logic.execute({ type: 'add', item: 'pear' });
-    await waitFor(actor, ({ context }) => context.lines.size === 2);
+    await waitFor(actor, ({ context }) => context.lines?.size === 2);
     expect(received).toEqual(['added', '@compacted']);
     actor.stop();
   });
@@ -230,8 +233,9 @@ describe('an actor on a cluster in this process', () => {
     expect(createActor(logic).getSnapshot().context.lines.size).toBe(1);
   });
 
-  it('can be persisted as JSON and restored', () => {
+  it('can be persisted as JSON and restored', async () => {
     const logic = machines.actor(cluster, 'order', 'kept');
+    await logic.start();
     const persisted = JSON.parse(JSON.stringify(createActor(logic).getPersistedSnapshot()));
     const actor = createActor(logic, { snapshot: persisted });
     expect(actor.getSnapshot().context).toEqual({ id: 'kept', lines: new Map() });
@@ -239,7 +243,7 @@ describe('an actor on a cluster in this process', () => {
   });
 
   it('fails if the instance was removed before the actor saw its final state', async () => {
-    const shortLived = replicate({ order }, { finalKeptMs: 0 });
+    const shortLived = replicate({ order }, { create, finalKeptMs: 0 });
     const ownCluster = await createCluster({ servers: 1, stateMachine: shortLived });
     try {
       const logic = shortLived.actor(ownCluster, 'order', 'gone');
@@ -255,7 +259,7 @@ describe('an actor on a cluster in this process', () => {
       };
       const actor = createActor(shortLived.actor({ ...client, watch }, 'order', 'gone')).start();
       await logic.execute({ type: 'add', item: 'apple' });
-      await waitFor(actor, ({ context }) => context.lines.size === 1);
+      await waitFor(actor, ({ context }) => context.lines?.size === 1);
       const failed = new Promise<unknown>((resolve) => actor.subscribe({ error: resolve }));
       isForgotten = true;
       await logic.execute({ type: 'pay' });
@@ -278,7 +282,7 @@ describe('an actor on a cluster in this process', () => {
     Object.assign(actor, { _processingStatus: 0, _snapshot: before });
     actor.start();
     await logic.execute({ type: 'add', item: 'apple' });
-    await waitFor(actor, ({ context }) => context.lines.size === 1);
+    await waitFor(actor, ({ context }) => context.lines?.size === 1);
     actor.stop();
   });
 

@@ -30,7 +30,7 @@ const order = setup({
     paid: { type: 'final' },
   },
 });
-const machines = replicate({ order });
+const machines = replicate({ order }, { create: { order: true } });
 
 type AnyCluster = Cluster<any, any, any, any>;
 
@@ -70,11 +70,11 @@ describe('an actor', () => {
     for (const started of [actor, other]) started.stop();
   });
 
-  it('starts from a snapshot that was read, instead of the initial state', async () => {
+  it('starts from a snapshot that was read, instead of an empty one', async () => {
     const cluster = await createCluster({ servers: 1, stateMachine: machines });
     const logic = machines.actor(remoteClient(cluster), 'order', 'there');
     await logic.execute({ type: 'add', item: 'apple' });
-    expect(createActor(logic).getSnapshot().context.lines).toEqual([]);
+    expect(createActor(logic).getSnapshot().context).toEqual({});
     const snapshot = await logic.read();
     const actor = createActor(logic, { snapshot }).start();
     expect(actor.getSnapshot()).toBe(snapshot);
@@ -99,7 +99,7 @@ describe('an actor', () => {
     const ends = [toPromise(actor), waitFor(actor, (snapshot) => snapshot.matches('paid'))];
     const failures = ends.map((end) => expect(end).rejects.toMatchObject(stopped));
     await logic.execute({ type: 'add', item: 'apple' });
-    await waitFor(silent, ({ context }) => context.lines.length === 1);
+    await waitFor(silent, ({ context }) => context.lines?.length === 1);
     await cluster.stop();
     await Promise.all(failures);
     expect(sizes).toEqual([1]);
@@ -171,7 +171,7 @@ it('an event with an id is resent until the feature level allows it', async () =
     { type: 'add', item: 'apple' },
     { id: 'x', timeoutMs: 50_000 },
   );
-  expect(snapshot.context.lines).toEqual(['apple']);
+  expect(snapshot?.context.lines).toEqual(['apple']);
 });
 
 describe('without a response from the cluster', () => {
@@ -193,11 +193,11 @@ describe('without a response from the cluster', () => {
     expect(logic.restoreSnapshot(JSON.parse(json)).output).toEqual(new Set([1]));
   });
 
-  it('a missing input gives an empty context, and a bad input throws', () => {
+  it('an actor has an empty context, whatever its input', () => {
     const strict = createMachine({ context: ({ input }: any) => ({ name: input.user.name }) });
     const proxy: any = replicate({ strict }).actor(silent, 'strict', 'k');
-    expect(proxy.getInitialSnapshot(undefined, undefined).context).toEqual({});
-    expect(() => proxy.getInitialSnapshot(undefined, {})).toThrow('name');
+    for (const input of [undefined, {}, { user: { name: 'ann' } }])
+      expect(proxy.getInitialSnapshot(undefined, input).context).toEqual({});
   });
 
   it('a migration that throws gives an error snapshot only to a tolerant client', () => {

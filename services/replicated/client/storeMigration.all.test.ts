@@ -69,7 +69,7 @@ it('slow migrations are spread over entries, so that reads are served in between
 });
 
 it('neither `upgrade` nor a batch of events runs many slow migrations', async () => {
-  const m = createMachine({});
+  const m = createMachine({ on: { poke: {} } });
   const cell = new Int32Array(new SharedArrayBuffer(4));
   const migrate = (old: any) => {
     if (old.key.startsWith('idle')) Atomics.wait(cell, 0, 0, 55);

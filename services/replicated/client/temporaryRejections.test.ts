@@ -51,7 +51,7 @@ describe('an event with an id', () => {
     await cluster.settled(logic.retry());
     await expect(execute('e2')).rejects.toMatchObject({ message: 'no', outcome: 'done' });
     await execute('e1');
-    expect((await execute('e1')).snapshot.context).toEqual({ count: 1 });
+    expect((await execute('e1')).snapshot?.context).toEqual({ count: 1 });
   });
 
   it('keeps a temporary rejection in a log of feature level 4', () => {

@@ -1,7 +1,6 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { assign, createMachine, fromCallback, setup } from 'xstate';
 import { redisClient } from '../../../cli/testSupport/processes.fixture.js';
-import { overrideLimits } from '../../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { logEvents } from '../../operations/monitoring/nodeLogging.js';
 import { actorAdmin } from '../admin/createActorAdmin.js';
@@ -103,7 +102,7 @@ it.each(['atomic', 'final'] as const)(
     const { byState } = await machines.count(server, patient);
     expect(20_000 * byState['closed']!).toBeLessThan(1.5 * dataBytesMax);
     const advice = type === 'final' ? /\(finished inst.*finalKeptMs/u : /\(unfinished inst/u;
-    await expect(close('new')).rejects.toThrow(advice);
+    await expect(machines.actor(server, 'order', 'new').start(patient)).rejects.toThrow(advice);
   },
 );
 
@@ -123,7 +122,7 @@ it('instances that grow a little and stay do not hold up a full server', async (
       sent: { type: 'final' },
     },
   });
-  const machines = replicate({ order }, { finalKeptMs: 1 });
+  const machines = replicate({ order }, { finalKeptMs: 1, create: { order: true } });
   const { server } = await localServer(machines, { dataBytesMax });
   const send = (key: string, type: string) =>
     machines.actor(server, 'order', key).execute({ type }, patient);
@@ -235,7 +234,7 @@ it.each(
       shipment: machineOf({ first: { after: { 1: { target: 'last', actions: toOrder } } } }),
       stuck: machineOf({ first: { invoke: [{ src: 'hang' }, { src: 'listen' }] } }),
     },
-    { finalKeptMs: 1, effects: 'leader' },
+    { finalKeptMs: 1, effects: 'leader', create: { shipment: true } },
   );
   const { server } = await localServer(machines, { dataBytesMax });
   const keys = await start(machines, server, 40);
@@ -289,21 +288,82 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
   expect((await deploy(adding(100))).snapshot.context.terms).toHaveLength(100);
 });
 
-it('old event ids make room for starts and a deploy, but recent ones do not', async () => {
-  const order = createMachine({ on: { look: {} } });
-  const first = replicate({ order });
-  const { server, options } = await localServer(first, { dataBytesMax });
-  const look = (_: unknown, n: number) =>
-    first.actor(server, 'order', 'o0').execute({ type: 'look' }, { ...patient, id: `${n}` });
-  await Promise.all(Array.from({ length: 3_600 }, look));
-  await expect(first.actor(server, 'order', 'o1').start(patient)).rejects.toThrow('event ids take');
-  onTestFinished(overrideLimits({ keptMsMin: 0 }));
-  expect(await start(first, server, 200)).toHaveLength(200);
+it('a full server keeps old ids, refuses new work, and ends its workflows', async () => {
+  const credit = assign({ cents: ({ context }: any) => context.cents + 1 });
+  const wallet = createMachine({ context: { cents: 0 }, on: { credit: { actions: credit } } });
+  const order = createMachine({
+    initial: 'open',
+    states: { open: { on: { pay: 'paid' } }, paid: { type: 'final' } },
+  });
+  const machines = replicate({ wallet, order });
+  const { server: first, options } = await localServer(machines, { dataBytesMax });
+  let server = first;
+  const book = (id: string) =>
+    machines.actor(server, 'wallet', 'ann').execute({ type: 'credit' }, { ...patient, id });
+  const keys = await start(machines, server, 10);
+  await book('first');
+  let count = 1;
+  const fill = async (): Promise<never> => {
+    for (;;) {
+      expect(count).toBeLessThan(dataBytesMax / 32);
+      const calls = await Promise.allSettled(
+        Array.from({ length: 100 }, (_, n) => book(`${count}-${n}`)),
+      );
+      count += calls.filter(({ status }) => status === 'fulfilled').length;
+      for (const call of calls) if (call.status === 'rejected') throw call.reason;
+    }
+  };
+  const refusal = { outcome: 'notDone', message: expect.stringContaining('idKeptMs') };
+  await expect(fill()).rejects.toMatchObject(refusal);
+
   await server.stop();
-  const migrate = (old: any) => ({ ...old, context: { terms: 'x'.repeat(300) } });
-  const second: Replicated<any> = replicate({ order }, { version: 2, migrate });
-  const actor = second.actor(stoppedLater(await serveMachines(second, options)), 'order', 'o1');
-  expect((await actor.execute({ type: 'look' }, patient)).snapshot.context.terms).toHaveLength(300);
+  const { now } = Date;
+  const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 3 * 86_400_000);
+  onTestFinished(() => later.mockRestore());
+  server = stoppedLater(await serveMachines(machines, options));
+  await expect(fill()).rejects.toMatchObject(refusal);
+  await expect(machines.actor(server, 'order', 'new').start(patient)).rejects.toMatchObject(
+    refusal,
+  );
+  for (const key of keys) {
+    const paying = machines
+      .actor(server, 'order', key)
+      .execute({ type: 'pay' }, { ...patient, id: 'pay' });
+    expect((await paying).snapshot?.status).toBe('done');
+  }
+  expect([keys.length, (await book('first')).snapshot?.context]).toEqual([10, { cents: count }]);
+});
+
+it('finished instances make room for accepted work, and their keys stay used', async () => {
+  let openBank = (): void => {};
+  const bank = new Promise<void>((resolve) => (openBank = resolve));
+  let chargeCount = 0;
+  const charge = activity(() => bank.then(() => `${++chargeCount}`.padEnd(2_000)), {
+    concurrency: 20,
+  });
+  const actions = assign({ response: ({ event }: any) => event.output });
+  const order = setup({ actors: { charge } }).createMachine({
+    initial: 'paying',
+    states: {
+      paying: { invoke: { src: 'charge', onDone: { target: 'paid', actions } } },
+      paid: { type: 'final' },
+    },
+  } as never);
+  const machines: Replicated<any> = replicate({ order });
+  const { server } = await localServer(machines, { dataBytesMax });
+  const keys = await start(machines, server, 600);
+  expect(keys.length).toBeLessThan(600);
+  openBank();
+  await eventually(async () => {
+    expect(chargeCount).toBe(keys.length);
+    expect((await machines.count(server, patient)).byState).not.toHaveProperty('paying');
+  });
+  const orders = keys.map((key) => machines.actor(server, 'order', key));
+  const exists = await Promise.all(orders.map((it) => it.exists(patient)));
+  const removed = orders.filter((_, n) => !exists[n]);
+  expect(removed.length).toBeGreaterThan(0);
+  for (const it of removed)
+    await expect(it.start(patient)).rejects.toMatchObject({ reason: 'ended' });
 });
 
 it('a low limit shortens the log, and a full follower installs a snapshot', async () => {

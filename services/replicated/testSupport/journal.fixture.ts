@@ -48,7 +48,7 @@ export const journal = setup({
   output: () => 'secret output',
 });
 
-export const machines = replicate({ journal });
+export const machines = replicate({ journal }, { create: { journal: true } });
 
 export type JournalOptions<User = any> = WebHandlerOptions<{ journal: typeof journal }, User>;
 

@@ -75,7 +75,13 @@ function elsewhere(cluster) {
 }
 
 let keyCount = 0;
-const newKey = () => `door ${++keyCount}`;
+
+/** Starts a door, and returns its key. */
+async function newKey() {
+  const key = `door ${++keyCount}`;
+  await machines.actor(await clusterPromise, 'door', key).start();
+  return key;
+}
 
 function mount(element) {
   const container = document.createElement('div');
@@ -148,7 +154,7 @@ const scenarios = {
   },
 
   async useActor(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     const { until: waitForText, click, unmount } = mount(<WithUseActor logic={logic} />);
     await waitForText('shut 0;');
     click();
@@ -161,7 +167,7 @@ const scenarios = {
   },
 
   async useActorRef(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     const { until: waitForText, click, unmount } = mount(<WithUseActorRef logic={logic} />);
     await waitForText('shut;');
     click();
@@ -172,7 +178,7 @@ const scenarios = {
   },
 
   async mountedAgain(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     for (const round of [0, 1, 2]) {
       const { until: waitForText, unmount } = mount(<WithUseActor logic={logic} />);
       await waitForText(`shut ${round};`);
@@ -184,7 +190,7 @@ const scenarios = {
   },
 
   async manyActorsOfOneLogic(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     const { until: waitForText, unmount } = mount(
       times(50, (i) => <WithUseActor key={i} logic={logic} />),
     );
@@ -197,7 +203,7 @@ const scenarios = {
   },
 
   async manySelectorsOfOneActor(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     const actor = createActor(logic).start();
     const { until: waitForText, unmount } = mount(
       times(50, (i) => <Opened key={i} actor={actor} />),
@@ -212,7 +218,7 @@ const scenarios = {
   },
 
   async logicMadeAtEachRender(cluster) {
-    const key = newKey();
+    const key = await newKey();
     const Inline = () => <WithUseActor logic={machines.actor(cluster, 'door', key)} />;
     const { until: waitForText, click, unmount } = mount(<Inline />);
     await waitForText('shut 0;');
@@ -222,7 +228,7 @@ const scenarios = {
   },
 
   async otherKey(cluster) {
-    const keys = [newKey(), newKey()];
+    const keys = [await newKey(), await newKey()];
     const logics = keys.map((key) => machines.actor(cluster, 'door', key));
     await logics[1].execute({ type: 'open' });
     let show;
@@ -243,7 +249,7 @@ const scenarios = {
   },
 
   async final(cluster) {
-    const logic = machines.actor(cluster, 'door', newKey());
+    const logic = machines.actor(cluster, 'door', await newKey());
     const { until: waitForText, unmount } = mount(<WithUseActor logic={logic} />);
     await logic.execute({ type: 'brick' });
     await waitForText('bricked 0;');

@@ -41,14 +41,17 @@ export class VirtualWeb {
   /** Serves each connection at a host of its own: `a`, `b`, `c`. */
   constructor(
     connections: readonly ActorConnection[],
-    options: JournalOptions & { readonly clock: Clock },
+    {
+      served = machines,
+      ...options
+    }: JournalOptions & { readonly clock: Clock; readonly served?: typeof machines },
     seed = 0,
   ) {
     this.#clock = options.clock;
     this.#random = seededRandom(seed);
     const onError = (error: unknown) => void this.errors.push(error);
     connections.forEach((connection, index) => {
-      const endpoint = createEndpoint(machines, connection, { onError, ...options });
+      const endpoint = createEndpoint(served, connection, { onError, ...options });
       this.endpoints.set('abc'[index]!, endpoint);
     });
   }

@@ -40,7 +40,8 @@ describe('a web actor', () => {
     expect((await cluster.settled(starts)).map(({ created }) => created)).toEqual([true, false]);
     await cluster.eventually(() => actor.getSnapshot().matches('open'));
     expect(actor.getSnapshot().hasTag('writable')).toBe(true);
-    expect((await cluster.settled(logic.execute({ type: 'unknown' }))).handled).toBe(false);
+    const ignored = logic.execute({ type: 'unknown' }, { rejectUnhandled: false });
+    expect((await cluster.settled(ignored)).handled).toBe(false);
     actor.send({ type: 'close' });
     await cluster.settled(toPromise(actor));
   });
@@ -65,8 +66,8 @@ describe('a web actor', () => {
       initial: 'open',
       states: { open: { on: { close: { guard: () => Date.now() < closesMs, target: 'open' } } } },
     }) as unknown as typeof journal;
-    const { actor } = observe(web.client({ clock }).actor('journal', 'k', { chart }));
-    await cluster.eventually(() => actor.getSnapshot().exists === false);
+    const { actor } = observe(web.client({ clock }).actor('journal', 'k', { chart }), {});
+    await cluster.eventually(() => actor.getSnapshot().exists);
     const snapshot = actor.getSnapshot();
     expect(snapshot.can({ type: 'close' })).toBe(true);
     await cluster.advance(5_100);

@@ -124,6 +124,26 @@ describe('a call', () => {
     expect([await result, requests.length]).toMatchObject([{ code: 'RAFT_TIMEOUT', outcome }, 1]);
   });
 
+  it('is not resent if the device has slept while the app supplied its headers', async () => {
+    const headers = async () => {
+      if (requests.length > 0) clock.wallAheadMs = 600_000;
+      return {};
+    };
+    const { execute, respond, advance, requests, clock } = start({ headers });
+    const result = execute();
+    await respond('send', {}, 502);
+    await advance(50);
+    expect(requests).toHaveLength(1);
+    expect(await result).toMatchObject({ code: 'RAFT_TIMEOUT', outcome: 'unknown' });
+  });
+
+  it('works with a handler that knows none of the later fields', async () => {
+    const { execute, respond } = start();
+    const result = execute({ id: 'x' });
+    await respond('send', { created: false, outcomes: [{ handled: false }] });
+    expect(await result).toMatchObject({ handled: false, snapshot: { exists: undefined } });
+  });
+
   it.each([
     ['an overloaded cluster with one second left', failed('RAFT_OVERLOADED'), 0],
     ['the next server at its very deadline', {}, 1_000],
@@ -442,7 +462,7 @@ describe('an actor', () => {
       'open',
       'open',
       'open',
-      'new',
+      {},
     ]);
     expect(() => read.can(event)).toThrow('needs the statechart');
   });

@@ -130,7 +130,7 @@ describe('access', () => {
   });
 
   it('to send does not include access to read', async () => {
-    const authorize: JournalOptions['authorize'] = ({ action }) => action === 'send';
+    const authorize: JournalOptions['authorize'] = ({ action }) => action !== 'read';
     const { cluster, web, logic } = await setUp({ ...openRules, authorize });
     const { snapshot, handled } = await cluster.settled(logic.execute(write('confidential')));
     expect([snapshot.exists, handled]).toEqual([undefined, true]);

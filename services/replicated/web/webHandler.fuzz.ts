@@ -17,6 +17,7 @@ import {
   type WebRequest,
 } from '../../operations/http/httpExchange.js';
 import { decodeRejection } from '../model/rejectionCodec.js';
+import { forbidsCreation } from '../model/state/instanceCommand.js';
 import { replicate } from '../replicate.js';
 import { InstantGroup } from '../testSupport/instantGroup.fixture.js';
 import { tallyChart } from '../testSupport/tallyMachine.fixture.js';
@@ -152,7 +153,7 @@ class WebUsers {
   #outage: RaftError | undefined;
 
   constructor(dice: Dice) {
-    const machines = replicate({ m: tallyChart });
+    const machines = replicate({ m: tallyChart }, { create: { m: true } });
     [this.#dice, this.#group, this.#explains] = [dice, new InstantGroup(machines), dice.oneIn(2)];
     const users = [...[0, 1, 2].map(dice.pick(userForms)), { id: { check } }];
     for (const key of 'ab') {
@@ -179,10 +180,12 @@ class WebUsers {
         transferMs: 1,
       },
       identify: (request) => users[Number(request.header('user'))],
-      authorize: async ({ user, action, event, input, find }) =>
+      authorize: async ({ user, key, action, event, input, find }) =>
         action === 'read'
           ? user !== users[2] || mayRead(2, (await find())?.context.items.length)
-          : event?.type !== 'close' && input !== 'forbidden',
+          : action === 'start'
+            ? input !== 'forbidden' && !key.startsWith('unstartable')
+            : event.type !== 'close',
       view: ({ key, snapshot }) => ({
         context: key === 'large' ? 'x'.repeat(3_000) : snapshot.context.items.length,
       }),
@@ -231,7 +234,7 @@ class WebUsers {
       this.#polls.delete(polls[0]!);
     } else
       await this[
-        dice.pick(['read', 'send', 'send', 'poll', 'poll', 'poll', 'err', 'cut', 'stall'])
+        dice.pick(['read', 'send', 'send', 'poll', 'poll', 'poll', 'create', 'err', 'cut', 'stall'])
       ](user, key);
     await this.#group.clock.pass(dice.pick([0, 0, 0, 100, 11_000]));
     for (const it of this.#polls) this.#comparePoll(it);
@@ -293,6 +296,22 @@ class WebUsers {
       'what a rejection tells',
       [reason === 'threw', message === 'explained'],
       [this.#explains || mayRead(user, count), this.#explains],
+    );
+  }
+
+  /** An event creates an instance only if its user may start it. */
+  async create(user: number): Promise<void> {
+    const [dice, { store }] = [this.#dice, this.#group];
+    const mayStart = dice.oneIn(2);
+    const key = `${mayStart ? 'new' : 'unstartable'}${store.version}`;
+    const start = dice.pick([undefined, 'strict', false, 'strictExisting'] as const);
+    const flags = { start, strict: dice.oneIn(2), isBrief: dice.oneIn(2) };
+    const events = [{ type: 'add', n: 7 }];
+    const { text } = await this.#post(user, { op: 'send', key, id: 'first', events, ...flags });
+    checkEqual(
+      'the result of a first event',
+      [JSON.parse(text).outcomes[0].handled, this.#group.stateOf(key)?.context.items],
+      mayStart && !forbidsCreation(start) ? [true, [7]] : [undefined, undefined],
     );
   }
 

@@ -27,7 +27,7 @@ const cart = setup({
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
   states: { open: { on: { hold: 'held', close: 'closed' } }, held: {}, closed: { type: 'final' } },
 });
-const machines = replicate({ cart }, { storedAs: { cart: 'basket' } });
+const machines = replicate({ cart }, { storedAs: { cart: 'basket' }, create: { cart: true } });
 const keys = Array.from({ length: 40 }, (_, number) => `c${number}`);
 
 const changePlan = (adminPort: number) => {
@@ -67,7 +67,7 @@ describe('connect', () => {
     const onServer = (key: string) =>
       machines.actor(first.server, 'cart', key).execute({ type: 'hold' }, patient);
     await onServer('c0');
-    await Promise.all(keys.map(onServer));
+    await Promise.all(keys.slice(1).map(onServer));
 
     await eventually(() => plan({ type: 'leave', groups: ['shop'] }));
     await first.server.stopped;
@@ -80,6 +80,7 @@ describe('connect', () => {
     const client = stoppedLater(await connect<typeof machines>(server.url!, patient));
     const logic = client.actor('cart', 'ann');
     const ended = toPromise(createActor(logic).start());
+    await logic.start(patient);
     await logic.execute({ type: 'add' }, patient);
     await devServer(replicate({ cart }), options);
     const { snapshot } = await logic.execute({ type: 'close' }, patient);

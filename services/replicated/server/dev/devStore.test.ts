@@ -9,7 +9,7 @@ import { memoryDevStores } from '../testSupport/memoryDevStore.fixture.js';
 import { devIdentity, unfitText } from './devStore.js';
 
 const chartOf = (states: Record<string, object>) => createMachine({ initial: 'open', states });
-const full = chartOf({ open: { on: { pay: 'paid' } }, paid: {} });
+const full = chartOf({ open: { on: { pay: 'paid', wait: {} } }, paid: {} });
 const cut = chartOf({ open: {} });
 
 /** Returns a log in which `a` is open, and `c` and `b` are paid. */

@@ -387,6 +387,7 @@ describe('the events of a request', () => {
       } as never,
       { authorize },
       new ManualClock(),
+      () => {},
     );
     const { outcomes } = await service.send(
       { user: 'ann', userId: 'ann' },

@@ -93,7 +93,9 @@ export function useRepairs(): Repairs {
       for (const type of ['after', 'done', 'error', 'always']) types.delete(type);
       const body = (
         <>
-          {key === undefined && <Field label="Key; a new key creates its instance" name="key" />}
+          {key === undefined && (
+            <Field label="Key; a new key creates its instance, except for a workflow" name="key" />
+          )}
           <Field label="Event type" name="type" list="types" />
           <datalist id="types">
             {[...types].map((type) => (
