@@ -155,7 +155,7 @@ async function repliesWithoutCreating({ boxOf }: Subject): Promise<void> {
   const error = await errorOf(logic.execute(put(2), options));
   expect(error).toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'notDone', reason: 'missing' });
   expect((await logic.execute(put(1), patient)).reply).toEqual(itemOf(1));
-  for (const n of [2, 3]) {
+  for (const n of [2, 2]) {
     const result = await logic.execute(put(n), options);
     expect([result.reply, 'snapshot' in result]).toEqual([itemOf(2), false]);
     scramble(result);
@@ -210,11 +210,13 @@ async function copiesForEachActor({ boxOf }: Subject): Promise<void> {
 
 async function honoursOptions({ boxOf }: Subject): Promise<void> {
   const logic = boxOf('c');
-  for (const n of [1, 2])
+  for (const n of [1, 1])
     expectBox(
       (await call(logic.execute<'put', true, string>, put(n), { ...patient, id: 'once' })).snapshot,
       1,
     );
+  const other = await errorOf(logic.execute(put(2), { ...patient, id: 'once' }));
+  expect(other).toMatchObject({ reason: 'idReused', outcome: 'done' });
   const signal = AbortSignal.abort('no need');
   const aborted = [
     logic.execute(put(3), { signal }),

@@ -57,6 +57,7 @@ it.each([0, 1_000])(
       const result = logic.result();
       await other.execute({ type: 'step' });
       await other.execute({ type: 'finish' });
+      await other.forget();
       await other.start({ input: { name: 'the next' } });
       return result;
     };

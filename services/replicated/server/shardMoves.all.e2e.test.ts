@@ -72,13 +72,13 @@ describe('a move of instances', () => {
   });
 
   it('carries ids only to a group that can store them', async () => {
-    const { first, second, ...cluster } = await twoGroups({ holdLevel: 6 });
+    const { first, second, ...cluster } = await twoGroups({ holdLevel: 9 });
     const key = keys.find((it) => machines.shardOf('cart', it) >= 128)!;
     const hold = () =>
       machines.actor(first.server, 'cart', key).execute({ type: 'hold' }, { ...patient, id: 'a' });
     const { index } = await hold();
     await cluster.join();
-    await cluster.expectReason('shop/2 needs feature level 7');
+    await cluster.expectReason('shop/2 needs feature level 10');
     expect(await hold()).toMatchObject({ index, handled: true });
 
     await second.server.stop();

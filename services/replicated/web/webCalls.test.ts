@@ -109,7 +109,9 @@ describe('an event for a missing instance', () => {
     let mayStart = false;
     const authorize: JournalOptions['authorize'] = ({ action }) => action !== 'start' || mayStart;
     const { page, run, lines } = setUp({ authorize }, atLevel(level, machines));
-    await expect(run(page.execute(write('a'), { id: 'x' }))).rejects.toThrow('start');
+    await expect(run(page.execute(write('a'), { id: 'x' }))).rejects.toMatchObject({
+      message: remedy,
+    });
     expect(await lines()).toBeUndefined();
     mayStart = true;
     await run(page.execute(write('a'), { id: 'x' }));

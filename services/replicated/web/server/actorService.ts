@@ -231,17 +231,16 @@ export class ActorService {
     if (typeof start === 'object' || forbidsCreation(start)) return this.#execute(command, options);
     const deadline = new Deadline(this.#clock, options);
     const existingOnly: SendCommand = { ...command, start: start ? 'strictExisting' : false };
-    let result: SendResult;
-    try {
-      result = await this.#execute(existingOnly, options);
-    } catch (error) {
-      // Below feature level 7, a command cannot forbid the creation, so a read takes its place.
-      if (start !== undefined || rejectionTextOf(error, 'noCreateOption') === undefined)
-        throw error;
-      if ((await find()) === undefined)
-        await access.assertAllowed({ action: 'start', input: undefined });
-      return this.#execute(command, deadline.nextOptions());
-    }
+    const result = await this.#execute(existingOnly, options).catch(
+      async (error: unknown): Promise<SendResult> => {
+        // Below feature level 7, a command cannot forbid the creation, so a read takes its place.
+        if (start !== undefined || rejectionTextOf(error, 'noCreateOption') === undefined)
+          throw error;
+        if ((await find()) !== undefined) return this.#execute(command, deadline.nextOptions());
+        const outcomes = command.events.map(() => ({ error: '', reason: 'missing' }) as const);
+        return { index: 0, version: 0, at: this.nowMs(), outcomes };
+      },
+    );
     if (!result.outcomes.some(hasReason('missing'))) return result;
     if (await this.#mayCreate(access)) return this.#execute(command, deadline.nextOptions());
     const error = `${idOf(command)}: ${creationRemedy}`;
