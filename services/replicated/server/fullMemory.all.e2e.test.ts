@@ -289,7 +289,7 @@ it('a migration that will not fit is refused by a check, an upgrade and a deploy
 });
 
 it('a full server keeps old ids, refuses new work, and ends its workflows', async () => {
-  const credit = assign({ cents: ({ context }: any) => context.cents + 1 });
+  const credit: any = assign({ cents: ({ context }: any) => context.cents + 1 });
   const wallet = createMachine({ context: { cents: 0 }, on: { credit: { actions: credit } } });
   const order = createMachine({
     initial: 'open',
@@ -341,14 +341,14 @@ it('finished instances make room for accepted work, and their keys stay used', a
   const charge = activity(() => bank.then(() => `${++chargeCount}`.padEnd(2_000)), {
     concurrency: 20,
   });
-  const actions = assign({ response: ({ event }: any) => event.output });
+  const actions: any = assign({ response: ({ event }: any) => event.output });
   const order = setup({ actors: { charge } }).createMachine({
     initial: 'paying',
     states: {
       paying: { invoke: { src: 'charge', onDone: { target: 'paid', actions } } },
       paid: { type: 'final' },
     },
-  } as never);
+  });
   const machines: Replicated<any> = replicate({ order });
   const { server } = await localServer(machines, { dataBytesMax });
   const keys = await start(machines, server, 600);

@@ -174,7 +174,7 @@ it('only the ids that a client generates expire after ten minutes', slow, async 
   const { cluster, web, page, run, lines, sendAsOldPage } = setUp();
   const execute = vi.spyOn(cluster, 'execute');
   await run(page.execute(write('generated')));
-  const id = (execute.mock.lastCall![0] as { id: string }).id.replace('web//', '');
+  const id = String(Object(execute.mock.lastCall![0]).id).replace('web//', '');
   const retry = { op: 'send', ...address, id, isBrief: true, events: [write('generated')] };
   for (const waitMs of [0, 570_000, 120_000]) {
     expect((await lines())!.length).toBeLessThan(4);

@@ -64,12 +64,12 @@ describe.each([true, false])('a client (has the code: %s)', (hasCode) => {
 });
 
 it('only a call with an id may lack its snapshot, for each kind of logic and their union', () => {
-  async function calls(client: Client, id: string | undefined) {
+  async function calls(client: Client, untyped: MachinesClient, id: string | undefined) {
     const [strict, chartless] = [machines.actor(client, 'order', 'k'), client.actor('order', 'k')];
     const plain = machines.actor(client, 'counter', 'k');
     const loose =
       id === undefined
-        ? (client as MachinesClient).actor('order', 'k')
+        ? untyped.actor('order', 'k')
         : (machines as Replicated<any>).actor(client, 'order', 'k');
     // @ts-expect-error -- an id does not replace the input
     await strict.start({ id });
