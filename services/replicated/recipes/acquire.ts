@@ -3,7 +3,7 @@ import type { SnapshotFrom } from 'xstate';
 import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/warnings.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
-import { type OwnerOptions, RecipeClient } from './recipeClient.js';
+import { hasState, mayBeLate, type OwnerOptions, RecipeClient } from './recipeClient.js';
 import type { Holder, Semaphore } from './semaphore.js';
 
 /** The XState actor logic that represents one replicated lock or semaphore. */
@@ -67,9 +67,9 @@ export async function tryAcquire(
   return new Acquisition(logic, options).tryOnce();
 }
 
-/** Returns the current holders in a snapshot, with their tokens. */
-export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder[] {
-  return context.holders;
+/** Returns the current holders in a snapshot, with their tokens. A new watcher shows none. */
+export function holdersOf(snapshot: SnapshotFrom<Semaphore>): readonly Holder[] {
+  return hasState(snapshot) ? snapshot.context.holders : [];
 }
 
 interface QueuedClaim {
@@ -148,7 +148,7 @@ class Acquisition {
       sentMs,
       renew: async (timeoutMs) => {
         const event = { type: 'renew', claim, token, leaseMs } as const;
-        const { snapshot } = await logic.execute(event, { timeoutMs });
+        const { snapshot } = await logic.execute(event, { timeoutMs, ...mayBeLate });
         return snapshot.context.holders.some(
           (holder) => holder.claim === claim && holder.token === token,
         );

@@ -1,12 +1,14 @@
 /** Tests all recipes together, on an in-process cluster in real time. */
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createActor, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
+import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { replicate } from '../replicate.js';
 import { acquire, holdersOf, tryAcquire } from './acquire.js';
 import { counter, counterOf } from './counter.js';
 import { cron } from './cron.js';
-import { election, lead } from './leaderElection.js';
+import { election, lead, leaderOf } from './leaderElection.js';
 import { map, mapOf } from './map.js';
 import { queue } from './queue.js';
 import { queueOf } from './queueClient.js';
@@ -57,6 +59,29 @@ describe('on one cluster', () => {
     expect(token).toBe(1);
     expect(ticks.every((tick) => tick % 50 === 0)).toBe(true);
     expect(new Set(ticks).size).toBe(3);
+  });
+
+  it('a lock or an item whose lease has ended is lost at its next renewal', async () => {
+    const clock = new ManualClock();
+    const printer = machines.actor(cluster, 'lock', 'late');
+    const grant = await acquire(printer, { clock });
+    await printer.execute({ type: 'release', claim: holdersOf(await printer.read())[0]!.claim });
+    const jobs = machines.actor(cluster, 'queue', 'late');
+    await queueOf(jobs).push('fold');
+    const item = await queueOf(jobs).take({ clock });
+    await jobs.execute({ type: 'giveBack', token: item.token });
+    const losses = [grant, item].map(({ signal }) => once(signal, 'abort'));
+    clock.advance(4_000);
+    await Promise.all(losses);
+    for (const { signal } of [grant, item])
+      expect(signal.reason.message).toContain('it expired before the renewal');
+  });
+
+  it('a watcher shows no holder, leader or runner before its first state', () => {
+    const first = createActor(machines.actor(cluster, 'election', 'new')).getSnapshot();
+    expect([holdersOf(first), leaderOf(first)]).toEqual([[], undefined]);
+    const job = createActor(machines.actor(cluster, 'cron', 'new')).getSnapshot();
+    expect(runnerOf(job)).toBeUndefined();
   });
 
   it('a queue, a map and a counter store their values', async () => {

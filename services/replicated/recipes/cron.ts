@@ -6,6 +6,9 @@
  * A run covers all ticks that were due when it was claimed, so no tick is claimed twice and a late
  * job does not run once per missed tick. A run never starts before its tick in log time, and runs
  * of one job never overlap.
+ *
+ * No transition takes a claim that has lost, or an event of a run that has ended. So `execute`
+ * rejects those as `unhandled`, and a call that succeeds proves that its sender has the run.
  */
 import { assign, setup } from 'xstate';
 import { now } from '../sandbox/stepContext.js';
@@ -38,7 +41,8 @@ export type CronEvent =
   | { readonly type: 'look' }
   /**
    * Asks to run the job for the scheduled times from `tickMs` to `atMs`, the runner's current time.
-   * The event is ignored if it is applied after the deadline `latestMs`.
+   * No transition takes the event if those times are not due or are already claimed, if another run
+   * is in progress, or after the deadline `latestMs`.
    */
   | {
       readonly type: 'claim';

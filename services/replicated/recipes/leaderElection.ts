@@ -5,7 +5,13 @@
  * An election is a lock whose waiters are the candidates.
  */
 import type { SnapshotFrom } from 'xstate';
-import { type AcquireOptions, acquire, type Grant, type SemaphoreLogic } from './acquire.js';
+import {
+  type AcquireOptions,
+  acquire,
+  type Grant,
+  holdersOf,
+  type SemaphoreLogic,
+} from './acquire.js';
 import { type Semaphore, semaphore } from './semaphore.js';
 
 /** The election machine: a semaphore with one permit. */
@@ -56,8 +62,8 @@ export async function lead<T>(
 }
 
 /** Returns the name and token of the leader in a snapshot, if there is one. */
-export function leaderOf({ context }: SnapshotFrom<Semaphore>) {
-  const [leader] = context.holders;
+export function leaderOf(snapshot: SnapshotFrom<Semaphore>) {
+  const [leader] = holdersOf(snapshot);
   return leader === undefined ? undefined : { name: leader.holder, token: leader.token };
 }
 

@@ -33,6 +33,7 @@ export interface QueueContext {
   readonly taken: readonly TakenItem[];
 }
 
+/** While no item is taken, `execute` rejects `renew`, `giveBack` and `leave` as `unhandled`. */
 export type QueueEvent =
   | { readonly type: 'push'; readonly value: unknown }
   /** Takes the next item. If this consumer (`claim`) already holds an item, renews its lease. */

@@ -4,7 +4,7 @@ import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import type { Queue, TakenItem } from './queue.js';
-import { type OwnerOptions, RecipeClient } from './recipeClient.js';
+import { mayBeLate, type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 
@@ -130,7 +130,7 @@ function createTakenItem<V>(
   const { leaseMs } = options;
   const renew = async (timeoutMs: number) => {
     const event = { type: 'renew', claim, token, leaseMs } as const;
-    const { snapshot } = await logic.execute(event, { timeoutMs });
+    const { snapshot } = await logic.execute(event, { timeoutMs, ...mayBeLate });
     return snapshot.context.taken.some((takenItem) => takenItem.token === token);
   };
   const giveBack = () => logic.execute({ type: 'giveBack', token });

@@ -55,7 +55,8 @@ it.each([
 
 it('a watch leaves no timer or listener, and does not begin after an abort', async () => {
   const { clock, controller, client } = setUp();
-  const watch = () => client.watch(fromTransition(() => 0, 0) as never, 100, () => 'seen');
+  const watch = () =>
+    client.watch(fromTransition((it) => it, { n: 0 }) as never, 100, () => 'seen');
   expect(await watch()).toBe('seen');
   expect([clock.timers, getEventListeners(controller.signal, 'abort')]).toEqual([0, []]);
   controller.abort();

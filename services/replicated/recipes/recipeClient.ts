@@ -2,10 +2,10 @@
 
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import { type Random, systemRandom } from '../../../actors/basics/random.js';
-import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import { backoffMs, type RetryPolicy, sleep } from '../../../actors/time/retry.js';
+import type { EventOptions } from '../client/eventOptions.js';
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 
 export interface OwnerOptions {
@@ -15,6 +15,22 @@ export interface OwnerOptions {
   readonly clock?: Clock | undefined;
   /** The source of random claim ids. Default: the system's random number generator. */
   readonly random?: Random | undefined;
+}
+
+interface RetryOptions extends Pick<EventOptions, 'rejectUnhandled'> {
+  readonly validForMs?: number;
+  readonly isUninterruptible?: boolean;
+}
+
+/**
+ * The option for an event that may lose a race or follow the end of its lease. No transition takes
+ * it then, and the client learns that from the resulting state.
+ */
+export const mayBeLate = { rejectUnhandled: false } as const;
+
+/** Whether a watcher has received a state. Its context is empty until then, and no recipe's is. */
+export function hasState({ context }: { readonly context: object }): boolean {
+  return Object.keys(context).length > 0;
 }
 
 export class RecipeClient {
@@ -39,13 +55,13 @@ export class RecipeClient {
   async executeWithRetry<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,
     event: Parameters<ReplicatedLogic<M>['execute']>[0],
-    options: { readonly validForMs?: number; readonly isUninterruptible?: boolean } = {},
+    options: RetryOptions = {},
   ): Promise<{ readonly snapshot: SnapshotFrom<M>; readonly sentMs: number }> {
-    const { validForMs = Infinity, isUninterruptible = false } = options;
+    const { validForMs = Infinity, isUninterruptible = false, ...eventOptions } = options;
     for (;;) {
       this.signal?.throwIfAborted();
       const sentMs = this.clock.monotonicMs();
-      const callOptions: CallOptions = isUninterruptible ? {} : { signal: this.signal };
+      const callOptions = { ...eventOptions, ...(!isUninterruptible && { signal: this.signal }) };
       try {
         const { snapshot } = await logic.execute(event, callOptions);
         if (this.clock.monotonicMs() - sentMs < validForMs) return { snapshot, sentMs };
@@ -83,6 +99,7 @@ export class RecipeClient {
       this.signal?.addEventListener('abort', abort, { once: true });
       actor.subscribe({
         next: (snapshot) => {
+          if (!hasState(snapshot)) return;
           const value = select(snapshot as SnapshotFrom<M>);
           if (value !== undefined) endWait(value);
         },

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/evidence/testSupport/manualClock.js';
 import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
-import { cron } from './cron.js';
-import { every, runCron, runnerOf } from './runCron.js';
+import { type CronEvent, cron } from './cron.js';
+import { every, type Run, runCron, runnerOf } from './runCron.js';
 
 it(
   'a runner that waits for a distant tick takes over the tick that another one owes',
@@ -35,6 +35,34 @@ it(
     expect(ticks).toEqual([await owed]);
   },
 );
+
+it('a runner that loses its claim does not repeat it, and claims later ticks', slow, async () => {
+  const cluster = new SimulatedClients({ cron });
+  const [ticks, claims] = [[] as number[], [] as string[]];
+  const stops = [new AbortController(), new AbortController()];
+  const winners: number[] = [];
+  const runners = stops.map((stop, runner) => {
+    const program = cluster.program();
+    const logic = program.logic<typeof cron>('cron');
+    const execute = (event: CronEvent, options: object): Promise<unknown> => {
+      if (event.type === 'claim') claims.push(event.claim);
+      return logic.execute(event, options);
+    };
+    const work = ({ tickMs }: Run): void => {
+      ticks.push(tickMs);
+      winners.push(runner);
+      stop.abort();
+    };
+    const options = { clock: program.clock, signal: stop.signal, schedule: every(2_000) };
+    return runCron({ ...logic, execute } as never, work, options);
+  });
+  await cluster.runUntil(7_000);
+  expect(winners.toSorted((a, b) => a - b)).toEqual([0, 1]);
+  expect(ticks[1]! - ticks[0]!).toBe(2_000);
+  // Both runners claim the first tick, and the loser claims the second.
+  expect([claims.length, new Set(claims).size]).toEqual([3, 3]);
+  await Promise.all(runners);
+});
 
 it('an idle job has no runner', () => {
   expect(runnerOf({ context: {} } as never)).toBeUndefined();

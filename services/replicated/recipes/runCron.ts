@@ -4,7 +4,7 @@ import { type KnownOptions, warnOfUnknownOptions } from '../../../actors/basics/
 import type { ReplicatedLogic } from '../client/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
-import { type OwnerOptions, RecipeClient } from './recipeClient.js';
+import { mayBeLate, type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 /** The XState actor logic that represents one replicated cron job. */
 export type CronLogic = ReplicatedLogic<Cron>;
@@ -194,7 +194,7 @@ class CronRunner {
     const mayRepeat = delivery === 'atLeastOnce';
     const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
     const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
-    const retryOptions = { validForMs, isUninterruptible: true };
+    const retryOptions = { validForMs, isUninterruptible: true, ...mayBeLate };
     const { snapshot, sentMs } = await this.#client.executeWithRetry(
       this.#logic,
       event,
@@ -241,7 +241,7 @@ class CronRunner {
       sentMs,
       renew: async (timeoutMs) => {
         const event = { type: 'renew', claim, token, leaseMs } as const;
-        const { snapshot } = await logic.execute(event, { timeoutMs });
+        const { snapshot } = await logic.execute(event, { timeoutMs, ...mayBeLate });
         const { run } = snapshot.context;
         return run?.claim === claim && run.token === token;
       },

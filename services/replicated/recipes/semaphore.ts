@@ -44,7 +44,10 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
       readonly mayWait: boolean;
     }
-  /** Renews the lease on a granted permit. A lease that has expired cannot be renewed. */
+  /**
+   * Renews the lease on a granted permit. A lease that has expired cannot be renewed. While nobody
+   * holds a permit, `execute` rejects the event as `unhandled`.
+   */
   | {
       readonly type: 'renew';
       readonly claim: string;
@@ -53,7 +56,8 @@ export type SemaphoreEvent =
     }
   /**
    * Releases the permit with this token, if the client (`claim`) still holds it. Without a token,
-   * releases any permit that the client holds. Also removes the client from the queue.
+   * releases any permit that the client holds. Also removes the client from the queue. While nobody
+   * holds a permit, `execute` rejects the event as `unhandled`.
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 
