@@ -36,8 +36,8 @@ async function printJobs(connection: ActorConnection, job: string | undefined): 
   const jobs = job === undefined ? (await boardAt(connection).read()).context.jobs : [job];
   if (jobs.length === 0) console.log('no job is waiting or running');
   for (const name of jobs) {
-    const snapshot = await jobAt(connection, name).read();
-    if (snapshot.context.plan === undefined) throw unknownJobError(name);
+    const snapshot = await jobAt(connection, name).find();
+    if (snapshot?.context.plan === undefined) throw unknownJobError(name);
     const progress = jobProgress(snapshot, Date.now());
     console.log(`${name}: ${progress.state}, ${snapshot.context.plan.app}`);
     for (const line of jobProgressLines(progress)) console.log(`  ${line}`);

@@ -38,7 +38,11 @@ import { type Job, job } from './job/job.js';
 import { type Board, board } from './job/jobQueue.js';
 
 /** The replicated state machine of a MapReduce coordinator, for its servers and its clients. */
-export const mapReduceMachines = replicate({ job, board });
+export const mapReduceMachines = replicate(
+  { job, board },
+  // The event `submit` carries the plan, so one log entry both creates and starts a job.
+  { create: { job: true } },
+);
 
 /** The actor key of the board, the cluster's single queue of unfinished jobs. */
 export const boardKey = 'main';

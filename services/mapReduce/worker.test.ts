@@ -1,8 +1,10 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { createActor } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
+import { jobProgress, leftOut } from './job/jobProgress.js';
 import { jobAt, mapReduceMachines } from './mapReduceMachines.js';
 import { examplePlan } from './testSupport/examplePlan.fixture.js';
-import { waitForState, workOn } from './worker.js';
+import { waitForState, workOn, workOnce } from './worker.js';
 
 let cluster: Cluster<any, any, any, any>;
 beforeEach(async () => {
@@ -17,6 +19,23 @@ it('truncates a failure reason that is too long for a command', async () => {
   const end = await workOn({ job, worker: 'w', perform });
   expect(end?.value).toBe('failed');
   expect(end?.context.failure).toMatch(/: x{500}$/u);
+});
+
+it('goes on after its report was superseded', async () => {
+  const job = jobAt(cluster, 'one');
+  await job.execute({ type: 'submit', plan: examplePlan({ files: 2 }) });
+  const { value, context } = (await workOnce({
+    job,
+    worker: 'w',
+    perform: async ({ token }) => void (await job.execute({ type: 'report', token })),
+  }))!;
+  expect([value, context.doneCount]).toEqual(['mapping', 1]);
+});
+
+it('shows a waiting job for a watcher that has no state yet', () => {
+  const snapshot = createActor(jobAt(cluster, 'one')).getSnapshot();
+  expect(jobProgress(snapshot, 0)).toMatchObject({ state: 'waiting', inputBytes: 0 });
+  expect(leftOut(snapshot.context)).toEqual([]);
 });
 
 it('does not wait once the signal has aborted', async () => {

@@ -31,7 +31,10 @@ export interface WorkerOptions {
 /** The longest time that an idle worker waits for a task before it asks again, in ms. */
 const taskWaitMs = 5_000;
 
-/** Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. */
+/**
+ * Runs tasks until the job ends. Returns the job's final snapshot, or undefined if aborted. Rejects
+ * with the reason `ended` if the job has ended so long ago that it was removed.
+ */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   for (;;) {
     const snapshot = await workOnce(options);
@@ -90,14 +93,18 @@ async function sendWithRetry(
   const isAborted = (): boolean => signal?.aborted === true;
   while (!isAborted()) {
     try {
-      return (await job.execute(event, { signal })).snapshot;
+      // No transition takes a superseded report, or a request that precedes the submission.
+      return (await job.execute(event, { signal, rejectUnhandled: false })).snapshot;
     } catch (error) {
       if (isAborted()) break;
       if (!(error instanceof RaftError)) throw error;
       if (error.code === 'RAFT_STOPPED' || error.code === 'RAFT_VERSION') throw error;
     }
     // The job may have ended, in which case it accepts no events.
-    const current = await job.read({ signal }).catch(() => undefined);
+    const current = await job.read({ signal }).catch((error: unknown) => {
+      if (error instanceof RaftError && error.reason === 'ended') throw error;
+      return undefined;
+    });
     if (current !== undefined && current.status !== 'active') return current;
     await sleep(options.clock ?? systemClock(), backoffMs('progress'), signal);
   }

@@ -9,6 +9,9 @@
  *
  * Publishing is an ordinary, idempotent task, so a worker may die during it.
  *
+ * No transition takes the report of a superseded attempt, a second `submit`, or a `cancel` while
+ * the job is publishing, so `execute` rejects those as `unhandled`.
+ *
  * Each event resets a single timer for the earliest deadline, which is cheaper than one per task.
  */
 import { assign, type SnapshotFrom, setup } from 'xstate';
@@ -24,7 +27,8 @@ import {
   submitJob,
 } from './jobTasks.js';
 
-const initialContext: JobContext = {
+/** The context of a job that has not been submitted. */
+export const initialContext: JobContext = {
   plan: undefined,
   maps: [],
   reduces: [],

@@ -1,6 +1,6 @@
 /** Summarizes a job's progress for display. */
 
-import type { JobSnapshot } from './job.js';
+import { initialContext, type JobSnapshot } from './job.js';
 import type { JobContext, JobStage } from './jobContext.js';
 import { failureMessage } from './jobFailures.js';
 import { fileOf, type InputFile, locateRange, splitOf } from './jobPlan.js';
@@ -28,11 +28,17 @@ export interface JobProgress {
   readonly failure: string | undefined;
 }
 
-/** Computes a job's progress. `nowMs` is the caller's wall-clock time. */
+const unsubmitted = { value: 'waiting', context: initialContext } as const;
+
+/**
+ * Computes a job's progress. `nowMs` is the caller's wall-clock time. A watcher that has no state
+ * yet shows a job that is waiting.
+ */
 export function jobProgress(
-  { value, context }: Pick<JobSnapshot, 'value' | 'context'>,
+  snapshot: Pick<JobSnapshot, 'value' | 'context'>,
   nowMs: number,
 ): JobProgress {
+  const { value, context } = typeof snapshot.value === 'string' ? snapshot : unsubmitted;
   const { plan, maps, tasks, submittedMs, endedMs } = context;
   const isMapping = maps.length === 0;
   const mapTokens = isMapping ? tasks : maps;
@@ -83,7 +89,7 @@ export interface LeftOut {
 }
 
 /** Lists the input that a job skipped. */
-export function leftOut({ plan, skipped }: JobContext): readonly LeftOut[] {
+export function leftOut({ plan, skipped = [] }: JobContext): readonly LeftOut[] {
   return skipped.map(({ task, from, to, reason }) => {
     return { ...locateRange(plan!, task, { from, to }), reason };
   });

@@ -11,15 +11,17 @@ import { boardAt, jobAt } from '../mapReduceMachines.js';
  */
 export async function cancelJob(connection: ActorConnection, name: string): Promise<void> {
   const job = jobAt(connection, name);
-  const { plan } = (await job.read()).context;
+  const plan = (await job.find())?.context.plan;
   if (plan === undefined) throw unknownJobError(name);
-  const state = await job.execute({ type: 'cancel' }).then(
+  // No transition takes the event while the job is publishing.
+  const state = await job.execute({ type: 'cancel' }, { rejectUnhandled: false }).then(
     ({ snapshot }) => snapshot.value,
     // The event is rejected if the job has already ended, so check whether that is the cause.
     async (error: unknown) => {
-      const { status, value } = await job.read();
-      if (status === 'active') throw error;
-      return value;
+      const current = await job.find();
+      if (current === undefined) throw unknownJobError(name);
+      if (current.status === 'active') throw error;
+      return current.value;
     },
   );
   if (state !== 'cancelled') {

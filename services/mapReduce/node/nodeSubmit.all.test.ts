@@ -5,12 +5,17 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import type { ActorConnection } from '../../replicated/client/followChanges.js';
-import type { JobSnapshot } from '../job/job.js';
+import { replicate } from '../../replicated/replicate.js';
+import type { Assignment } from '../job/assignment.js';
+import { type JobSnapshot, job } from '../job/job.js';
+import { board } from '../job/jobQueue.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';
 import { readOutputs } from '../testSupport/outputs.fixture.js';
 import { watchState } from '../watchState.js';
+import { workOn } from '../worker.js';
 import { cancelJob } from './nodeCancelJob.js';
 import { createJobPlan, submit } from './nodeSubmit.js';
 import { runWorker } from './nodeWorker.js';
@@ -190,7 +195,66 @@ function waitForJob(name: string, predicate: (snapshot: JobSnapshot) => boolean)
   });
 }
 
+describe('a job that has ended and was removed', () => {
+  beforeEach(async () => {
+    await cluster.stop();
+    const stateMachine = replicate({ job, board }, { create: { job: true }, finalKeptMs: 0 });
+    cluster = await createCluster({ servers: 1, stateMachine });
+  });
+
+  async function cancelAndAwaitRemoval(name: string): Promise<void> {
+    await jobAt(cluster, name).execute({ type: 'cancel' });
+    await eventually(async () => expect(await jobAt(cluster, name).exists()).toBe(false));
+  }
+
+  it('leaves the board, and does not keep a worker from the next job', async () => {
+    const name = await submit(cluster, await createPlan());
+    await cancelAndAwaitRemoval(name);
+    const outFolder = path.join(folder, 'other');
+    await submit(cluster, { ...(await createPlan()), outFolder });
+    const stop = new AbortController();
+    const working = runWorker({ connection: cluster, signal: stop.signal });
+    await eventually(async () => expect(await jobs()).toEqual([]));
+    stop.abort();
+    await working;
+    expect(readOutputs(outFolder)).toEqual(['a 2', 'b 1']);
+    await expect(cancelJob(cluster, name)).rejects.toThrow(`there is no job ${name}`);
+  });
+
+  it('ends the worker that reports to it', async () => {
+    const name = await submit(cluster, await createPlan());
+    const perform = () => cancelAndAwaitRemoval(name);
+    const working = workOn({ job: jobAt(cluster, name), worker: 'w', perform });
+    await expect(working).rejects.toMatchObject({ reason: 'ended' });
+    expect(await jobAt(cluster, name).exists()).toBe(false);
+  });
+
+  it('runs under its name again only after it was forgotten', async () => {
+    const event = { type: 'submit', plan: await createPlan() } as const;
+    const logic = jobAt(cluster, 'nightly');
+    await logic.execute(event);
+    await expect(logic.execute(event)).rejects.toMatchObject({ reason: 'unhandled' });
+    await cancelAndAwaitRemoval('nightly');
+    await expect(logic.execute(event)).rejects.toMatchObject({ reason: 'ended' });
+    await logic.forget();
+    expect((await logic.execute(event)).snapshot.value).toBe('mapping');
+  });
+});
+
 describe('cancelling a job', () => {
+  it('is rejected while the job is publishing', async () => {
+    const name = await submit(cluster, await createPlan());
+    const perform = async ({ stage }: Assignment): Promise<void> => {
+      if (stage !== 'publishing') return;
+      refusal = await cancelJob(cluster, name).catch((error: unknown) => error);
+    };
+    let refusal: unknown;
+    expect((await workOn({ job: jobAt(cluster, name), worker: 'w', perform }))?.value).toBe('done');
+    expect(refusal).toEqual(
+      new JobRefused(`job ${name} is publishing, and can no longer be cancelled`),
+    );
+  });
+
   it('removes it from the board and deletes its folder, idempotently', async () => {
     const name = await submit(cluster, await createPlan());
     await cancelJob(cluster, name);

@@ -126,9 +126,9 @@ async function removeEndedJobFolders(
 ): Promise<string[]> {
   const removalMessages: string[] = [];
   for (const name of jobsWithFolders(outFolder)) {
-    // A job that this cluster does not know is reported as active. Its folder is kept, because the
-    // job may belong to another cluster.
-    const { status, value } = await jobAt(connection, name).read();
+    // The folder of a job that this cluster does not know is kept, because the job may belong to
+    // another cluster.
+    const { status = 'active', value } = (await jobAt(connection, name).find()) ?? {};
     if (status === 'active') continue;
     removeJobFolder({ outFolder }, name);
     removalMessages.push(`removed ${new JobFolder(outFolder, name).path}: its job is ${value}`);

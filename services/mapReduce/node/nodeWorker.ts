@@ -91,7 +91,12 @@ async function workOnNextJob(
   const { connection } = worker;
   for (const hasWork of [hasUnassignedTask, hasAssignableTask]) {
     for (const name of jobs) {
-      const snapshot = await jobAt(connection, name).read({ signal });
+      const snapshot = await jobAt(connection, name).find({ signal });
+      if (snapshot === undefined) {
+        // The job has ended so long ago that it was removed.
+        await boardAt(connection).execute({ type: 'remove', job: name });
+        return true;
+      }
       const isActive = !hasEnded(snapshot);
       if (isActive && !hasWork(snapshot.context)) continue;
       const latest = isActive ? await runTasks(name, name === jobs[0], worker) : snapshot;
@@ -102,7 +107,7 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. A missing plan means that the job ended long ago. */
+/** Whether a queued job has ended. It has no plan if a late event has created it again. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }

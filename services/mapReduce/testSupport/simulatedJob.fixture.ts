@@ -1,17 +1,18 @@
 /**
  * Runs a job in the simulator, with workers that die, stall and report twice, and with bad records.
  */
-import { createActor, type SnapshotFrom } from 'xstate';
+import type { SnapshotFrom } from 'xstate';
 import type { FaultWindow } from '../../../sim/faults/fault.js';
 import {
   type Program,
   SimulatedClients,
 } from '../../replicated/testSupport/simulatedClients.fixture.js';
 import type { Assignment } from '../job/assignment.js';
-import { type Job, job } from '../job/job.js';
+import { initialContext, type Job, job } from '../job/job.js';
 import type { JobContext, JobEvent } from '../job/jobContext.js';
 import { formatLocation } from '../job/jobPlan.js';
 import { board } from '../job/jobQueue.js';
+import { watchState } from '../watchState.js';
 import { workOn } from '../worker.js';
 import { examplePlan } from './examplePlan.fixture.js';
 import {
@@ -106,7 +107,10 @@ export async function simulateJob(
   { seed, windows, mishaps, workMs, bad = [], isSkipping = false }: JobSchedule,
   { untilMs = 60_000, machine = job }: { untilMs?: number; machine?: typeof job } = {},
 ): Promise<SimulatedEnd> {
-  const world = new SimulatedClients({ job: machine, board }, { seed, windows });
+  const world = new SimulatedClients(
+    { job: machine, board },
+    { seed, windows, options: { create: { job: true } } },
+  );
   const files = new SimulatedFiles(bad);
   const done = { mapping: 0, reducing: 0, publishing: 0 };
   const workers: { program: Program; tokens: number[] }[] = [];
@@ -165,7 +169,7 @@ async function sendUntilAcknowledged(program: Program, event: JobEvent): Promise
   for (;;) {
     const result = await program
       .logic<Job>('job')
-      .execute(event)
+      .execute(event, { rejectUnhandled: false })
       .catch(() => undefined);
     if (result !== undefined) return;
   }
@@ -173,13 +177,12 @@ async function sendUntilAcknowledged(program: Program, event: JobEvent): Promise
 
 /** Records a job's states, and any change of a task's winning attempt. */
 function watch(owner: Program, nowMs: () => number) {
-  const actor = createActor(owner.logic<Job>('job'));
   const changed: string[] = [];
   const since: [SnapshotFrom<Job>['value'], number][] = [];
-  let latest = actor.getSnapshot() as SnapshotFrom<Job>;
+  let latest = job.resolveState({ value: 'waiting', context: initialContext });
   const counted = new Map<string, number>();
-  actor.subscribe((snapshot) => {
-    latest = snapshot as SnapshotFrom<Job>;
+  watchState(owner.logic<Job>('job'), (snapshot) => {
+    latest = snapshot;
     if (since.at(-1)?.[0] !== latest.value) since.push([latest.value, nowMs()]);
     const { maps, reduces, tasks } = latest.context;
     const isMapping = maps.length === 0;
@@ -193,6 +196,5 @@ function watch(owner: Program, nowMs: () => number) {
       });
     }
   });
-  actor.start();
   return { changed, since, latest: () => latest, isOver: () => latest.status !== 'active' };
 }
