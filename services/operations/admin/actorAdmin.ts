@@ -323,18 +323,22 @@ export interface ActorAdmin {
   /** Returns the recent steps, oldest first. Resolves with null if the instance does not exist. */
   history(instance: InstanceName): Promise<{ readonly entries: readonly HistoryEntry[] } | null>;
   /** Returns the number of a receiver's dead letters, and the oldest 100. It need not exist. */
-  deadLetters(
-    instance: InstanceName,
-  ): Promise<{ readonly count: number; readonly messages: readonly DeadLetter[] }>;
+  deadLetters(instance: InstanceName): Promise<{
+    readonly count: number;
+    readonly messages: readonly DeadLetter[];
+    /** @internal Set if the receiver has ended and was removed, and its key is still used. */
+    readonly isKeyUsed?: true;
+  }>;
   /** Returns a page of the stored instances, for `findUnfitInstances`. The format may change. */
   dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
   /** @internal Returns the progress of a deploy, also while some groups are down. */
   deploy?(): Promise<DeployProgress>;
-  /** Creates an instance with this input. It is skipped if the instance exists. */
+  /** Creates an instance with this input. It is skipped if it exists, and rejected for a used key. */
   start(request: InstanceName & { readonly input?: unknown }): Promise<RepairResult>;
   /**
-   * Sends an event. A single instance is created if it does not exist. With an `id`, each instance
-   * applies the event once, however often the call is repeated.
+   * Sends an event, which is rejected unless a transition takes it. A single instance is created if
+   * it does not exist, unless it is a workflow. With an `id`, each instance applies the event once,
+   * however often the call is repeated.
    */
   send(
     request: RepairRequest & { readonly event: AdminEvent; readonly id?: string | undefined },
@@ -355,7 +359,7 @@ export interface ActorAdmin {
   pause(request: RepairRequest): Promise<RepairResult>;
   /** Applies the messages and timers that have waited, in order, and runs the activities again. */
   resume(request: RepairRequest): Promise<RepairResult>;
-  /** Removes an instance in any state, with its history and its dead letters. */
+  /** Removes an instance in any state, with its history and dead letters, and frees its key. */
   forget(request: RepairRequest): Promise<RepairResult>;
   /** @internal Erases forgotten instances from the files of all servers. */
   erase?(request: EraseRequest): Promise<EraseResult>;

@@ -52,6 +52,7 @@ import {
   noDeadLettersReason,
   obstacleOf,
   type RepairReply,
+  usedKeyReason,
 } from '../reads/listing/instanceSummary.js';
 import { listLimitMax, summarize } from '../reads/listing/scanInstances.js';
 import {
@@ -311,13 +312,14 @@ async function history(connection: ActorConnection, instance: InstanceName) {
 async function deadLetters(connection: ActorConnection, instance: InstanceName) {
   const catalog = await readCatalog(connection);
   const query = { inspect: 'deadLetters', ...catalog.resolveReceiver(instance) } as const;
-  const { summary, messages = [] } = (await inspect(connection, query)) ?? {};
+  const { summary, messages = [], isKeyUsed } = (await inspect(connection, query)) ?? {};
   // This throws for a misspelt machine.
   if (summary === undefined) catalog.resolve(instance);
   const { toPublic } = catalog;
   return {
     count: summary?.deadLetters ?? 0,
     messages: messages.map((it) => ({ ...it, from: toPublic(it.from), to: toPublic(it.to) })),
+    ...(isKeyUsed && { isKeyUsed }),
   };
 }
 
@@ -435,6 +437,10 @@ async function plan(
   const instance =
     receiver?.summary ?? (await inspect(connection, { inspect: 'describe', machine, key }));
   if (instance === null) {
+    if ((await inspect(connection, { inspect: 'deadLetters', machine, key }))?.isKeyUsed) {
+      const outcome = operation === 'forget' ? 'planned' : 'skipped';
+      return { machine, key, outcome, reason: usedKeyReason };
+    }
     const outcome = operation === 'send' ? 'planned' : 'skipped';
     return { machine, key, outcome, reason: missingReason };
   }

@@ -59,6 +59,8 @@ export interface InspectReplies {
   readonly deadLetters: {
     readonly summary?: InstanceSummary | undefined;
     readonly messages?: readonly DeadLetter[];
+    /** Set if the instance has ended and was removed, and its key is still used. */
+    readonly isKeyUsed?: true;
   } | null;
 }
 
@@ -101,7 +103,8 @@ export function inspect(
         ...describeMessage(letter, waitsSinceMs(letter)),
         error: letter.error!,
       }));
-    return { inspected: { summary: summaryAt(store, address), messages } };
+    const key = store.receipts.isKeyUsed(address) && ({ isKeyUsed: true } as const);
+    return { inspected: { summary: summaryAt(store, address), messages, ...key } };
   }
   const instance = store.get(address);
   if (instance === undefined) return { inspected: null };

@@ -18,6 +18,7 @@ import {
   missingReason,
   obstacleOf,
   type RepairReply,
+  repeatedIdReason,
   summaryAt,
   summaryOf,
 } from '../../reads/listing/instanceSummary.js';
@@ -90,13 +91,21 @@ export class Repairs {
     const freesKey = operation === 'forget' && command.where === undefined;
     if (freesKey && store.receipts.freeKey(address, context.logTimeMs)) return { outcome: 'done' };
     const instance = store.get(address);
-    const reason = skipReasonOf(command, instance, summaryAt(store, address));
+    const reason = this.isRepeatedSend(command, address)
+      ? undefined
+      : skipReasonOf(command, instance, summaryAt(store, address));
     const reply: RepairReply =
       reason === undefined
         ? this.#repair(command, instance, index)
         : { outcome: 'skipped', reason };
     const after = store.get(address);
     return after === undefined ? reply : { ...reply, value: summaryOf(after).value };
+  }
+
+  /** A repeated event for a named instance is reported as such, even if the instance has ended. */
+  protected isRepeatedSend({ operation, where, id }: RepairCommand, address: string): boolean {
+    if (operation !== 'send' || where !== undefined || id === undefined) return false;
+    return this.parts.context.store.receipts.get(address, id) !== undefined;
   }
 
   /** Only `send` and the operations on dead letters may lack their instance. */
@@ -143,9 +152,14 @@ export class Repairs {
     const { kind: _, operation: _operation, where: _where, event = null, ...target } = command;
     const sendCommand = { ...target, kind: 'send', events: [event], strict: true } as const;
     const { outcomes, duplicate } = events.sendAll(sendCommand, index, context.logTimeMs);
-    if (duplicate) return { outcome: 'skipped', reason: 'it has seen this id before' };
+    if (duplicate) return { outcome: 'skipped', reason: repeatedIdReason };
     const outcome = outcomes[0]!;
-    if ('error' in outcome) return { outcome: 'rejected', reason: outcome.error };
+    if ('error' in outcome) {
+      // The error names an option of `execute`, which an operator does not have.
+      const reason =
+        outcome.reason === 'unhandled' ? 'no transition takes the event' : outcome.error;
+      return { outcome: 'rejected', reason };
+    }
     return { outcome: 'done', ...(!outcome.handled && { reason: 'no transition took the event' }) };
   }
 

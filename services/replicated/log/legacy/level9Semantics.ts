@@ -3,9 +3,11 @@
  * classes, and `legacyCode.ts` lets an event create a workflow.
  *
  * A removed instance leaves no record of its key. An id matches any event, and the fields `strict`
- * and `isBrief` of a call are ignored.
+ * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
+ * skipped for that reason, even if it is a repetition.
  */
 import { ClientEvents } from '../applying/clientEvents.js';
+import { Repairs } from '../applying/repairs.js';
 import { currentSemantics, type Semantics } from '../applying/semantics.js';
 import { Timers } from '../applying/timers.js';
 
@@ -27,8 +29,15 @@ class Level9Events extends ClientEvents {
   }
 }
 
+class Level9Repairs extends Repairs {
+  protected override isRepeatedSend(): boolean {
+    return false;
+  }
+}
+
 export const level9Semantics: Semantics = {
   ...currentSemantics,
   Timers: Level9Timers,
   ClientEvents: Level9Events,
+  Repairs: Level9Repairs,
 };
