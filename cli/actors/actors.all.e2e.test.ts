@@ -56,7 +56,7 @@ it('sorts a list, and takes numbers and dates as bounds', async () => {
 });
 
 it('shows and repairs instances in two groups, before and after they move', async () => {
-  const machines = orderMachines();
+  const machines = orderMachines({ create: { order: true } });
   const groups: Record<string, Group> = {};
   const neighbours = {
     execute: (group: string, command: unknown) => groups[group]!.execute(command),
@@ -123,8 +123,56 @@ it('shows and repairs instances in two groups, before and after they move', asyn
     expect(await run(line), line).toMatchObject({ exitCode });
 });
 
+describe('a workflow', () => {
+  async function serveOrders(options: object = {}) {
+    const orders = new TroubledOrders({ create: { order: false }, ...options });
+    const { run } = await serve({ actors: orders.admin });
+    const expectRun = async (line: string, exitCode: number, pattern: RegExp): Promise<void> => {
+      const { stdout, stderr, ...result } = await run(line);
+      expect([result.exitCode, stdout + stderr], line).toEqual([
+        exitCode,
+        expect.stringMatching(pattern),
+      ]);
+    };
+    return { orders, expectRun };
+  }
+
+  it('keeps its key after its removal, until it is forgotten', async () => {
+    const { orders, expectRun } = await serveOrders({ finalKeptMs: 1_000 });
+    await expectRun('send order a --event close', 1, /a +rejected +order\/a does not exist/u);
+    await expectRun('start order a', 0, /a +done +open/u);
+    await expectRun('send order a --event close --id 1', 0, /a +done +closed/u);
+    await expectRun('send order a --event close --id 1', 0, /seen this id/u);
+    await expectRun('send order a --event pay --id 1', 1, /used for another event/u);
+    await expectRun('send order a --event close', 1, /it is final/u);
+    orders.tick(1_000);
+    await expectRun('send order a --event close --id 1', 0, /seen this id/u);
+    for (const command of ['show', 'history', 'start', 'send --event pay --dry-run'])
+      await expectRun(`${command} order a`, 1, /has ended, and its final state is gone/u);
+    await expectRun('send order a --event pay', 1, /has ended/u);
+    await expectRun('forget order a --dry-run', 0, /a +planned/u);
+    await expectRun('forget order --all', 0, /No instance matches/u);
+    await expectRun('forget order a', 0, /a +done/u);
+    await expectRun('show order a', 1, /there is no instance order\/a/u);
+    await expectRun('start order a', 0, /a +done +open/u);
+  });
+
+  it('rejects an event that no transition takes, and takes it later under the same id', async () => {
+    const { expectRun } = await serveOrders();
+    for (const key of 'abc') await expectRun(`start order ${key}`, 0, /1 done/u);
+    await expectRun('send order a --event confirm', 1, /open +no transition takes the event\n/u);
+    await expectRun('send order a b --event reserve', 0, /2 done/u);
+    const confirmAll = 'send order --all --event confirm --id 1';
+    await expectRun(confirmAll, 1, /note\nc +rejected.*2 done, 1 rejected.*failed for 1 of 3/su);
+    await expectRun('send order c --event reserve', 0, /1 done/u);
+    await expectRun(confirmAll, 0, /2 skipped, 1 done/u);
+    await expectRun('pause order a', 0, /1 done/u);
+    await expectRun('send order a --event note', 1, /it is paused/u);
+  });
+});
+
 describe('the routes of actors', () => {
-  const { admin: actors } = new TroubledOrders();
+  const { admin: actors } = new TroubledOrders({ create: { order: true } });
   const json = { 'content-type': 'application/json' };
 
   it.each([
@@ -136,7 +184,7 @@ describe('the routes of actors', () => {
     const { run } = await serve({ ...tokens, actors });
     const actual: string[] = [];
     for (const flag of ['', ` --token ${token}`, ` --token ${adminToken}`]) {
-      const results = [await run(`list${flag}`), await run(`send order a --event other${flag}`)];
+      const results = [await run(`list${flag}`), await run(`send order a --event note${flag}`)];
       actual.push(results.map(({ exitCode }) => (exitCode === 0 ? 'yes' : 'no')).join(' '));
     }
     expect(actual).toEqual(expected);

@@ -30,11 +30,11 @@ const filterNames = [
 ];
 
 const repairDescriptions: Readonly<Record<RepairOperation, string>> = {
-  send: 'send an event; an instance that is named by its key is created if needed',
+  send: 'send an event, and fail unless a transition takes it; a workflow needs start first',
   retry: 'resume failed instances, or start the next attempt of retrying ones now',
   pause: 'hold back the timers, activities and messages of instances, and reject their events',
   resume: 'let paused instances continue',
-  forget: 'remove instances in any state',
+  forget: 'remove instances in any state, and free their keys',
   discard: 'remove the dead letters of instances',
 };
 
@@ -82,7 +82,7 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
   addSubcommand('check <module>', 'show what a deploy would do, and which instances do not fit')
     .option('--backup <file>', 'read this backup instead of a running cluster; - is stdin')
     .action((file: string, options: CheckActorsOptions) => actions.checkActors(file, options));
-  addSubcommand('start <machine> <key>', 'create an instance, unless it exists')
+  addSubcommand('start <machine> <key>', 'create an instance, unless it exists or has ended')
     .option('--input <json>', 'the input of the machine: \'{"customer":"ann"}\'', inputValue)
     .action((machine: string, key: string, options: AdminOptions & { input?: [unknown] }) =>
       actions.startActor({ machine, key, input: options.input?.[0] }, options),

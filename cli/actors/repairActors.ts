@@ -9,6 +9,7 @@ import type {
   RepairRequest,
 } from '../../services/operations/admin/actorAdmin.js';
 import { AdminHttpError } from '../../services/operations/admin/httpAdmin.js';
+import { repeatedIdReason } from '../../services/replicated/reads/listing/instanceSummary.js';
 import { badInput, CliError } from '../cliError.js';
 import { leftColumn, textTable } from '../terminal/textTable.js';
 import {
@@ -67,11 +68,20 @@ export async function repairActors(
     if (isComplete || instances.length > 0)
       printInstances(options, { instances, isComplete }, lines);
   }
-  const isMissing = ({ outcome, value }: RepairOutcome) =>
-    keys.length > 0 && outcome === 'skipped' && value === undefined;
-  const failures = instances.filter((it) => hasFailed(it) || isMissing(it)).length;
+  const failures = instances.filter(
+    (it) => hasFailed(it) || (keys.length > 0 && isWronglySkipped(operation, it)),
+  ).length;
   if (failures > 0)
     throw new CliError(`${operation} failed for ${failures} of ${instances.length}`);
+}
+
+/** An instance that is named by its key must exist. It must also take an event, now or earlier. */
+function isWronglySkipped(
+  operation: RepairOperation,
+  { outcome, value, reason }: RepairOutcome,
+): boolean {
+  if (outcome !== 'skipped') return false;
+  return operation === 'send' ? reason !== repeatedIdReason : value === undefined;
 }
 
 export async function startActor(

@@ -2,6 +2,7 @@
 import { waitTexts } from '../../services/operations/admin/activityWaits.js';
 import type {
   ActivityDescription,
+  ActorAdmin,
   AdminEvent,
   ErrorDescription,
   FieldRange,
@@ -97,12 +98,8 @@ export async function showActor(name: InstanceName, options: AdminOptions): Prom
   const instance = await withAdmin(options, (admin) => admin.describe(name));
   if (instance !== null && instance.deadLetters === undefined)
     return printInstances(options, instance, descriptionLines(instance));
-  const { count, messages } = await withAdmin(options, (admin) =>
-    admin.deadLetters(name).catch((error: unknown) => {
-      // A server of an earlier release lacks this route.
-      if (instance === null) return { count: 0, messages: [] };
-      throw error;
-    }),
+  const { count, messages, isKeyUsed } = await withAdmin(options, (admin) =>
+    instance === null ? remainsOf(admin, name) : admin.deadLetters(name),
   );
   const lines = messages.flatMap((it) => [messageText(it), `  ${it.error}`]);
   const remedy = 'use `actors retry --messages` or `actors discard`';
@@ -111,7 +108,12 @@ export async function showActor(name: InstanceName, options: AdminOptions): Prom
       ...(instance === null ? [] : descriptionLines(instance)),
       ...sectionLines({ rejected: [`${deadLettersText(count)}: ${remedy}`, ...lines] }),
     ]);
-  if (instance === null) throw missingInstance(name);
+  if (instance === null) throw missingInstance(name, isKeyUsed);
+}
+
+/** Reads what is kept for an instance that does not exist. An earlier release lacks this route. */
+function remainsOf(admin: ActorAdmin, name: InstanceName): ReturnType<ActorAdmin['deadLetters']> {
+  return admin.deadLetters(name).catch(() => ({ count: 0, messages: [] }));
 }
 
 function deadLettersText(count: number): string {
@@ -120,7 +122,10 @@ function deadLettersText(count: number): string {
 
 export async function showActorHistory(name: InstanceName, options: AdminOptions): Promise<void> {
   const history = await withAdmin(options, (admin) => admin.history(name));
-  if (history === null) throw missingInstance(name);
+  if (history === null) {
+    const { isKeyUsed } = await withAdmin(options, (admin) => remainsOf(admin, name));
+    throw missingInstance(name, isKeyUsed);
+  }
   const columns = ['time', 'cause', 'event', 'state', 'note'].map(leftColumn);
   const rows = history.entries.map((entry) => [
     timeText(entry.atMs),
@@ -133,8 +138,10 @@ export async function showActorHistory(name: InstanceName, options: AdminOptions
   printInstances(options, history, rows.length === 0 ? [empty] : textTable(columns, rows));
 }
 
-function missingInstance(name: InstanceName): CliError {
-  return new CliError(`there is no instance ${idOf(name)}`);
+function missingInstance(name: InstanceName, isKeyUsed = false): CliError {
+  if (!isKeyUsed) return new CliError(`there is no instance ${idOf(name)}`);
+  const remedy = 'use `actors forget` to free its key';
+  return new CliError(`${idOf(name)} has ended, and its final state is gone; ${remedy}`);
 }
 
 function noteOf({ error, attempt, status, isIgnored }: HistoryEntry): string {
