@@ -59,8 +59,10 @@ export async function actors(relays: Relays): Promise<System> {
         });
         return watcher.start();
       });
+      // The probe ignores a request for an activity while it runs one.
+      const options = { timeoutMs, rejectUnhandled: false };
       const send = (type: string) =>
-        writing.actor('probe', type).execute({ type, to: 'receiver' }, { timeoutMs });
+        writing.actor('probe', type).execute({ type, to: 'receiver' }, options);
       return {
         send: () =>
           Promise.all([
