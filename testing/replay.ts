@@ -13,6 +13,7 @@ import { PathFailed } from './pathFailedError.js';
 import { isStale, watchMark } from './staleResults.js';
 import {
   type AnySut,
+  allowUnhandled,
   type RunOptions,
   runAndStop,
   type TestEvent,
@@ -51,7 +52,7 @@ export function replayPath(
     try {
       await sut.check(expected);
       let { nowMs } = path.initial.clock;
-      for (const { event, snapshot, clock, isTimer, isLate } of path.steps) {
+      for (const { event, snapshot, clock, lines, isTimer, isLate } of path.steps) {
         const afterMs = clock.nowMs - nowMs;
         const isWait = event === waitEvent;
         expected = snapshot;
@@ -61,7 +62,7 @@ export function replayPath(
         // An earlier result of the actor already shows whether the system can take a stale one.
         let isUnderstood = stale === undefined || actorEndedBy(event) !== actorEndedBy(stale);
         const sent = isUnderstood ? event : watchMark(event, () => (isUnderstood = true));
-        const send = () => sut.send(sent, { afterMs }, snapshot);
+        const send = () => allowUnhandled(sut.send(sent, { afterMs }, snapshot), { lines });
         try {
           await (isWait || isLate === true ? withoutStoppedWarning(event, send) : send());
         } catch (error) {

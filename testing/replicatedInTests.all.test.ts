@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createActor, setup } from 'xstate';
+import { assign, createActor, createMachine, type EventObject, setup } from 'xstate';
 import { replicate } from '../services/replicated/replicate.js';
 import { activity } from '../services/replicated/step/activity.js';
 import { createTestCluster } from './createTestCluster.js';
+import { testEvents } from './replay.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
@@ -116,5 +117,18 @@ describe('replicated machines in a test cluster', () => {
     const onWarning = (message: string) => expect(message).toContain('deadlines were not tested');
     const { untaken, paths } = await testPaths(turnstile, { events, sut, onWarning });
     expect([untaken, paths]).toEqual([[], 6]);
+  });
+
+  it('differ from a chart that takes an event which they reject', async () => {
+    const deaf = replicate({ bell: createMachine({}) });
+    const sut = () => {
+      const cluster = createTestCluster({ stateMachine: deaf });
+      const logic = deaf.actor(cluster, 'bell', 'front');
+      const send = (event: EventObject) => cluster.settled(logic.execute(event));
+      return { send, check: () => {}, stop: () => cluster.stop() };
+    };
+    const bell = createMachine({ on: { ring: {} } });
+    const ringing = testEvents(bell, { events: [{ type: 'ring' }], sut });
+    await expect(ringing).rejects.toThrow('no transition of bell/front takes the event');
   });
 });

@@ -6,9 +6,11 @@ import type {
   EventObject,
   SnapshotFrom,
 } from 'xstate';
+import type { RaftError } from '../actors/raftError.js';
 import { type AfterEventType, afterEventType } from '../machines/xstate/xstateInternals.js';
 import type { WarningOptions, Warnings } from '../properties/search/warnings.js';
 import { messageOf } from './formatState.js';
+import type { ModelState } from './model/model.js';
 
 /**
  * Every event of a test: the machine's own, and those of timers, waits, actors and child machines.
@@ -46,7 +48,8 @@ export interface Sut<M extends AnyStateMachine> {
   /**
    * Advances the system's time by `afterMs`, and then performs `event`. For a timer's event, such
    * as `xstate.after.1000.order.placed`, only advance the time. Do the same for the event
-   * `xstate.after.0.wait`, which is a plain wait during which no timer should fire.
+   * `xstate.after.0.wait`, which is a plain wait during which no timer should fire. For an event
+   * that the machine ignores, it may reject as `execute` does, with the reason `unhandled`.
    */
   send(event: EventFromLogic<M>, time: { readonly afterMs: number }): unknown;
   /** Compares the system with the machine's current state, and throws if they differ. */
@@ -112,6 +115,18 @@ function abortable(sut: AnySut, signal: AbortSignal): AnySut {
     send: (event, time, next) => call(() => sut.send(event, time, next)),
     check: (expected) => call(() => sut.check(expected)),
   };
+}
+
+/**
+ * Returns the result of a system's `send` for a step of the model. A replicated instance rejects an
+ * event that no transition takes, and so agrees with a model that takes none either.
+ */
+export function allowUnhandled(sent: unknown, { lines }: Pick<ModelState, 'lines'>): unknown {
+  if (lines.length > 0 || !isThenable(sent)) return sent;
+  return Promise.resolve(sent).catch((error: unknown) => {
+    const { code, reason } = Object(error) as Partial<RaftError>;
+    if (code !== 'RAFT_APPLY_THREW' || reason !== 'unhandled') throw error;
+  });
 }
 
 export function isThenable(value: unknown): boolean {

@@ -11,6 +11,7 @@ import type { Model, ModelState } from './model/model.js';
 import { PathFailed } from './pathFailedError.js';
 import {
   type AnySut,
+  allowUnhandled,
   isThenable,
   type RunOptions,
   runAndStop,
@@ -226,7 +227,7 @@ class TimedReplay {
     this.sentEvents.push(event);
     this.entries.push(event);
     this.#enter(next);
-    await this.#send(event, afterMs);
+    await allowUnhandled(this.#send(event, afterMs), next);
     await this.#check();
   }
 
