@@ -34,7 +34,7 @@ async function startTrial() {
   const machines = replicate({ trial });
   const cluster = createTestCluster({ seed: 1, stateMachine: machines });
   const logic = machines.actor(cluster, 'trial', '7');
-  await cluster.settled(logic.execute({ type: 'go' }));
+  await cluster.settled(logic.start());
   const counts = { rpcs: 0, elections: 0 };
   cluster.rpcs$.subscribe(({ type }) => {
     counts.rpcs++;

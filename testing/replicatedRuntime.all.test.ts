@@ -58,8 +58,9 @@ describe('the logic of an instance', () => {
   it('begins it once with input, and tells whether it exists', async () => {
     const { machines, cluster } = start({ order });
     const logic = machines.actor(cluster, 'order', '7');
-    const before = await cluster.settled(Promise.all([logic.exists(), logic.find(), logic.read()]));
-    expect(before).toMatchObject([false, undefined, { value: 'open' }]);
+    const before = await cluster.settled(Promise.all([logic.exists(), logic.find()]));
+    expect(before).toEqual([false, undefined]);
+    await expect(cluster.settled(logic.read())).rejects.toMatchObject({ reason: 'missing' });
     const first = await cluster.settled(logic.start({ input: { lines: [1] } }));
     const second = await cluster.settled(logic.start({ input: { lines: [2] } }));
     expect([first.created, second.created]).toEqual([true, false]);
@@ -131,17 +132,22 @@ describe('the logic of an instance', () => {
     cluster.crash(cluster.leader()!);
     const repeated = await add(1, 'a');
     expect(repeated).toMatchObject({ index: first.index, handled: true });
-    expect(repeated.snapshot.context.lines).toEqual([1]);
-    await expect(add(2, 'b')).rejects.toThrow('a negative line');
+    expect(repeated.snapshot?.context.lines).toEqual([1]);
+    await expect(add(-1, 'b')).rejects.toThrow('a negative line');
+    await expect(add(2, 'b')).rejects.toMatchObject({ reason: 'idReused' });
     await expect(add(2, '')).rejects.toThrow('an id must be a string of 1 to 256');
-    expect((await cluster.settled(logic.execute({ type: 'other' }))).handled).toBe(false);
+    const other = logic.execute({ type: 'other' }, { rejectUnhandled: false });
+    expect((await cluster.settled(other)).handled).toBe(false);
     await cluster.settled(logic.execute({ type: 'close' }));
-    await add(1, 'a');
+    expect(await add(1, 'a')).toEqual({ index: first.index, handled: true, snapshot: undefined });
     expect(await cluster.settled(logic.exists())).toBe(false);
   });
 
   it('lets concurrent events share an entry, but never those of one instance', async () => {
-    const { machines, cluster } = start({ order }, { input: { order: () => ({ lines: [] }) } });
+    const { machines, cluster } = start(
+      { order },
+      { input: { order: () => ({ lines: [] }) }, create: { order: true } },
+    );
     await cluster.advance(1_000);
     const add = (key: string, line: number) =>
       machines.actor(cluster, 'order', key).execute({ type: 'add', line });

@@ -119,7 +119,7 @@ function createGroups(seed: number, deployed?: Replicated<any>) {
 }
 
 describe('sharded instances', () => {
-  it.for([1, 2, 3])('keep their guarantees through moves and crashes, seed %i', async (seed) => {
+  it.for([1, 2, 4])('keep their guarantees through moves and crashes, seed %i', async (seed) => {
     const { below, groups, calls, machines, advance, settled, client } = createGroups(seed);
     const logics = keys.map((key) => machines.actor(client, 'peer', key));
     await settled(Promise.all(logics.map((logic) => logic.start())));

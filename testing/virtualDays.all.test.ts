@@ -35,16 +35,17 @@ const job = createMachine({
 });
 
 function open(startDate?: Date | number) {
+  const create = { job: true };
   // With `before`, the leader also follows the versions of the servers.
   const machines = replicate(
     { job },
-    { finalKeptMs: 99 * hourMs, version: 2, before: replicate({ job }) },
+    { create, finalKeptMs: 99 * hourMs, version: 2, before: replicate({ job }, { create }) },
   );
   const cluster = createTestCluster({ stateMachine: machines, startDate });
   onTestFinished(() => cluster.stop());
   const send = async (type: string, id: string, key = 'a'): Promise<readonly number[]> => {
     const call = machines.actor(cluster, 'job', key).execute({ type }, { id });
-    return (await cluster.settled(call)).snapshot.context.stamps;
+    return (await cluster.settled(call)).snapshot!.context.stamps;
   };
   return { machines, cluster, send };
 }
@@ -67,13 +68,13 @@ it.each(Object.keys(waits))(
   },
 );
 
-it('an id of an idle cluster expires after a day, and not before', async () => {
+it('an id of an idle cluster expires after a week, and not before', async () => {
   const { cluster, send } = open();
   for (const id of ['first', 'second']) {
     await send('stamp', id);
     await cluster.advance(20_000);
   }
-  await cluster.advance(24 * hourMs - 30_000);
+  await cluster.advance(7 * 24 * hourMs - 30_000);
   expect(await send('stamp', 'second')).toHaveLength(2);
   expect(await send('stamp', 'first')).toHaveLength(3);
 });

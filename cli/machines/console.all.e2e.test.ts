@@ -64,11 +64,12 @@ const shop = (port: number, http: number) => `
       lamp: { initial: 'off', states: { off: { on: { push: 'on' } }, on: {} } },
     },
   });
-  const machines = replicate({ order, door });
+  const machines = replicate({ order, door }, { create: { order: true } });
   const server = await devServer(machines, { port: ${port} });
   const longTimeout = { timeoutMs: ${hangTimeoutMs} };
   const send = (key, ...types) => Promise.all(types.map((type) =>
-    machines.actor(server, 'order', key).execute({ type, item: 'tea' }, longTimeout)));
+    machines.actor(server, 'order', key)
+      .execute({ type, item: 'tea' }, { ...longTimeout, rejectUnhandled: type !== 'sign' })));
   for (let first = 0; first < ${orderCount}; first += 200) {
     await Promise.all(Array.from({ length: 200 }, (_, n) => {
       const key = 'order-' + String(first + n).padStart(6, '0');

@@ -125,6 +125,7 @@ const source = `
 const edits =
   'action guard transition state field order delay timer invoke activity machine random'.split(' ');
 const patiently = { timeoutMs: hangTimeoutMs };
+const mayBeIgnored = { ...patiently, rejectUnhandled: false };
 
 type Cluster = Awaited<ReturnType<typeof machineCluster>>;
 
@@ -160,7 +161,7 @@ function startSales({ clients }: Cluster): () => Promise<void> {
       for (; !stopping.signal.aborted; await sleep(systemClock(), 400)) {
         const { handled } = await client
           .actor('till', `till${n}`)
-          .execute({ type: 'sell' }, patiently);
+          .execute({ type: 'sell' }, mayBeIgnored);
         if (handled) saleCount++;
       }
     }),
@@ -195,7 +196,7 @@ function workerOf(folder: string, { layout }: Cluster): (env: NodeJS.ProcessEnv)
 /** Returns the edits whose effects show, on a new instance or on one that has long been idle. */
 async function visibleEdits({ clients, http }: Cluster, key: string, dueAtMs: number) {
   const account = clients[0]!.actor('account', key);
-  const send = (type: string) => account.execute({ type }, patiently);
+  const send = (type: string) => account.execute({ type }, mayBeIgnored);
   const { context } = (await send('add')).snapshot;
   const { timers, children } = await describeIdle(http);
   const coupon = clients[0]!.actor('coupon', key).start(patiently);

@@ -15,6 +15,7 @@ const accounts = `
     on: {
       add: { actions: assign({ cents: ({ context }) => context.cents + Price.Gift }) },
       give: { actions: sendToInstance('account', ({ event }) => event.to, { type: 'add' }) },
+      other: {},
     },
   });
   export const machines = replicate({ account });
