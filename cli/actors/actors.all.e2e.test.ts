@@ -125,27 +125,31 @@ it('shows and repairs instances in two groups, before and after they move', asyn
 
 describe('a workflow', () => {
   async function serveOrders(options: object = {}) {
-    const orders = new TroubledOrders({ create: { order: false }, ...options });
-    const { run } = await serve({ actors: orders.admin });
-    const expectRun = async (line: string, exitCode: number, pattern: RegExp): Promise<void> => {
+    const states = {
+      open: { on: { pay: {}, reserve: 'reserved', close: 'closed' } },
+      reserved: { on: { confirm: 'confirmed' } },
+      confirmed: {},
+      closed: { type: 'final' },
+    } as const;
+    const stateMachine = replicate({ order: createMachine({ initial: 'open', states }) }, options);
+    const cluster = await createCluster({ servers: 1, stateMachine });
+    onTestFinished(() => cluster.stop());
+    const { run } = await serve({ actors: actorAdmin(cluster) });
+    return async (line: string, exitCode: number, pattern: RegExp): Promise<void> => {
       const { stdout, stderr, ...result } = await run(line);
       expect([result.exitCode, stdout + stderr], line).toEqual([
         exitCode,
         expect.stringMatching(pattern),
       ]);
     };
-    return { orders, expectRun };
   }
 
   it('keeps its key after its removal, until it is forgotten', async () => {
-    const { orders, expectRun } = await serveOrders({ finalKeptMs: 1_000 });
+    const expectRun = await serveOrders({ finalKeptMs: 0 });
     await expectRun('send order a --event close', 1, /a +rejected +order\/a does not exist/u);
     await expectRun('start order a', 0, /a +done +open/u);
-    await expectRun('send order a --event close --id 1', 0, /a +done +closed/u);
-    await expectRun('send order a --event close --id 1', 0, /seen this id/u);
-    await expectRun('send order a --event pay --id 1', 1, /used for another event/u);
-    await expectRun('send order a --event close', 1, /it is final/u);
-    orders.tick(1_000);
+    await expectRun('send order a --event close --id 1', 0, /a +done/u);
+    await eventually(() => expectRun('list order', 0, /No instance matches/u));
     await expectRun('send order a --event close --id 1', 0, /seen this id/u);
     for (const command of ['show', 'history', 'start', 'send --event pay --dry-run'])
       await expectRun(`${command} order a`, 1, /has ended, and its final state is gone/u);
@@ -158,7 +162,7 @@ describe('a workflow', () => {
   });
 
   it('rejects an event that no transition takes, and takes it later under the same id', async () => {
-    const { expectRun } = await serveOrders();
+    const expectRun = await serveOrders();
     for (const key of 'abc') await expectRun(`start order ${key}`, 0, /1 done/u);
     await expectRun('send order a --event confirm', 1, /open +no transition takes the event\n/u);
     await expectRun('send order a b --event reserve', 0, /2 done/u);
@@ -167,7 +171,16 @@ describe('a workflow', () => {
     await expectRun('send order c --event reserve', 0, /1 done/u);
     await expectRun(confirmAll, 0, /2 skipped, 1 done/u);
     await expectRun('pause order a', 0, /1 done/u);
-    await expectRun('send order a --event note', 1, /it is paused/u);
+    await expectRun('send order a --event pay', 1, /it is paused/u);
+  });
+
+  it('tells a repeated event from a new one after its end', async () => {
+    const expectRun = await serveOrders();
+    await expectRun('start order a', 0, /a +done +open/u);
+    await expectRun('send order a --event close --id 1', 0, /a +done +closed/u);
+    await expectRun('send order a --event close --id 1', 0, /seen this id/u);
+    await expectRun('send order a --event pay --id 1', 1, /used for another event/u);
+    await expectRun('send order a --event close', 1, /it is final/u);
   });
 });
 

@@ -5,7 +5,7 @@
 import { expect, vi } from 'vitest';
 import type { Actions } from '../actions.js';
 import { checkActors } from '../actors/checkActors.js';
-import { eraseActors, repairActors } from '../actors/repairActors.js';
+import { eraseActors, repairActors, startActor } from '../actors/repairActors.js';
 import { listActors, showActor, showActorHistory } from '../actors/showActors.js';
 import { CliError } from '../cliError.js';
 import { getKey, setKey } from '../cluster/admin/keyCommands.js';
@@ -35,6 +35,7 @@ const inProcessActions = {
   listActors,
   listMembers,
   repairActors,
+  startActor,
   repairShards,
   set: setKey,
   showActor,
