@@ -236,7 +236,8 @@ export class ClerkCommands extends ClerkInboxes {
       pause: isRunning || (clerk?.isCatchingUp && clerk.status === 'active'),
       send: isRunning || !clerk,
     }[operation as string];
-    if (!isMatch || !applies) return 'skipped';
+    const isRepeated = this.rules >= 10 && operation === 'send' && !where && this.#receipts.has(id);
+    if (!isRepeated && (!isMatch || !applies)) return 'skipped';
     if (operation === 'redeliver') return this.redeliver(key);
     if (operation === 'discard') {
       this.dropDeadLetters(key, 'discarded');
