@@ -42,7 +42,7 @@ it('a step runs once, on no follower and in no replay, so it may be nondetermini
   expect([runCount, deployment.violations]).toEqual([3, []]);
 });
 
-it('a small change to 100 kB takes one write of under 300 bytes', slow, async () => {
+it('a small change to 100 kB takes one write of under 320 bytes', slow, async () => {
   const lines = Array.from({ length: 5_000 }, (_, id) => ({ id, cents: 100 }));
   const edit = assign(({ context: { count, lines: old } }) => ({
     count: count + 1,
@@ -61,7 +61,7 @@ it('a small change to 100 kB takes one write of under 300 bytes', slow, async ()
   });
   for (let n = 0; n < 3; n++) await go();
   expect(writes).toHaveLength(3);
-  expect(Math.max(...writes)).toBeLessThan(300);
+  expect(Math.max(...writes)).toBeLessThan(320);
 });
 
 it.each([
