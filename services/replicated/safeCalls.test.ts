@@ -28,8 +28,10 @@ const wallet = createMachine({
   },
 });
 
+const courier = createMachine({ entry: sendToInstance('order', '7', { type: 'pay' }) });
+
 function open(level?: number) {
-  const machines = replicate({ order, wallet });
+  const machines = replicate({ order, wallet, courier });
   const stateMachine = level === undefined ? machines : atLevel(level, machines);
   const cluster = createTestCluster({ servers: 1, seed: 1, stateMachine });
   onTestFinished(() => cluster.stop());
@@ -54,7 +56,7 @@ function open(level?: number) {
     await cluster.advance(2 * hourMs);
   };
   const context = async () => (await cluster.settled(ann.read())).context;
-  return { cluster, seven, ann, warnings, outcomeOf, finish, context };
+  return { machines, cluster, seven, ann, warnings, outcomeOf, finish, context };
 }
 
 describe('the key of a removed workflow', () => {
@@ -101,6 +103,14 @@ it('no event, message or read stands in for the start of a workflow', async () =
   await cluster.settled(seven.start());
   const { snapshot } = await cluster.settled(seven.execute({ type: 'pay' }, { id: 'pay' }));
   expect(snapshot?.value).toBe('paid');
+});
+
+it('an early message that its sender does not take back waits for an operator', async () => {
+  const { machines, cluster, seven } = open();
+  await cluster.settled(machines.actor(cluster, 'courier', 'bob').start());
+  await cluster.settled(seven.start());
+  const { snapshot } = await cluster.settled(seven.retry({ messages: true }));
+  expect(snapshot.value).toBe('paid');
 });
 
 it.each([{}, { rejectUnhandled: false }])(

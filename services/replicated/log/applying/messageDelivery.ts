@@ -385,7 +385,8 @@ export class MessageDelivery {
       if (thrown instanceof CannotApply) throw thrown;
       if (steps.mustWait(thrown)) return 'backpressure';
       const instance = context.store.get(address);
-      if (thrown instanceof Rejection && thrown.reason === 'missing') return { reason: 'missing' };
+      if (thrown instanceof Rejection && thrown.reason === 'missing')
+        return this.refusalOfEarly(thrown);
       if (instance === undefined && context.store.receipts.isKeyUsed(address))
         return { reason: 'final' };
       const error = errorTextOf(thrown);
@@ -395,6 +396,11 @@ export class MessageDelivery {
       const isActive = parseState(instance.text).status === 'active';
       return isActive ? { reason: 'threw', error } : { reason: 'final' };
     }
+  }
+
+  /** A message that has overtaken its receiver's `start` is kept unless its sender takes it. */
+  protected refusalOfEarly(rejection: Rejection): Refusal {
+    return { reason: 'missing', error: errorTextOf(rejection) };
   }
 
   protected awaitsRepair(address: string): boolean {

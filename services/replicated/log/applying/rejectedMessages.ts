@@ -2,11 +2,13 @@
  * Decides the fate of a message that its receiver has not applied.
  *
  * The message returns to its sender as a bounce, the event `@undelivered`. Only the sender's step
- * shows whether a transition takes that event. If none does, and the receiver has failed or threw,
- * the message goes back to the receiver, which keeps it in its inbox or as a dead letter. If the
- * sender's chart could never take a bounce, a failed receiver keeps the message at once. A message
- * that comes back after the repair may have been overtaken, so it becomes a dead letter. So does
- * one that the repaired receiver ignores. A receiver at a limit returns the message for good.
+ * shows whether a transition takes that event. If none does, and the receiver has failed, threw or
+ * has not been started, the message goes back to the receiver, which keeps it in its inbox or as a
+ * dead letter.
+ *
+ * If the sender's chart could never take a bounce, a failed receiver keeps the message at once. A
+ * message that comes back after the repair may have been overtaken, so it becomes a dead letter. So
+ * does one that the repaired receiver ignores. A receiver at a limit returns the message for good.
  *
  * Invariant: a message is in one place at a time, and ends as applied, as taken back by its sender,
  * or as counted among the dropped ones.

@@ -4,15 +4,24 @@
  *
  * A removed instance leaves no record of its key. An id matches any event, and the fields `strict`
  * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
- * skipped for that reason, even if it is a repetition.
+ * skipped for that reason, even if it is a repetition. A message for an instance that has not been
+ * started never becomes a dead letter.
  */
 import { ClientEvents } from '../applying/clientEvents.js';
+import { MessageDelivery } from '../applying/messageDelivery.js';
+import type { Refusal } from '../applying/rejectedMessages.js';
 import { Repairs } from '../applying/repairs.js';
 import { currentSemantics, type Semantics } from '../applying/semantics.js';
 import { Timers } from '../applying/timers.js';
 
 class Level9Timers extends Timers {
   protected override markKeyUsed(): void {}
+}
+
+class Level9Delivery extends MessageDelivery {
+  protected override refusalOfEarly(): Refusal {
+    return { reason: 'missing' };
+  }
 }
 
 class Level9Events extends ClientEvents {
@@ -39,5 +48,6 @@ export const level9Semantics: Semantics = {
   ...currentSemantics,
   Timers: Level9Timers,
   ClientEvents: Level9Events,
+  MessageDelivery: Level9Delivery,
   Repairs: Level9Repairs,
 };
