@@ -689,23 +689,35 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartStepInterrupted",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
-  - name: RaftchartEventIdsExpireEarly fires
+  - name: RaftchartIdsWillFillMemory fires
     interval: 1m
     input_series:
-      - series: raftchart_event_id_retention_shortened{server="s1",group="main"}
-        values: 1x30
+      - series: raftchart_event_id_bytes{instance="a",group="main"}
+        values: 0+50x240
+      - series: raftchart_event_id_retention_seconds{instance="a",group="main"}
+        values: 604800x240
+      - series: raftchart_data_memory_bytes{instance="a",group="main"}
+        values: 30000+50x240
+      - series: raftchart_data_memory_limit_bytes{instance="a",group="main"}
+        values: 100000x240
     promql_expr_test:
-      - expr: count(ALERTS{alertname="RaftchartEventIdsExpireEarly",alertstate="firing"})
-        eval_time: 30m
+      - expr: count(ALERTS{alertname="RaftchartIdsWillFillMemory",alertstate="firing"})
+        eval_time: 4h
         exp_samples: [{ labels: "{}", value: 1 }]
-  - name: RaftchartEventIdsExpireEarly is quiet
+  - name: RaftchartIdsWillFillMemory is quiet
     interval: 1m
     input_series:
-      - series: raftchart_event_id_retention_shortened{server="s1",group="main"}
-        values: 0x30
+      - series: raftchart_event_id_bytes{instance="a",group="main"}
+        values: 0+5x240
+      - series: raftchart_event_id_retention_seconds{instance="a",group="main"}
+        values: 604800x240
+      - series: raftchart_data_memory_bytes{instance="a",group="main"}
+        values: 30000+5x240
+      - series: raftchart_data_memory_limit_bytes{instance="a",group="main"}
+        values: 100000x240
     promql_expr_test:
-      - expr: count(ALERTS{alertname="RaftchartEventIdsExpireEarly",alertstate="firing"})
-        eval_time: 30m
+      - expr: count(ALERTS{alertname="RaftchartIdsWillFillMemory",alertstate="firing"})
+        eval_time: 4h
         exp_samples: []
   - name: RaftchartClockOffset fires
     interval: 1m

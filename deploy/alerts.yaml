@@ -270,13 +270,26 @@ groups:
         annotations:
           summary: "Server {{ $labels.server }} has interrupted a step, and needs a restart"
           runbook: docs/2-guides/operations/troubleshooting.md#a-step-was-interrupted
-      - alert: RaftchartEventIdsExpireEarly
-        expr: max by (job, namespace, group) (raftchart_event_id_retention_shortened) == 1
-        for: 1m
-        labels: { severity: critical }
+      # Compares the free memory of a process with three forecasts for the ids of all its groups.
+      # The first two extend the growth of the last hour and of the last day, so that neither a past
+      # burst nor a daily peak counts; their 27 hours include those of "for". The third is the growth
+      # that is left until ids expire as fast as they come, one retention after they began to grow.
+      # It does not apply if they have grown for longer than that. Its hourly maximums hide restarts.
+      - alert: RaftchartIdsWillFillMemory
+        expr: >-
+          min by (job, namespace, instance) (raftchart_data_memory_limit_bytes - raftchart_data_memory_bytes > 0)
+          < 27 * 3600 * sum by (job, namespace, instance) (deriv(raftchart_event_id_bytes[1h]))
+          < 27 * 3600 * sum by (job, namespace, instance) (deriv(raftchart_event_id_bytes[1d]))
+          < (
+            sum by (job, namespace, instance) (
+              deriv(max_over_time(raftchart_event_id_bytes[1h])[1d:15m]) * raftchart_event_id_retention_seconds
+              - (raftchart_event_id_bytes - min_over_time(max_over_time(raftchart_event_id_bytes[1h])[8d:1h]))) >= 0
+            or sum by (job, namespace, instance) (raftchart_event_id_bytes) + Inf)
+        for: 3h
+        labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.group }} lacks memory for event ids, so a late retry applies twice"
-          runbook: docs/2-guides/operations/troubleshooting.md#event-ids-expire-early
+          summary: "Ids and keys will fill {{ $labels.instance }} within a day: lower idKeptMs, or raise --maxmemory"
+          runbook: docs/2-guides/operations/troubleshooting.md#ids-will-fill-the-memory
       - alert: RaftchartClockOffset
         expr: abs(raftchart_clock_offset_seconds) > 5
         for: 10m

@@ -70,15 +70,15 @@ scenario(
   },
 );
 
-scenario('DataNearLimit MemoryFull EventIdsExpireEarly ClockOffset', async (site) => {
+scenario('IdsWillFillMemory DataNearLimit MemoryFull ClockOffset', async (site) => {
   const [server] = await site.startGroup(1, ...withMachines, '--maxmemory', '200kb');
   const send = await server.sender();
-  await times(800, (n) => send('a', fill(0), { id: `${n}` }));
+  await site.provoke('IdsWillFillMemory', (round) =>
+    times(5, (n) => send('a', fill(0), { id: `${round} ${n}` })),
+  );
   await site.provoke('DataNearLimit MemoryFull', (round) =>
     times(10, (n) => send(`${round} ${n}`, fill(20_000), { timeoutMs: 1_000 })),
   );
-  await site.provoke('EventIdsExpireEarly', (round) => round > 0 || skipMinutes(server, 11));
-  await eventually(() => expect(server.process.output()).toContain('event ids expire after'));
   expect(server.process.output()).not.toContain('keys');
   await site.provoke('ClockOffset', () =>
     server.process.inject({ type: 'clock', shiftMs: 60_000 }),

@@ -1,7 +1,7 @@
 /**
  * Evaluates an alert rule, unchanged, on two real scrapes. `promtool` sees the condition persist
  * for half an hour: each gauge keeps its second value, and each counter repeats its increase every
- * minute.
+ * minute. A forecast gets four hours, in which the gauge that it extends repeats its increase too.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,10 +39,14 @@ export async function scrape(addresses: readonly string[], nowMs: number): Promi
   return series;
 }
 
-function valuesOf(series: string, first: number | undefined, second: number | undefined): string {
+const minutesOf = ({ expr }: Rule): number => (expr.includes('deriv(') ? 240 : 30);
+
+function valuesOf(rule: Rule, series: string, first?: number, second?: number): string {
   if (second === undefined) return `${first} stale`;
-  if (!/^\w+_(?:total|bucket|index)\{/u.test(series)) return `${first ?? '_'} ${second}x30`;
-  return `${first ?? 0}+${Math.max(0, second - (first ?? 0))}x30`;
+  const name = series.split('{')[0]!;
+  const isGrowing = /_(?:total|bucket|index)$/u.test(name) || rule.expr.includes(`deriv(${name}[`);
+  if (!isGrowing) return `${first ?? '_'} ${second}x${minutesOf(rule)}`;
+  return `${first ?? 0}+${Math.max(0, second - (first ?? 0))}x${minutesOf(rule)}`;
 }
 
 /** The failure for each input so far, or ''. Polls often repeat an input. */
@@ -59,10 +63,13 @@ export async function expectAlert(
   const words = new Set(rule.expr.match(/\w+/gu));
   const input = [...new Set([...before.keys(), ...after.keys()])]
     .filter((series) => words.has(series.split('{')[0]!))
-    .map((series) => ({ series, values: valuesOf(series, before.get(series), after.get(series)) }));
+    .map((series) => ({
+      series,
+      values: valuesOf(rule, series, before.get(series), after.get(series)),
+    }));
   const check = {
     expr: `group(ALERTS{alertname="${alert}",alertstate="firing"})`,
-    eval_time: '30m',
+    eval_time: `${minutesOf(rule)}m`,
     exp_samples: isFiring ? [{ labels: '{}', value: 1 }] : [],
   };
   const tests = [{ interval: '1m', input_series: input, promql_expr_test: [check] }];
@@ -73,7 +80,8 @@ export async function expectAlert(
   throw new Error([failures.get(text), ...lines].join('\n'));
 }
 
-async function runPromtool(rule: Rule, test: string): Promise<string> {
+/** Runs a test whose rule file is `rules.json`. Returns its failure, or ''. */
+export async function runPromtool(rule: Rule, test: string): Promise<string> {
   const cwd = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
   const groups = [{ name: 'raftchart', rules: [rule] }];
   writeFileSync(path.join(cwd, 'rules.json'), JSON.stringify({ groups }));
