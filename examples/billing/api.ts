@@ -33,7 +33,8 @@ const signedIn = ({ headers }: FastifyRequest) =>
 
 // Every route is safe to repeat, so the caller may retry whenever the cluster has not responded.
 app.setErrorHandler((error, _, reply) => {
-  if (error instanceof RaftError) reply.code(error.outcome === 'done' ? 409 : 503);
+  if (error instanceof RaftError)
+    reply.code(error.outcome === 'done' || error.reason === 'unhandled' ? 409 : 503);
   return reply.send(error);
 });
 
@@ -86,8 +87,8 @@ for (const type of ['pay', 'cancel'] as const) {
     if ((await invoice.find())?.context.customer !== customer)
       fail(404, 'there is no such invoice');
     const id = request.headers['idempotency-key']?.toString();
-    const { snapshot, handled } = await invoice.execute({ type }, { id, timeoutMs });
-    return { state: snapshot.value, handled };
+    const { snapshot } = await invoice.execute({ type }, { id, timeoutMs });
+    return { state: snapshot?.value };
   });
 }
 

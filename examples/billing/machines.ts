@@ -91,11 +91,7 @@ const account = setup({
 
 const charts = { invoice, account };
 
-export const machines = replicate(charts, {
-  indexes: { invoice: ['customer'] },
-  // A repeated request must find a cancelled invoice, or it would create the invoice again.
-  finalKeptMs: 7 * 86_400_000,
-});
+export const machines = replicate(charts, { indexes: { invoice: ['customer'] } });
 
 /** What pages may do at `--web`: they follow their own instances, and change nothing. */
 export const access: WebHandlerOptions<typeof charts, string> = {

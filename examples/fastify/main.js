@@ -40,8 +40,7 @@ const servers = Object.fromEntries(options.servers.split(',').map((pair) => pair
 
 const minute = 60_000;
 const order = orderMachine({ remindMs: 15 * minute, giveUpMs: 60 * minute, packMs: 5 * minute });
-// A finished order is kept for a week, so that a repeated request cannot place it again.
-const machines = replicate({ order }, { finalKeptMs: 7 * 86_400_000 });
+const machines = replicate({ order });
 // Across machines, add the option `tls`. A fatal error, such as a failed disk, ends the process.
 const server = await serveMachines(machines, { id, cluster: 'orders', servers, folder, bootstrap });
 const monitoring = createMonitoringHandler(server);

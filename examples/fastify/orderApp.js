@@ -19,14 +19,18 @@ export function orderApp({ server, machines, monitoring }) {
 
   app.post('/orders/:key/events', { schema: { body: eventSchema } }, async (request) => {
     const order = machines.actor(server, 'order', request.params.key);
-    const { index, snapshot } = await order.execute(request.body, { timeoutMs: 5_000 });
-    return { index, ...toResponse(snapshot) };
+    const { type } = request.body;
+    if (type === 'place') await order.start({ timeoutMs: 5_000 });
+    // An order takes each type of event once, so the type identifies a repeated request.
+    const { index, snapshot } = await order.execute(request.body, { id: type, timeoutMs: 5_000 });
+    return { index, ...(snapshot && toResponse(snapshot)) };
   });
 
   app.get('/orders/:key', async (request, reply) => {
     const order = machines.actor(server, 'order', request.params.key);
-    const snapshot = await order.read();
-    if (snapshot.matches('empty')) return reply.code(404).send({ error: 'no such order' });
+    const snapshot = await order.find();
+    if (snapshot === undefined || snapshot.matches('empty'))
+      return reply.code(404).send({ error: 'no such order' });
     return toResponse(snapshot);
   });
 
@@ -38,13 +42,12 @@ function toResponse({ value, context }) {
 }
 
 /**
- * Maps errors to responses. An error from the machine is the caller's fault: 409. Any other cluster
- * error is a 503. With outcome *notDone* the request is safe to retry on any server; with *unknown*
- * it may have been applied, so the caller should read the order first.
+ * Maps errors to responses. A rejection by the order is the caller's fault: 404 or 409. Any other
+ * cluster error is a 503, and the caller may repeat its request on any server.
  */
 function handleError(error, _, reply) {
-  const { code = '', outcome, message } = error;
+  const { code = '', outcome, reason, message } = error;
   if (!code.startsWith('RAFT_')) return reply.send(error);
-  const status = code === 'RAFT_APPLY_THREW' ? 409 : 503;
+  const status = { missing: 404, unhandled: 409 }[reason] ?? (outcome === 'done' ? 409 : 503);
   return reply.code(status).send({ error: message, code, outcome });
 }

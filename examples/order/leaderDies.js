@@ -15,6 +15,7 @@ try {
     const logic = machines.actor(cluster, 'order', key);
     return { key, logic, actor: createActor(logic).start() };
   });
+  await Promise.all(orders.map(({ logic }) => logic.start()));
   await Promise.all(orders.map(({ logic }) => logic.execute({ type: 'place', item: 'tea' })));
 
   const leader = cluster.leader();

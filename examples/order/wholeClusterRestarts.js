@@ -24,9 +24,9 @@ function startAll(folder, { bootstrap }) {
 const folder = await mkdtemp(path.join(tmpdir(), 'raftchart-order-'));
 try {
   const firstRun = await startAll(folder, { bootstrap: true });
-  await machines
-    .actor(firstRun[0], 'order', 'ann')
-    .execute({ type: 'place', item: 'tea' }, { timeoutMs: 60_000 });
+  const placed = machines.actor(firstRun[0], 'order', 'ann');
+  await placed.start({ timeoutMs: 60_000 });
+  await placed.execute({ type: 'place', item: 'tea' }, { timeoutMs: 60_000 });
   await Promise.all(firstRun.map((server) => server.stop()));
   console.log('an order is placed, and all servers have stopped');
 

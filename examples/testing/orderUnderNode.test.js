@@ -34,6 +34,7 @@ void test('a reminder fires on time, although every server has crashed meanwhile
   const machines = replicate({ order });
   const cluster = createTestCluster({ servers: 3, seed: 7, stateMachine: machines });
   const ann = machines.actor(cluster, 'order', 'ann');
+  await cluster.settled(ann.start());
   await cluster.settled(ann.execute({ type: 'place', item: 'book' }));
   await cluster.advance(25_000);
   const servers = ['s1', 's2', 's3'];

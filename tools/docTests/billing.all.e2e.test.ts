@@ -46,7 +46,11 @@ it('it charges once through kills and a rolling deploy', needs(chromiumProgram),
     await app.printed(new RegExp(`done: ${command}`, 'u'));
   };
   const url = (offset: number, path = '') => `http://127.0.0.1:${port + offset}/${path}`;
-  const headers = { authorization: 'Bearer bob', 'content-type': 'application/json' };
+  const headers = {
+    authorization: 'Bearer bob',
+    'content-type': 'application/json',
+    'idempotency-key': 'payment',
+  };
   const asBob = (method: string, path: string, body?: object) =>
     eventually(async (): Promise<any> => {
       const response = await fetch(url(0, `api/invoices${path}`), {

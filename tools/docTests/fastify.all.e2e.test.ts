@@ -125,6 +125,7 @@ describe('the order service', () => {
     const [first] = running as [AppProcess];
     expect((await request(first, '/live')).status).toBe(200);
     expect((await request(first, '/orders/nobody')).status).toBe(404);
+    expect((await request(first, '/orders/nobody/events', { type: 'pay' })).status).toBe(404);
     expect((await request(first, '/orders/ann/events', { type: 'explode' })).status).toBe(400);
     const { status, body } = await request(first, '/orders/ann/events', { type: 'pay' });
     expect(status).toBe(409);

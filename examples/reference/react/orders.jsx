@@ -33,7 +33,7 @@ export function Orders({ shop, orders }) {
 function Order({ shop, orderKey, actor }) {
   const state = useSelector(actor, nameOfState);
   const item = useSelector(actor, ({ context }) => context.item);
-  const journal = useSelector(actor, ({ context }) => context.journal);
+  const journal = useSelector(actor, ({ context }) => context.journal) ?? [];
   const mayPay = useSelector(actor, (snapshot) => snapshot.can({ type: 'pay' }));
   return (
     <li className="order" data-state={state}>
@@ -59,6 +59,8 @@ function Order({ shop, orderKey, actor }) {
 
 function nameOfState({ value }) {
   if (typeof value === 'string') return value;
+  // The actor has no state until the order exists.
+  if (value.placed === undefined) return 'empty';
   return value.placed === 'reminded' ? 'reminded' : 'payment pending';
 }
 

@@ -102,7 +102,9 @@ export class Shop {
   /** Sends an event to an order, and logs a failure. */
   async send(key, event) {
     try {
-      await this.#logic(key).execute(event);
+      const order = this.#logic(key);
+      if (event.type === 'place') await order.start();
+      await order.execute(event);
     } catch (error) {
       const outcome = error.outcome === 'unknown' ? 'outcome unknown' : 'not done';
       this.#log(`order ${key}, ${event.type}: ${outcome} (${error.message})`);
