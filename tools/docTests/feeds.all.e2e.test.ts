@@ -79,6 +79,7 @@ it('the table equals the instances after kills and a restore', needs(postgres), 
     const cents = orderCount++;
     const key = `order-${cents}`;
     const order = client.actor('order', key);
+    await order.start(patient);
     await order.execute({ type: 'add', cents }, patient);
     if (cents % 3 === 2) return order.forget(patient);
     if (cents % 3 === 1) await order.execute({ type: 'pay' }, patient);
@@ -159,6 +160,7 @@ it('finished orders stay in the table when the reader starts over', needs(postgr
   // The order expires while the reader is away, and later removals displace its record.
   await eventually(async () => expect(await client.actor('order', 'paid').exists()).toBe(false));
   for (let n = 0; n < 10; n++) {
+    await client.actor('order', `other-${n}`).start(patient);
     await pay(`other-${n}`);
     await client.actor('order', `other-${n}`).forget(patient);
   }

@@ -1,4 +1,4 @@
-/** Repeats the tutorial's checkout and a request of the billing example in virtual time. */
+/** Sends late and repeated requests to programs of the manual and the examples, in virtual time. */
 import { fileURLToPath } from 'node:url';
 import { createJiti } from 'jiti';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -16,9 +16,10 @@ interface MachinesModule {
 const nightMs = 20 * 3_600_000;
 const virtualModules = { raftchart: { activity, replicate, sendToInstance }, xstate };
 const loaderOptions = { virtualModules, fsCache: false, moduleCache: false };
-const blocks = documentBlocks().filter(({ page }) => page === 'docs/tutorial.md');
-const versionsOf = (name: string): readonly string[] =>
-  blocks.flatMap(({ file, text }) => (file === name ? [text] : []));
+const versionsOf = (name: string, pageName = 'docs/tutorial.md'): readonly string[] =>
+  documentBlocks().flatMap(({ page, file, text }) =>
+    page === pageName && file === name ? [text] : [],
+  );
 
 async function run(source: string, modules: object = {}): Promise<unknown> {
   const options = { ...loaderOptions, virtualModules: { ...virtualModules, ...modules } };
@@ -29,7 +30,7 @@ async function run(source: string, modules: object = {}): Promise<unknown> {
 }
 
 it.each([0, 1])(
-  'the checkout of shop %i gives the same result the next morning',
+  'the checkout of shop %i is safe to repeat, at once and the next morning',
   async (number) => {
     const { machines } = (await run(versionsOf('shop.js')[number]!)) as MachinesModule;
     const cluster = createTestCluster({ stateMachine: machines });
@@ -45,8 +46,9 @@ it.each([0, 1])(
     const result = log.mock.lastCall!;
     expect(result.slice(0, 2)).toEqual(['1', 'paid']);
     log.mockClear();
-    await cluster.advance(nightMs);
     await checkout();
+    await cluster.advance(nightMs);
+    await expect(checkout()).rejects.toMatchObject({ reason: 'ended' });
     // A second charge would print a line too.
     expect(log.mock.calls).toEqual([result]);
   },
@@ -64,8 +66,22 @@ it('a cancelled invoice is not created again the next morning', async () => {
   await cluster.settled(invoice.start({ input }));
   await cluster.settled(invoice.execute({ type: 'cancel' }));
   await cluster.advance(nightMs);
-  expect(await cluster.settled(invoice.start({ input }))).toMatchObject({
-    created: false,
-    snapshot: { value: 'cancelled' },
+  await expect(cluster.settled(invoice.start({ input }))).rejects.toMatchObject({
+    reason: 'ended',
   });
+});
+
+it('the guide to messages sells its lamp once, however late the next buyer comes', async () => {
+  const [source] = versionsOf('machines.js', 'docs/2-guides/actors/messages.md');
+  const { machines } = (await run(source!)) as MachinesModule;
+  const cluster = createTestCluster({ stateMachine: machines });
+  onTestFinished(() => cluster.stop());
+  const results: unknown[] = [];
+  for (const days of [0, 1, 30]) {
+    await cluster.advance(days * 86_400_000);
+    const cart = machines.actor(cluster, 'cart', `after ${days} days`);
+    await cluster.settled(cart.start());
+    results.push((await cluster.settled(cart.result())).value);
+  }
+  expect(results).toEqual(['bought', 'soldOut', 'soldOut']);
 });

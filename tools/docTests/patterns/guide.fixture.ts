@@ -22,8 +22,6 @@ export const guideFiles: Readonly<Record<string, string>> = {
   'machines.ts': `
     import { replicate } from 'raftchart';
     import { agent, batch, copy, job, order, payment, sale, shipment, show } from './charts.ts';
-    const started = { order, shipment, sale, payment, show, job, batch };
-    export const charts = { ...started, copy, agent };
-    export const create = Object.fromEntries(Object.keys(started).map((name) => [name, false]));
-    export const machines = replicate(charts, { create });`,
+    export const charts = { order, shipment, sale, payment, show, job, batch, copy, agent };
+    export const machines = replicate(charts);`,
 };

@@ -30,8 +30,8 @@ const tenantLimit = 25;
 const modules = {
   'v1.ts': `
     import { replicate } from 'raftchart';
-    import { charts, create } from './machines.ts';
-    export const options = { create, finalKeptMs: { job: 1000 } };
+    import { charts } from './machines.ts';
+    export const options = { finalKeptMs: { job: 1000 } };
     export const machines = replicate(charts, options);
     export const access = { authorize: () => false };`,
   'v2.ts': `

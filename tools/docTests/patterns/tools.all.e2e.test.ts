@@ -22,7 +22,6 @@ import { guideFiles, patternFiles } from './guide.fixture.js';
 
 interface GuideModule {
   readonly charts: Readonly<Record<string, xstate.AnyStateMachine>>;
-  readonly create: Readonly<Record<string, boolean>>;
 }
 
 let loading: Promise<GuideModule> | undefined;
@@ -67,8 +66,8 @@ it('diagram draws each machine', async () => {
 });
 
 async function startGuide() {
-  const { charts, create } = await loadGuide();
-  const machines = replicate(charts, { create });
+  const { charts } = await loadGuide();
+  const machines = replicate(charts);
   const cluster = createTestCluster({ servers: 1, stateMachine: machines });
   onTestFinished(() => cluster.stop());
   const actor = (machine: string, key: string): any => machines.actor(cluster, machine, key);
@@ -241,10 +240,10 @@ const searches: Readonly<Record<string, Omit<ActorSearch<any>, 'machines'>>> = {
 };
 
 it.each(Object.entries(searches))('assertActorLaws passes: %s', async (names, search) => {
-  const { charts, create } = await loadGuide();
-  const pick = <T>(all: Readonly<Record<string, T>>) =>
-    Object.fromEntries(Object.entries(all).filter(([name]) => names.split(' ').includes(name)));
-  const machines = replicate(pick(charts), { create: pick(create) });
+  const { charts } = await loadGuide();
+  const machines = replicate(
+    Object.fromEntries(Object.entries(charts).filter(([name]) => names.split(' ').includes(name))),
+  );
   const { unreached } = assertActorLaws({
     machines,
     groups: 2,
