@@ -26,7 +26,11 @@ import type {
   MachinesByName,
   Replicated,
 } from '../../../services/replicated/replicate.js';
-import { publicNameOf } from '../../../services/replicated/step/machineVersions.js';
+import {
+  type MachineRelease,
+  publicNameOf,
+} from '../../../services/replicated/step/machineVersions.js';
+import { linkedMachinesOf } from '../../../services/replicated/step/validation/validateMachine.js';
 import type { Shardable } from '../../../services/sharding/shardable/shardable.js';
 import { sharded } from '../../../services/sharding/shards/sharded.js';
 import { filmGroups } from '../../../sim/analysis/runRecording.js';
@@ -104,8 +108,8 @@ export interface ActorSearch<Ms extends MachinesByName, OtherCommand = never>
     > {
   /**
    * Generates the events that clients send, each with the machine and key of its instance. With
-   * `start: { input }` the client starts it first, and the event is optional. With
-   * `create: false` it creates none.
+   * `start: { input }` the client starts it first, and the event is optional. A workflow
+   * needs that. With `create: false` the event creates no instance.
    */
   readonly command: ArbitraryLike<(ActorCommand<Ms> & CallFields) | OtherCommand>;
   /** The number of groups, 1 to 9 (default 1). With several, instances move between them. */
@@ -169,10 +173,9 @@ export function searchActors<Ms extends MachinesByName>(
       chart.original.root,
     ]),
   );
-  for (const { machine, event } of fc.sample(command as fc.Arbitrary<any>, {
-    seed: 1,
-    numRuns: 200,
-  })) {
+  const samples = fc.sample(command as fc.Arbitrary<any>, { seed: 1, numRuns: 200 });
+  assertWorkflowsStart(release, samples);
+  for (const { machine, event } of samples) {
     const root = roots.get(machine);
     if (
       root &&
@@ -200,6 +203,23 @@ export function searchActors<Ms extends MachinesByName>(
     for (const text of unreachedWarnings({ ...unreached }, search.unreachable)) warnings.add(text);
   warnings.assertNone();
   return { ...result, unreached, warnings: warnings.messages };
+}
+
+/** Throws if the commands never start a workflow, since every run would pass without testing it. */
+function assertWorkflowsStart(
+  release: MachineRelease,
+  samples: readonly (CallFields & { readonly machine: string })[],
+): void {
+  const charts = [...release.machines.values()].map(({ chart }) => chart.original);
+  const children = new Set(charts.flatMap((chart) => [...linkedMachinesOf(chart)]));
+  for (const [storedName, cause] of release.explicitMachines ?? []) {
+    const name = publicNameOf(release, storedName);
+    const commands = samples.filter(({ machine }) => machine === name);
+    if (cause === 'option' || children.has(name) || commands.length === 0) continue;
+    if (commands.some(({ start }) => start !== undefined)) continue;
+    const remedy = 'add `start: {}` or `start: { input }` to some of its commands';
+    throw new TypeError(`only start creates the workflow ${name}; ${remedy}`);
+  }
 }
 
 /**

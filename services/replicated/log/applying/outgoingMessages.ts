@@ -23,7 +23,7 @@ import type { EntryContext } from './entryContext.js';
 export const outboxFullReason =
   'too many messages wait for delivery to other instances; try again later';
 
-export type ReturnReason = UndeliveredEvent<'unhandled' | 'missing'>['reason'];
+export type ReturnReason = UndeliveredEvent<'unhandled'>['reason'];
 export type ReturnFields = Pick<Message, 'senders' | 'returnUnhandled' | 'link' | 'create'>;
 
 type Child = Pick<Instance, 'address' | 'parent'>;

@@ -72,6 +72,13 @@ it.each([true, false])('assertActorLaws starts instances, with create: %s', (cre
   expect(unreached.states).toEqual([]);
 });
 
+it('a search whose commands never start a workflow is refused', () => {
+  const command = fc.constant({ machine: 'door' as const, key: 'a', event: push });
+  expect(() => searchActors({ machines: replicate({ door }), command })).toThrow(
+    'only start creates the workflow door',
+  );
+});
+
 it.each([undefined, {}])('an invariant sees replies, with start: %j', (start) => {
   const violationWith = (allowed: readonly string[]) =>
     searchActors<{ door: typeof door }>({

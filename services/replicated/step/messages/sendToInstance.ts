@@ -35,8 +35,7 @@ export interface MessageOptions {
 
 /**
  * The event that a sender receives if the receiver rejected its message. A sender that sets
- * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`, and one that may not create its
- * receiver an `UndeliveredEvent<'missing'>`.
+ * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`.
  */
 export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = never> {
   readonly type: '@undelivered';
@@ -48,7 +47,7 @@ export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = 
    * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
    * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
    */
-  readonly reason: 'final' | 'failed' | 'threw' | OtherReason;
+  readonly reason: 'final' | 'failed' | 'threw' | 'missing' | OtherReason;
   /** If `event` is `@cancelled`, the output with which the child instance had already finished. */
   readonly output?: unknown;
 }
@@ -58,10 +57,10 @@ export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
 const knownOptions: KnownOptions<MessageOptions> = { returnUnhandled: true, create: true };
 
 /**
- * Creates an action that sends `event` to the instance of `machine` with this key, and begins that
- * instance if needed. The message is delivered exactly once, and in order with the other messages
- * between the same two instances. If the receiver rejects it, the sender receives an {@link
- * UndeliveredEvent}. Each argument may be a function of `{ context, event }`.
+ * Creates an action that sends `event` to the instance of `machine` with this key, and creates that
+ * instance unless it is a workflow. The message is delivered exactly once, and in order with the
+ * other messages between the same two instances. If the receiver rejects it, the sender receives an
+ * {@link UndeliveredEvent}. Each argument may be a function of `{ context, event }`.
  *
  * Outside a cluster, the action emits `{ type: 'xstate.replicated.message', machine, key, event }`.
  *
