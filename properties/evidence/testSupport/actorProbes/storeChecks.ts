@@ -1,5 +1,6 @@
 /** Compares what a store of instances maintains incrementally with what brute force gives. */
 import { matchesState, type StateValue } from 'xstate';
+import { supports } from '../../../../actors/capabilities.js';
 import { InstancesSnapshotReader } from '../../../../services/replicated/log/instancesSnapshot.js';
 import { SpeculativeStore } from '../../../../services/replicated/log/results/speculativeStore.js';
 import {
@@ -182,7 +183,7 @@ export function beginSnapshotCheck(
   const stateOf = (it: InstanceStore) => ({
     ...dataOf(it),
     feeds: copyJson(it.feeds?.freeze() ?? []),
-    idShortage: it.receipts.shortage,
+    areIdsFull: it.receipts.isFull,
     counters: copyJson({ ...it.counters, charts: it.charts?.packed }),
     // The two stores differ in which instances are idle, and so are counted exactly.
     bytes: instancesOf(it).reduce(
@@ -203,10 +204,14 @@ export function beginSnapshotCheck(
   };
 }
 
-/** A shard must refuse a group of a lower feature level exactly if it has data of level 7 to 9. */
+/**
+ * From feature level 10 on, every shard must refuse a group of a lower level. Below that, exactly
+ * the shards with data of level 7 to 9 must.
+ */
 export function checkPrerequisites(store: InstanceStore): string | undefined {
+  const needsAll = supports(store.semanticsLevel, 'safeCalls');
   // With links in the charts, every shard counts as having a parent.
-  if (store.charts?.hasLinks === true) return undefined;
+  if (!needsAll && store.charts?.hasLinks === true) return undefined;
   const isNewer = ({ link, create }: Pick<Message, 'link' | 'create'>) => link || create === false;
   const holders = instancesOf(store).filter(
     ({ parent, pause, failure, activities }) =>
@@ -225,10 +230,11 @@ export function checkPrerequisites(store: InstanceStore): string | undefined {
   ]);
   const shards = Array.from({ length: shardCount }, (_, shard) => shard);
   return differenceOf(
-    'the shards that need feature level 7 to 9',
+    'the shards that need a feature level',
     shards.filter((it) => prerequisiteOf(store, { first: it, last: it })),
     shards.filter(
-      (it) => store.feeds || newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0,
+      (it) =>
+        needsAll || store.feeds || newer.has(it) || [...store.receipts.linesOfShard(it)].length > 0,
     ),
   );
 }

@@ -9,6 +9,8 @@ import { minimizeAsync } from '../minimizeAsync.js';
 import type { ClusterSchedule } from './clusterRun.js';
 import { clusterSearch, drawClusterSchedule } from './clusterSearch.js';
 import { hostedFaults } from './faults.js';
+import { defaultsSituations } from './workloads/calls/defaults.js';
+import { idSituations } from './workloads/calls/ids.js';
 import { creditSituations } from './workloads/messages/credits.js';
 import { restartEndings } from './workloads/operations/restarts.js';
 import { feedSituations } from './workloads/reading/feeds.js';
@@ -45,6 +47,8 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['peers', ofPeers],
     ['feeds', feedSituations],
+    ['defaults', defaultsSituations],
+    ['ids', idSituations],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
     ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],

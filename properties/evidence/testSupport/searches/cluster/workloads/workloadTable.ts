@@ -8,6 +8,7 @@ import { rateWorkload } from './activities/rates.js';
 import { workerWorkload } from './activities/workers.js';
 import { accountWorkload } from './calls/accounts.js';
 import { callWorkload, overloadWorkload } from './calls/calls.js';
+import { defaultsWorkload } from './calls/defaults.js';
 import { idWorkload } from './calls/ids.js';
 import { ledgerWorkload } from './calls/ledgers.js';
 import { replyWorkload } from './calls/replies.js';
@@ -209,7 +210,7 @@ const rows = {
     servers: [3],
     ...belowLevel5,
     needsRaft: true,
-    levels: [4, 4, 5, 6],
+    levels: [4, 4, 5, 6, 9],
   },
   oldRecipeEvents: {
     draw: recipeEventWorkload,
@@ -238,6 +239,12 @@ const rows = {
   },
   restarts: { draw: restartWorkload, ...scripted, servers: [3], needsRaft: true },
   sortedLists: { draw: sortedListWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
+  defaults: {
+    draw: defaultsWorkload,
+    disturbs: true,
+    aloneBecause: 'it skips eight days, and the options of others would apply to its machines',
+    weight: 2,
+  },
 } satisfies Record<string, WorkloadRow>;
 
 export type WorkloadName = keyof typeof rows;

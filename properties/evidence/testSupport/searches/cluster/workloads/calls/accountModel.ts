@@ -98,7 +98,23 @@ export interface Account {
   }[];
 }
 
-export type Verdict = 'handled' | 'unhandled' | 'threw' | 'final' | 'failed' | 'paused';
+/** An event that no transition takes is `unhandled` in a strict call, and otherwise `ignored`. */
+export type Verdict =
+  | 'handled'
+  | 'ignored'
+  | 'unhandled'
+  | 'idReused'
+  | 'threw'
+  | 'final'
+  | 'failed'
+  | 'paused';
+
+interface Receipt {
+  readonly event: AccountEvent;
+  readonly verdict: Verdict;
+  /** The log index of the call, once a result has shown it. */
+  index?: number;
+}
 
 export function conditionOf({ status, inbox }: Account): string {
   if (status === 'error') return 'failed';
@@ -107,13 +123,13 @@ export function conditionOf({ status, inbox }: Account): string {
 
 export class AccountModel {
   readonly accounts = new Map<string, Account>();
-  /** The first outcome of each id, by key and id. */
-  readonly receipts = new Map<string, Verdict>();
   /** The senders of the messages that could not return. */
   readonly deadLetters: string[] = [];
   isFixed = false;
   readonly #ownerOf: (key: string) => string;
   readonly #inFlight: Message[] = [];
+  /** The call that has used up each id, by key and id. */
+  readonly #receipts = new Map<string, Receipt>();
 
   constructor(ownerOf: (key: string) => string) {
     this.#ownerOf = ownerOf;
@@ -135,10 +151,19 @@ export class AccountModel {
     return true;
   }
 
-  execute(key: string, event: AccountEvent, id?: string): Verdict {
-    const verdict = this.receipts.get(`${key} ${id}`) ?? this.#step(key, event, 'event');
-    if (id !== undefined && verdict !== 'failed' && verdict !== 'paused')
-      this.receipts.set(`${key} ${id}`, verdict);
+  /** For a strict call, an ignored event has not used up its id. */
+  receiptOf(key: string, id: string | undefined, isStrict = true): Receipt | undefined {
+    const receipt = this.#receipts.get(`${key} ${id}`);
+    return isStrict && receipt?.verdict === 'ignored' ? undefined : receipt;
+  }
+
+  execute(key: string, event: AccountEvent, id: string | undefined, isStrict: boolean): Verdict {
+    const receipt = this.receiptOf(key, id, isStrict);
+    if (receipt !== undefined)
+      return JSON.stringify(receipt.event) === JSON.stringify(event) ? receipt.verdict : 'idReused';
+    const verdict = this.#step(key, event, 'event', isStrict);
+    if (id !== undefined && !['unhandled', 'failed', 'paused'].includes(verdict))
+      this.#receipts.set(`${key} ${id}`, { event, verdict });
     return verdict;
   }
 
@@ -165,9 +190,13 @@ export class AccountModel {
   }
 
   repair(operation: RepairOperation, key: string, event?: AccountEvent, id?: string): string {
-    if (!this.canRepair(operation, key) || this.receipts.has(`${key} ${id}`)) return 'skipped';
-    if (operation === 'send')
-      return this.execute(key, event!, id) === 'threw' ? 'rejected' : 'done';
+    if (!this.canRepair(operation, key)) return 'skipped';
+    if (operation === 'send') {
+      const isUsed = this.receiptOf(key, id) !== undefined;
+      const verdict = this.execute(key, event!, id, true);
+      if (isUsed && verdict !== 'idReused') return 'skipped';
+      return verdict === 'handled' ? 'done' : 'rejected';
+    }
     const account = this.accounts.get(key)!;
     const { inbox = [] } = account;
     if (operation === 'retry' && !this.#trip(account, 'retry')) return 'rejected';
@@ -194,8 +223,8 @@ export class AccountModel {
     else if (account?.inbox !== undefined) account.inbox.push(message);
     else if (event.type !== '@undelivered' || account?.status === 'active') {
       const verdict = this.#step(to, event, 'message');
-      if (verdict === 'unhandled' ? returnUnhandled : verdict !== 'handled')
-        this.#bounce(message, verdict);
+      if (verdict === 'ignored' ? returnUnhandled : verdict !== 'handled')
+        this.#bounce(message, verdict === 'ignored' ? 'unhandled' : verdict);
     } else if (account?.status === 'error') account.parked.push(message);
     else {
       if (account !== undefined) this.#record(to, 'message', event, 'ignored');
@@ -215,9 +244,10 @@ export class AccountModel {
     return this.isFixed;
   }
 
-  #step(key: string, event: AccountEvent, cause: string): Verdict {
+  #step(key: string, event: AccountEvent, cause: string, isStrict = false): Verdict {
     const { type, to, messages = [], returnUnhandled } = event;
     if (type === 'throw' && !this.accounts.has(key)) return 'threw';
+    if (type === 'unknown' && isStrict && !this.accounts.has(key)) return 'unhandled';
     this.start(key);
     const account = this.accounts.get(key)!;
     if (account.inbox !== undefined) return 'paused';
@@ -229,7 +259,8 @@ export class AccountModel {
     if (type === 'break') this.#inFlight.push({ from: key, to: key, event: { type: 'trip' } });
     for (const it of messages) this.#inFlight.push({ from: key, to, event: it, returnUnhandled });
     this.#record(key, cause, event, { throw: event['text'] ?? 'broken', unknown: 'ignored' }[type]);
-    return ({ throw: 'threw', unknown: 'unhandled' } as const)[type] ?? 'handled';
+    if (type === 'unknown') return isStrict ? 'unhandled' : 'ignored';
+    return type === 'throw' ? 'threw' : 'handled';
   }
 
   #record(key: string, cause: string, event?: AccountEvent, mark = ''): void {

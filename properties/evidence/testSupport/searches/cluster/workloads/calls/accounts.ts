@@ -50,7 +50,9 @@ const keys = ['a', 'a/1', 'ab', 'b"\n', 'é😀'];
 const owners = ['ann', 'anna', `${'x'.repeat(128)}1`, `${'x'.repeat(128)}2`];
 const outcomes: Readonly<Record<Verdict, string>> = {
   handled: 'applied',
-  unhandled: 'applied',
+  ignored: 'applied',
+  unhandled: postponed,
+  idReused: refused,
   threw: refused,
   final: refused,
   failed: postponed,
@@ -187,8 +189,6 @@ class AccountTest {
   readonly #model: AccountModel;
   readonly #client: Client;
   readonly #admin: ActorAdmin;
-  /** The log index of the first call with each key and id. */
-  readonly #indexes = new Map<string, number>();
   #serial = 0;
 
   constructor(world: World, plan: Plan, model: AccountModel, client: Client) {
@@ -234,6 +234,12 @@ class AccountTest {
     await this.#query(round, round.target ?? targets[0]!);
   }
 
+  /** Most calls with a used id repeat its event. */
+  #drawEventFor(key: string, id: string | undefined): AccountEvent {
+    const first = this.#model.receiptOf(key, id, false)?.event;
+    return first === undefined || this.#world.dice.oneIn(3) ? this.#drawEvent() : first;
+  }
+
   #drawEvent(): AccountEvent {
     const { dice } = this.#world;
     const type = dice.oneIn(16) ? 'close' : dice.pick(['set', 'set', 'flip', 'throw', 'unknown']);
@@ -246,7 +252,7 @@ class AccountTest {
       round.target ?? ((!dice.oneIn(4) && keys.find(isWanted)) || dice.pick(keys));
     switch (operation) {
       case 'execute':
-        return this.#execute(key, this.#drawEvent(), round.id);
+        return this.#execute(key, this.#drawEventFor(key, round.id), round.id);
       case 'close':
         return this.#execute(key, { type: 'close' });
       case 'burst':
@@ -285,12 +291,13 @@ class AccountTest {
   }
 
   async #execute(key: string, drawn: AccountEvent, id?: string): Promise<void> {
-    const text = misleadingTexts[this.#serial % misleadingTexts.length];
+    const text = misleadingTexts[(drawn['serial'] ?? 0) % misleadingTexts.length];
     const event = drawn.type === 'throw' ? { ...drawn, text } : drawn;
-    const [model, name] = [this.#model, `${key} ${id}`];
-    const law = model.receipts.has(name) ? laws.ids : undefined;
-    const verdict = model.execute(key, event, id);
-    const call = this.#client.actor(machine, key).execute(event, { id });
+    const [model, isStrict] = [this.#model, !this.#world.dice.oneIn(3)];
+    const law = model.receiptOf(key, id, isStrict) && laws.ids;
+    const verdict = model.execute(key, event, id, isStrict);
+    const options = isStrict ? { id } : { id, rejectUnhandled: false };
+    const call = this.#client.actor(machine, key).execute(event, options);
     const error: RaftError | undefined = await call.then(
       () => undefined,
       (it) => it,
@@ -312,10 +319,9 @@ class AccountTest {
     if (outcomes[verdict] !== 'applied') return;
     const { index, handled, snapshot } = await call;
     checkEqual('handled', handled, verdict === 'handled', law);
-    checkEqual('the index', index, this.#indexes.get(name) ?? index, law);
-    if (id !== undefined) this.#indexes.set(name, index);
-    if (model.accounts.has(key))
-      checkEqual('the result', viewOf(snapshot), viewOf(model.accounts.get(key)), law);
+    const receipt = model.receiptOf(key, id, false);
+    if (receipt !== undefined) checkEqual('the index', index, (receipt.index ??= index), law);
+    checkEqual('the result', viewOf(snapshot), viewOf(model.accounts.get(key)), law);
   }
 
   /** An actor sends events in one tick. The last one throws, so its rejection marks the end. */
@@ -328,7 +334,9 @@ class AccountTest {
     const events = [...dice.list(1, 5, () => this.#drawEvent()), { type: 'throw' }];
     if (dice.oneIn(3)) events[0] = { type: 'close' };
     if (input !== undefined) model.start(key, input.owner);
-    const expected = events.filter((event) => outcomes[model.execute(key, event)] !== 'applied');
+    const expected = events.filter(
+      (event) => outcomes[model.execute(key, event, undefined, false)] !== 'applied',
+    );
     const actor = createActor(this.#client.actor(machine, key), { input }).start();
     const rejected: unknown[] = [];
     actor.on('@rejected', ({ event }: any) => rejected.push(event));
@@ -349,7 +357,7 @@ class AccountTest {
 
   async #repair(operation: RepairOperation, key: string, { id, dryRun }: Round): Promise<void> {
     const model = this.#model;
-    const fields = operation === 'send' ? { event: this.#drawEvent(), id } : undefined;
+    const fields = operation === 'send' ? { event: this.#drawEventFor(key, id), id } : undefined;
     const planned = model.canRepair(operation, key) ? 'planned' : 'skipped';
     const expected = dryRun ? planned : model.repair(operation, key, fields?.event, fields?.id);
     if (!dryRun && (operation === 'retry' || operation === 'forget') && this.#world.dice.oneIn(2)) {
@@ -372,7 +380,8 @@ class AccountTest {
 
   async #repairAll(operation: RepairOperation, { filter: where, limit, id, dryRun }: Round) {
     const model = this.#model;
-    const fields = operation === 'send' ? { event: this.#drawEvent(), id } : undefined;
+    const fields =
+      operation === 'send' ? { event: this.#drawEventFor(keys[0]!, id), id } : undefined;
     const expected = model
       .select(where)
       .filter(({ key }) => model.canRepair(operation, key))
@@ -483,6 +492,7 @@ export function accountWorkload(dice: Dice): Workload {
   const machines: Replicated<any> = replicate(
     { account: createAccount(() => model.isFixed) },
     {
+      create: { account: true },
       indexes: { account: plan.indexes },
       history: { account: plan.history },
       storedAs: { account: plan.storedAs },

@@ -15,6 +15,8 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import { supports } from '../../../../../../../actors/capabilities.js';
+import type { RaftError } from '../../../../../../../actors/raftError.js';
 import type { ActorConnection } from '../../../../../../../services/replicated/client/followChanges.js';
 import { copyJson } from '../../../../../../../services/replicated/model/packing/pack.js';
 import { replicate } from '../../../../../../../services/replicated/replicate.js';
@@ -90,7 +92,12 @@ const ledger = setup({
 
 const machines = replicate(
   { ledger },
-  { effects: 'leader', finalKeptMs: { ledger: finalKeptMs }, compareEveryMs: 200 },
+  {
+    create: { ledger: true },
+    effects: 'leader',
+    finalKeptMs: { ledger: finalKeptMs },
+    compareEveryMs: 200,
+  },
 );
 
 /** Events apply once and in order, and an actor sees each change in order, or a reported gap. */
@@ -102,7 +109,7 @@ async function sendAndWatch(world: World): Promise<void> {
   const rejected: unknown[] = [];
   const onError = (error: unknown): number => rejected.push(error);
   actor.subscribe({
-    next: ({ context }) => states.push(context.items),
+    next: ({ context }) => states.push(context.items ?? []),
     error: onError,
   });
   (actor as AnyActor).on('*', (event) => {
@@ -195,14 +202,25 @@ async function failAndRetry(world: World): Promise<void> {
   check(!(await logic.exists()), 'a forgotten instance exists');
 }
 
-/** A final instance is kept for `finalKeptMs`. Then its key starts afresh. */
+/** A final instance is kept for `finalKeptMs`. From feature level 10 on, its key stays used. */
 async function closeAndExpire(world: World): Promise<void> {
   const { cluster, connection, below, sleep } = world;
   const logic = machines.actor(connection, 'ledger', 'brief');
+  const keepsKeys = (group: string) => supports(cluster.storeOf(group).semanticsLevel, 'safeCalls');
+  let mustBeUsed = false;
   for (const item of [1, 2]) {
     await sleep(below(1_000));
-    const { snapshot } = await logic.execute({ type: 'add', item });
+    const add = () => logic.execute({ type: 'add', item });
+    const { snapshot } = await add().then(
+      (result) => (check(!mustBeUsed, 'a used key has started afresh'), result),
+      async (error: RaftError) => {
+        if (error.reason !== 'ended' || item === 1) throw error;
+        await until(world, () => cluster.groups.some(keepsKeys), 'a used key has a cause');
+        return logic.forget().then(add);
+      },
+    );
     check(snapshot.context.items.join() === `${item}`, 'an expired instance has', snapshot.context);
+    mustBeUsed = cluster.groups.every(keepsKeys);
     const closedMs = cluster.clock.monotonicMs();
     await logic.execute({ type: 'close' });
     await until(world, async () => !(await logic.exists()), 'a final instance expires');

@@ -48,7 +48,12 @@ interface Call {
   readonly id: string | undefined;
   readonly create: boolean;
   readonly snapshot: boolean;
-  readonly rejectUnhandled: boolean;
+  readonly rejectUnhandled: boolean | undefined;
+}
+
+interface Receipt {
+  readonly event: { readonly type: string; readonly token: string };
+  readonly reply: unknown;
 }
 
 interface ReplyPlan {
@@ -65,7 +70,7 @@ export function drawReplyPlan(dice: Dice): ReplyPlan {
       id: dice.oneIn(2) ? undefined : `${dice.between(0, 5)}`,
       create: !dice.oneIn(3),
       snapshot: !dice.oneIn(3),
-      rejectUnhandled: dice.oneIn(3),
+      rejectUnhandled: dice.pick([undefined, true, false, false]),
     })),
   };
 }
@@ -94,13 +99,15 @@ async function callKiosks(world: World, machines: Kiosks, plan: ReplyPlan): Prom
 }
 
 function createCaller(
-  { connection, reach }: World,
+  { connection, deploying, dice, reach }: World,
   machines: Kiosks,
   key: string,
   plan: ReplyPlan,
 ) {
   const logic = machines.actor(connection, 'kiosk', key);
-  const repliesById = new Map<string | undefined, unknown>();
+  const receipts = new Map<string | undefined, Receipt>();
+  let isDeploying = false;
+  void deploying.then(() => (isDeploying = true));
   /** Whether the first `start` with each id has created the instance. */
   const creationsById = new Map<string | undefined, boolean>();
   /** Undefined while the instance does not exist. */
@@ -119,15 +126,23 @@ function createCaller(
       count = undefined;
       return logic.forget();
     }
-    const { id, create, snapshot, rejectUnhandled } = options;
-    const isRepeat = id !== undefined && repliesById.has(id);
-    const result = await logic.execute({ type, token }, options).catch((error: RaftError) => {
-      if (error.reason !== 'missing' && error.reason !== 'unhandled') throw error;
-      return error.reason;
+    const { id, create, snapshot } = options;
+    const isStrict = options.rejectUnhandled !== false;
+    const stored = receipts.get(id);
+    // For a strict call, an ignored event has not used up its id.
+    const first = isStrict && stored?.event.type === 'shrug' ? undefined : stored;
+    const event = stored !== undefined && !dice.oneIn(3) ? stored.event : { type, token };
+    const result = await logic.execute(event, options).catch((error: RaftError) => {
+      if (!['missing', 'unhandled', 'idReused'].includes(error.reason!)) throw error;
+      return error.reason!;
     });
-    const isMissing = !isRepeat && count === undefined && !(create && plan.creates);
+    const isReused = first !== undefined && first.event !== event;
+    // An id from another version of the machines matches any event.
+    if (!(isReused && isDeploying))
+      checkEqual('whether the id is reused', result === 'idReused', isReused);
+    const isMissing = !first && count === undefined && !(create && plan.creates);
     checkEqual('whether the instance is missing', result === 'missing', isMissing, creationLaw);
-    const isRejected = rejectUnhandled && type === 'shrug' && !isRepeat && !isMissing;
+    const isRejected = isStrict && event.type === 'shrug' && !first && !isMissing;
     checkEqual('whether the event is rejected', result === 'unhandled', isRejected);
     if (isRejected) reach('an unhandled event was rejected');
     if (typeof result === 'string')
@@ -138,13 +153,15 @@ function createCaller(
         creationLaw,
       );
     if (id !== undefined && creationsById.has(id)) reach('an id served a start and an event');
-    if (!isRepeat) {
-      count = (count ?? 0) + Number(type === 'take');
-      const replies = { take: new Map([[token, count]]), peek: count, ask: token };
-      repliesById.set(id, Reflect.get(replies, type));
+    let expected = first?.reply;
+    if (first === undefined) {
+      count = (count ?? 0) + Number(event.type === 'take');
+      const replies = { take: new Map([[event.token, count]]), peek: count, ask: event.token };
+      expected = Reflect.get(replies, event.type);
+      if (id !== undefined) receipts.set(id, { event, reply: expected });
     }
-    checkEqual(`the reply to ${type}`, result.reply, repliesById.get(id));
-    checkEqual('the count', result.snapshot?.context.count, snapshot ? (count ?? 0) : undefined);
+    checkEqual(`the reply to ${event.type}`, result.reply, expected);
+    checkEqual('the count', result.snapshot?.context.count, snapshot ? count : undefined);
   };
 }
 

@@ -244,10 +244,11 @@ export function chartEditWorkload(dice: Dice): Workload {
   const { way, edits, version, finalKeptMs, stepTimeoutMs } = plan;
   const hasBefore = way === 'upgrade' || way === 'autoUpgrade';
   let migrationCount = 0;
-  const first = replicate(createMachines(), { finalKeptMs });
+  const first = replicate(createMachines(), { create: { order: true, extra: true }, finalKeptMs });
   const second = replicate(createMachines(edits), {
     version,
     stepTimeoutMs,
+    create: { order: true, ...(!edits.includes('removedMachine') && { extra: true }) },
     indexes: { order: ['count'] },
     ...(version > 1 && {
       migrate: (old, from) => migrate(edits, old, from, () => ++migrationCount),
@@ -314,7 +315,10 @@ export function chartEditWorkload(dice: Dice): Workload {
 
     await Promise.all(
       [...keys, 'extra'].map((key) =>
-        logicOf(key).execute({ type: key === 'paused' ? 'waiting' : key }),
+        logicOf(key).execute(
+          { type: key === 'paused' ? 'waiting' : key },
+          { rejectUnhandled: false },
+        ),
       ),
     );
     await first.actor(connection, 'extra', 'finished').execute({ type: 'done' });

@@ -1,4 +1,5 @@
 /** The clients of the desks, with their own record of what they have sent. */
+import type { RaftError } from '../../../../../../../actors/raftError.js';
 import type { ActorConnection } from '../../../../../../../services/replicated/client/followChanges.js';
 import { shardOf } from '../../../../../../../services/replicated/log/sharding/shardsOfRequest.js';
 import { parseState } from '../../../../../../../services/replicated/model/packing/packedState.js';
@@ -24,6 +25,7 @@ interface Call {
   readonly key: string;
   readonly edition: Edition;
   readonly event: { readonly type: string; readonly id: string };
+  readonly rejectUnhandled: false | undefined;
   outcome: string;
 }
 
@@ -154,13 +156,17 @@ export class DeskClients {
       id: `e${this.#calls.length}`,
       payload: payloadFor(type, edition),
     };
-    this.#calls.push({ key, edition, event, outcome: 'pending' });
+    const rejectUnhandled = this.#calls.length % 2 === 0 ? false : undefined;
+    this.#calls.push({ key, edition, event, rejectUnhandled, outcome: 'pending' });
     return this.#send(this.#calls.at(-1)!);
   }
 
   async #send(call: Call): Promise<void> {
     call.outcome = await this.#actor(call.edition, call.key)
-      .execute(call.event, { id: call.event.id, ...patient })
-      .then(({ handled }) => (handled ? 'handled' : 'ignored'), String);
+      .execute(call.event, { id: call.event.id, rejectUnhandled: call.rejectUnhandled, ...patient })
+      .then(
+        ({ handled }) => (handled ? 'handled' : 'ignored'),
+        (error: RaftError) => (error.reason === 'unhandled' ? 'ignored' : String(error)),
+      );
   }
 }

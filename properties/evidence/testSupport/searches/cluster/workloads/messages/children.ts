@@ -60,7 +60,7 @@ const codes: Partial<Record<Job['kind'], string>> = {
   collides: 'INSTANCE_EXISTS',
 };
 
-/** Each payload names the version that it is meant for. */
+/** Each payload names the version that it is meant for. Events create the `others`. */
 function linkMachines(version: number, isBroken: () => boolean, others: object): Replicated<any> {
   const crash: any = assign(() => {
     if (isBroken()) throw new Error('broken');
@@ -165,7 +165,11 @@ function linkMachines(version: number, isBroken: () => boolean, others: object):
     child: { input: convert },
     parent: { actors: { computed: { output: convert }, generated: { output: convert } } },
   };
-  return replicate({ parent, child, ...others }, version > 1 ? { version, migratePayloads } : {});
+  const create = Object.fromEntries(Object.keys(others).map((name) => [name, true]));
+  return replicate(
+    { parent, child, ...others },
+    { create, ...(version > 1 && { version, migratePayloads }) },
+  );
 }
 
 export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Workload {

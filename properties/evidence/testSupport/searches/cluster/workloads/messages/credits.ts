@@ -122,6 +122,8 @@ export class CreditRun {
   readonly #excuses = new Set<string>();
   /** The numbers of the credits that have ever been dead letters. */
   readonly #deadLetters = new Set<number>();
+  /** The last notes of the payees that have ended, which a full memory removes early. */
+  readonly #lastNotes = new Map<string, readonly number[]>();
   #world!: World;
   #admin!: ActorAdmin;
   #code!: Replicated<any>;
@@ -182,14 +184,17 @@ export class CreditRun {
       for (const credit of credits) this.#credits.push(credit);
   }
 
-  /** Resolves with false if the event is rejected. */
-  async #send(address: string, event: any): Promise<boolean> {
+  /** Resolves with the instance's notes, or with undefined if the event is rejected. */
+  async #send(address: string, event: any): Promise<readonly number[] | undefined> {
     const { machine, key } = parseAddress(address);
     const call = this.#code.actor(this.#world.connection, machine, key).execute(event);
-    return call.then(Boolean, (error: RaftError) => {
-      if (error.code !== 'RAFT_APPLY_THREW') throw error;
-      return false;
-    });
+    return call.then(
+      ({ snapshot }) => snapshot.context.noted,
+      (error: RaftError) => {
+        if (error.code !== 'RAFT_APPLY_THREW') throw error;
+        return undefined;
+      },
+    );
   }
 
   async #operate(): Promise<unknown> {
@@ -217,9 +222,11 @@ export class CreditRun {
         this.#excuses.add(`${hopeless} ${reason}`);
       return admin.forget(parseAddress(hopeless));
     };
-    const end = (): unknown => {
+    const end = async (): Promise<void> => {
       this.#excuses.add(`${payee} final`);
-      return this.#send(payee, { type: 'end' });
+      if (this.#world.hasFaults) this.#excuses.add(`${payee} expired`);
+      const notes = await this.#send(payee, { type: 'end' });
+      if (notes !== undefined) this.#lastNotes.set(payee, notes);
     };
     return dice.pick<() => unknown>([
       retry,
@@ -260,6 +267,12 @@ export class CreditRun {
     );
   }
 
+  /** The numbers of the credits that each instance has noted, by its address. */
+  get #notes(): ReadonlyMap<string, readonly number[]> {
+    const stored = this.#instances.map((it) => [it.address, notesOf(it)] as const);
+    return new Map([...this.#lastNotes, ...stored]);
+  }
+
   get #messages(): readonly Message[] {
     return this.#stores.flatMap((it) => it.outbox.messages(it.serves)).filter((it) => isOwn(it.to));
   }
@@ -298,9 +311,9 @@ export class CreditRun {
       fates.set(number, fate);
       this.#world.reach(`a credit: ${fate}`);
     };
-    for (const it of this.#instances)
-      for (const number of notesOf(it))
-        add(number, it.address.startsWith('payee/') ? 'applied' : 'returned');
+    for (const [address, notes] of this.#notes)
+      for (const number of notes)
+        add(number, address.startsWith('payee/') ? 'applied' : 'returned');
     for (const { event, isBounce, isDeadLetter, isDeclined } of this.#messages) {
       const { number, isWanted }: Credit = isBounce ? JSON.parse(event).event : JSON.parse(event);
       add(number, isDeadLetter ? 'deadLetter' : 'inbox');
@@ -333,8 +346,8 @@ export class CreditRun {
   #checkOrder(): void {
     const ordered = this.#credits.filter(({ number }) => !this.#deadLetters.has(number));
     const payers = new Map(ordered.map(({ number, from }) => [number, from]));
-    const payees = this.#instances.filter(({ address }) => address.startsWith('payee/'));
-    for (const notes of payees.map(notesOf)) {
+    for (const [address, notes] of this.#notes) {
+      if (!address.startsWith('payee/')) continue;
       for (const from of new Set(payers.values())) {
         const numbers = notes.filter((it) => payers.get(it) === from);
         check(isIncreasing(numbers), `the credits of ${from} were applied in the order`, numbers);

@@ -99,11 +99,15 @@ export function erasureWorkload(dice: Dice, isAlone: boolean): Workload {
         if (error.code !== 'RAFT_SESSION_EXPIRED' || !faults.explain(startMs)) throw error;
         return send(n);
       });
-      checkEqual('the notes', snapshot.context.notes, [...Array(n + 1).keys()]);
+      checkEqual('the notes', snapshot?.context.notes, [...Array(n + 1).keys()]);
     }
     await erased;
     const repeat = await send(0);
-    checkEqual('a repeated call', [repeat.reply, repeat.snapshot.context.notes.length], [0, count]);
+    checkEqual(
+      'a repeated call',
+      [repeat.reply, repeat.snapshot?.context.notes.length],
+      [0, count],
+    );
   }
 
   return {

@@ -128,7 +128,7 @@ async function takeTurns(
   const overtakeTimer = async (): Promise<void> => {
     const { snapshot } = await machines
       .actor(connection, 'job', dice.pick(keys))
-      .execute({ type: 'look' });
+      .execute({ type: 'look' }, { rejectUnhandled: false });
     if (snapshot.context.count !== 1)
       throw new Error('an event has overtaken a timer of its instance');
   };

@@ -88,7 +88,10 @@ class Reader {
 export function feedWorkload(dice: Dice): Workload {
   const isTiny = dice.oneIn(3);
   const feeds = { row: isTiny ? { keptBytes: 1_024 } : true };
-  const machines = replicate({ row }, { feeds, finalKeptMs: { row: dice.pick([0, 200]) } });
+  const machines = replicate(
+    { row },
+    { create: { row: true }, feeds, finalKeptMs: { row: dice.pick([0, 200]) } },
+  );
   const keyCount = dice.pick([4, 20]);
 
   async function write(world: World): Promise<void> {

@@ -25,7 +25,7 @@ const lamp = createMachine({
     gone: { type: 'final' },
   },
 });
-const machines = replicate({ lamp }, { finalKeptMs: { lamp: 100 } });
+const machines = replicate({ lamp }, { create: { lamp: true }, finalKeptMs: { lamp: 100 } });
 
 /** Derives a change's events from its states, because observers may see it only in a replay. */
 function emittedBy({ state }: InstanceUpdate, previous: InstanceUpdate | undefined): object[] {
@@ -86,7 +86,7 @@ export function watchWorkload(): Workload {
     poll().catch((error: unknown) => world.fail(new Violated(law, String(error))));
     for (let n = 0; n < 25; n++) {
       const type = dice.pick(['count', 'count', 'count', 'push', 'push', 'break', 'end']);
-      await logic.execute({ type }).catch(() => logic.forget());
+      await logic.execute({ type }, { rejectUnhandled: false }).catch(() => logic.forget());
       await sleep(below(200));
     }
     const lastVersion = Math.max(...updates.keys());

@@ -229,7 +229,10 @@ export function chartWorkload(dice: Dice): Workload {
       } else if (below(5) === 0) await sleep(below(30));
       else {
         const outcome = await outcomeOf(
-          logicOf(client).execute({ type: world.dice.pick(eventTypes) }),
+          logicOf(client).execute(
+            { type: world.dice.pick(eventTypes) },
+            { rejectUnhandled: false },
+          ),
         );
         await compare();
         check(outcome === 'applied' || !isActive(), 'an event ends with', outcome);

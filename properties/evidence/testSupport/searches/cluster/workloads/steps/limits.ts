@@ -107,7 +107,12 @@ const jar = createMachine(
   { actors } as never,
 );
 
-const machines: Replicated<any> = replicate({ jar });
+const machines: Replicated<any> = replicate({ jar }, { create: { jar: true } });
+
+interface Memory {
+  usedBytes: number;
+  leastFreeBytes: number;
+}
 
 function jarsOf({ connection }: World) {
   const logicOf = (key: string) => machines.actor(connection, 'jar', key);
@@ -168,7 +173,7 @@ async function fillGroup(world: World): Promise<void> {
   ]);
 }
 
-async function fillMemory(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+async function fillMemory(world: World, memory: Memory): Promise<void> {
   const { expect, contextOf, logicOf } = jarsOf(world);
   const fill = (n: number) => ({ type: 'fill', n });
   const lengths = async () =>
@@ -202,9 +207,11 @@ async function fillMemory(world: World, memory: { leastFreeBytes: number }): Pro
  * A page sends several events under one id. A repetition applies those that had to wait, unless a
  * later one has overtaken them. Every call reports the outcome of every event.
  */
-async function repeatBatches(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+async function repeatBatches(world: World, memory: Memory): Promise<void> {
   const { connection, dice } = world;
   const [{ expect, contextOf }, admin] = [jarsOf(world), actorAdmin(connection)];
+  // The ids must stay below a tenth of the limit, or else they would count as added data.
+  memory.usedBytes = 100_000;
   for (const key of ['p', 'q', 'r']) {
     const name = { machine: 'jar', key };
     // Only `fill` needs memory.
@@ -234,7 +241,7 @@ async function repeatBatches(world: World, memory: { leastFreeBytes: number }): 
 }
 
 /** The outbox fills while a receiver must wait. Only steps that send to that receiver wait too. */
-async function fillOutbox(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+async function fillOutbox(world: World, memory: Memory): Promise<void> {
   const { expect, contextOf } = jarsOf(world);
   for (const key of ['a', 'b', 'k']) await expect('applied', key, { type: 'use' });
   memory.leastFreeBytes = -500;
@@ -249,7 +256,7 @@ async function fillOutbox(world: World, memory: { leastFreeBytes: number }): Pro
 const remoteSender = 'jar/remote';
 
 /** Plays another group, whose messages must stay there once they are a backlog of a full group. */
-async function fillInbox(world: World, memory: { leastFreeBytes: number }): Promise<void> {
+async function fillInbox(world: World, memory: Memory): Promise<void> {
   const { connection, dice } = world;
   const { expect, contextOf } = jarsOf(world);
   const [admin, receiver] = [actorAdmin(connection), { machine: 'jar', key: 'b' }];

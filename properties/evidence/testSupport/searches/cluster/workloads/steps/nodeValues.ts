@@ -312,6 +312,7 @@ async function readTimes({ connection }: World): Promise<void> {
   const name = { machine: 'box', key: 'clock' };
   const logic = machines.actor(connection, name.machine, name.key);
   const drawn = new Set<unknown>();
+  await logic.start();
   for (const round of [1, 2]) {
     const { context } = (await logic.execute({ type: 'readTime' })).snapshot;
     const { atMs } = (await actorAdmin(connection).history(name))!.entries.at(-1)!;
