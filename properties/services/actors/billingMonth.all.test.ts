@@ -155,7 +155,7 @@ class Month {
     const types = dice.pick([['pay'], ['pay', 'pay'], ['cancel'], ['pay', 'cancel']]);
     const invoice = this.#client.actor('invoice', key);
     await invoice.start({ input: { ...bill, title: key } });
-    await Promise.all(types.map((type, n) => invoice.execute({ type }, { id: `click ${n}` })));
+    await Promise.all(types.map((type, n) => invoice.execute({ type }, { id: `click ${n}`, rejectUnhandled: false })));
     const afterPay = bill.cents > 1_000_000 ? '{"unpaid":"due"}' : 'paid';
     this.#expected.set(`invoice/${key}`, types[0] === 'pay' ? afterPay : 'cancelled');
   }
@@ -186,7 +186,7 @@ class Month {
         .actor('order', key)
         .execute({ type: 'cancel' })
         .then(
-          ({ handled }) => handled,
+          () => true,
           (error) => (error.reason === 'ended' ? false : Promise.reject(error)),
         );
     const [isPaid, isCancelled] = await Promise.all([pay(), this.#dice.oneIn(2) && cancel()]);

@@ -19,6 +19,7 @@ import { causeMutants } from './causes.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { dataTypeMutants } from './dataTypes.js';
+import { defaultsMutants } from './defaults.js';
 import { deployMutants } from './deploys.js';
 import { feedMutants } from './feeds.js';
 import { jobMutants } from './jobs.js';
@@ -53,6 +54,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Replicated actors': replicatedMutants,
   'Deploys and work in flight': deployMutants,
   'Rejected messages and events': rejectionMutants,
+  'Defaults of calls': defaultsMutants,
   'Feeds of changes': feedMutants,
   'Needless disruptions': causeMutants,
   MapReduce: jobMutants,

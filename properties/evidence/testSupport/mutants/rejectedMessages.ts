@@ -54,12 +54,6 @@ const callMutants: readonly Mutant[] = [
     callLaws,
     ['model/state/ids/sharedReceipts.ts', 'isOfStart(stored) ? undefined : ofEvents', 'ofEvents'],
   ),
-  mutant(
-    'unhandled-event-uses-up-id',
-    'An id remembers that `rejectUnhandled` has rejected its event.',
-    callLaws,
-    ['model/rejection.ts', "'unhandled',", ''],
-  ),
 ];
 
 export const rejectionMutants: readonly Mutant[] = [...messageMutants, ...callMutants].map(

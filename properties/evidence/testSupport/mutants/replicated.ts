@@ -224,18 +224,6 @@ const clusterMutants: readonly Mutant[] = [
     ['reads/changes/changeRing.ts', 'heldHash = delta?.hash;', 'heldHash = undefined;'],
   ),
   mutant(
-    'ids-expire-early',
-    'Ids always expire after the shortest retention.',
-    ['Ids Last for Their Retention'],
-    ['model/state/ids/idExpiry.ts', 'keptMs: idKeptMs,', 'keptMs: keptMsMin,'],
-  ),
-  mutant(
-    'ids-shortened-silently',
-    'No metric shows that ids have expired early.',
-    ['Ids Last for Their Retention'],
-    ['model/state/ids/receipts.ts', 'if (isEarly === true)', 'if (false)'],
-  ),
-  mutant(
     'start-always-creates',
     '`start` replaces an instance that exists.',
     ['Calls Match the Model'],

@@ -34,7 +34,7 @@ const work = activity(async () => {}, { workerOnly: true });
 const job = createMachine({
   initial: 'idle',
   states: {
-    idle: { on: { go: 'busy' } },
+    idle: { on: { go: 'busy', other: {} } },
     busy: { invoke: { src: work, onDone: 'done' } },
     done: {},
   },

@@ -95,7 +95,7 @@ class DevRun {
     await Promise.all([earlier, this.#load(), journals.write(server)]);
     for (const [n, watcher] of watchers.entries()) {
       const { length } = journals.expected.get(keys[n]!)!;
-      await waitFor(watcher, ({ context }: any) => context.entries.length === length);
+      await waitFor(watcher, ({ context }: any) => context.entries?.length === length);
       watcher.stop();
     }
   }

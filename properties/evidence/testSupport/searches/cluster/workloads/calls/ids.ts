@@ -96,7 +96,8 @@ class IdTest {
 
   #checkRefusal(message: string): void {
     check(this.#plan.limitsBytes[0]! < 1e6, 'a call was refused:', message);
-    check(message.includes('idKeptMs'), 'a refusal does not name idKeptMs:', message);
+    // The refusal of a step names the largest part of the data, which may be the instances.
+    check(/idKeptMs|cannot grow/u.test(message), 'a refusal has another cause:', message);
     this.#world.reach('ids have filled the memory');
   }
 

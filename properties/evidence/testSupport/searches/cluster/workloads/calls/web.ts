@@ -3,10 +3,10 @@
 import { createActor } from 'xstate';
 import { actorAdmin } from '../../../../../../../services/replicated/admin/createActorAdmin.js';
 import { copyJson } from '../../../../../../../services/replicated/model/packing/pack.js';
+import { replicate } from '../../../../../../../services/replicated/replicate.js';
 import {
   type JournalOptions,
   journal,
-  machines,
   openRules,
   write,
 } from '../../../../../../../services/replicated/testSupport/journal.fixture.js';
@@ -18,6 +18,7 @@ import type { Dice } from '../../../../runs/dice.js';
 import { checkEqual, outcomeOf } from '../../../../runs/programChecks.js';
 import { faultPhaseMs, postponed, refused, until, type Workload, type World } from '../../world.js';
 
+const machines = replicate({ journal }, { create: { journal: true } });
 const [forbidden, tooLarge] = ['RAFT_FORBIDDEN notDone', 'RAFT_TOO_LARGE notDone'];
 const otherOrigin = 'https://app.example.com';
 
@@ -224,10 +225,12 @@ async function obeyRules(world: World, plan: Plan): Promise<void> {
     (await foreign.execute(write('1'))).snapshot.exists,
     undefined,
   );
-  checkEqual('handled', (await own.execute({ type: 'unknown' })).handled, false);
+  await expect(postponed, own.execute({ type: 'unknown' }));
+  const lenient = { rejectUnhandled: false };
+  checkEqual('handled', (await own.execute({ type: 'unknown' }, lenient)).handled, false);
   checkEqual(
     'a result without a state',
-    await own.execute({ type: 'unknown' }, { snapshot: false }),
+    await own.execute({ type: 'unknown' }, { ...lenient, snapshot: false }),
     { handled: false },
   );
   const signal = AbortSignal.abort(new RangeError('the page has left'));

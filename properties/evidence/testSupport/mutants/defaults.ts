@@ -1,0 +1,78 @@
+/** Mutants of the defaults: early, late or repeated calls that are lost or take effect twice. */
+
+import { defaultsLaws } from '../searches/cluster/workloads/calls/shopCallers.js';
+import type { Mutant } from './mutant.js';
+import { mutant } from './replicated.js';
+
+const { effects, workflows, rejections, states, ids } = defaultsLaws;
+const retentionLaw = 'Ids Last for Their Retention';
+
+const shopMutants: readonly Mutant[] = [
+  mutant(
+    'no-key-record',
+    'A removed instance leaves no record of its key.',
+    [workflows, rejections, states],
+    ['log/applying/timers.ts', 'this.markKeyUsed(instance.address);', ''],
+  ),
+  mutant(
+    'event-creates-workflow',
+    'An event creates a workflow without its input.',
+    [effects, rejections, states],
+    ['step/machineCode.ts', 'if (step.isImplicit) this.assertCreatable(step.address);', ''],
+  ),
+  mutant(
+    'read-invents-state',
+    '`read` returns the initial state of a workflow that does not exist.',
+    [states],
+    ['queries.ts', 'query.request.isRead === true', 'false'],
+  ),
+  mutant(
+    'digest-ignored',
+    'Another event under a used id is reported as handled.',
+    [effects],
+    ['model/state/ids/eventDigest.ts', 'first.hash !== second.hash', 'false'],
+  ),
+  mutant(
+    'unhandled-event-succeeds',
+    'A call succeeds although no transition takes its event.',
+    [effects, states],
+    ['client/eventOptions.ts', 'rejectUnhandled !== false &&', 'false &&'],
+  ),
+  mutant(
+    'unhandled-event-uses-up-id',
+    'An id remembers that no transition has taken its event.',
+    [ids],
+    ['model/rejection.ts', "'unhandled',", ''],
+  ),
+  mutant(
+    'all-ids-are-brief',
+    'All ids expire after the retention of the brief ones.',
+    [effects, workflows, rejections, states],
+    ['model/state/ids/receipts.ts', 'number < shardCount ? keptMs :', ''],
+  ),
+  mutant(
+    'ids-last-six-days',
+    'Ids expire before a week is over.',
+    [effects],
+    ['model/state/ids/idExpiry.ts', 'idKeptMsDefault = 7', 'idKeptMsDefault = 6'],
+  ),
+];
+
+const memoryMutants: readonly Mutant[] = [
+  mutant(
+    'early-removal-frees-key',
+    'An instance that is removed for lack of memory leaves no record of its key.',
+    [retentionLaw],
+    [
+      'log/applying/timers.ts',
+      'if (store.isOverBudget) return; if (!store.isServed(address)',
+      "if (store.get(address)) this.parts.writer.forget(store.get(address), 'expired');" +
+        ' if (!store.isServed(address)',
+    ],
+  ),
+];
+
+export const defaultsMutants: readonly Mutant[] = [
+  ...shopMutants.map((it) => ({ ...it, searchSpace: 'cluster/defaults' })),
+  ...memoryMutants.map((it) => ({ ...it, searchSpace: 'cluster/ids' })),
+];
