@@ -45,12 +45,6 @@ const shopMutants: readonly Mutant[] = [
     ['model/rejection.ts', "'unhandled',", ''],
   ),
   mutant(
-    'all-ids-are-brief',
-    'All ids expire after the retention of the brief ones.',
-    [effects, workflows, rejections, states],
-    ['model/state/ids/receipts.ts', 'number < shardCount ? keptMs :', ''],
-  ),
-  mutant(
     'ids-last-six-days',
     'Ids expire before a week is over.',
     [effects],
@@ -58,7 +52,13 @@ const shopMutants: readonly Mutant[] = [
   ),
 ];
 
-const memoryMutants: readonly Mutant[] = [
+const retentionMutants: readonly Mutant[] = [
+  mutant(
+    'ids-expire-early',
+    'All ids expire after the retention of the brief ones.',
+    [retentionLaw],
+    ['model/state/ids/receipts.ts', 'number < shardCount ? keptMs :', ''],
+  ),
   mutant(
     'early-removal-frees-key',
     'An instance that is removed for lack of memory leaves no record of its key.',
@@ -74,5 +74,5 @@ const memoryMutants: readonly Mutant[] = [
 
 export const defaultsMutants: readonly Mutant[] = [
   ...shopMutants.map((it) => ({ ...it, searchSpace: 'cluster/defaults' })),
-  ...memoryMutants.map((it) => ({ ...it, searchSpace: 'cluster/ids' })),
+  ...retentionMutants.map((it) => ({ ...it, searchSpace: 'cluster/ids' })),
 ];

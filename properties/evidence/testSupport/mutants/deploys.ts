@@ -61,7 +61,7 @@ export const deployMutants: readonly Mutant[] = [
     'message-always-creates',
     'A message with `create: false` creates its receiver.',
     [linkLaws.missing],
-    ['log/applying/messageDelivery.ts', 'receiver === undefined && create === false', 'false'],
+    ['log/applying/messageDelivery.ts', 'return create === false &&', 'return false &&'],
   ),
   mutant(
     'spawn-found-by-position',

@@ -2,6 +2,7 @@
 
 import { assign, createMachine } from 'xstate';
 import type { RaftError } from '../../../../../../../actors/raftError.js';
+import { sendRequest } from '../../../../../../../services/replicated/client/sendRequest.js';
 import { toStored } from '../../../../../../../services/replicated/model/state/commandCodec.js';
 import type {
   EventOutcome,
@@ -86,7 +87,7 @@ class IdTest {
   async #send(fields: object): Promise<SendResult | undefined> {
     const command = toStored({ kind: 'send', machine: 'till', ...fields } as never);
     try {
-      return (await this.#world.connection.execute(command as never)) as SendResult;
+      return await sendRequest<SendResult>(this.#world.connection, 'execute', command);
     } catch (error) {
       if ((error as RaftError).reason !== 'overloaded') throw error;
       this.#checkRefusal(String(error));

@@ -44,6 +44,10 @@ export interface Call {
   wasUnknown?: true;
 }
 
+/** Whether an error says more than that the cluster could not serve the request at that moment. */
+const isAboutInstance = ({ code, reason }: RaftError): boolean =>
+  code === 'RAFT_APPLY_THREW' && !['moved', 'overloaded', 'unfit'].includes(reason!);
+
 export class ShopCallers {
   readonly key: string;
   readonly machine: 'order' | 'wallet';
@@ -86,7 +90,7 @@ export class ShopCallers {
       const error = thrown as RaftError;
       if (error.outcome === undefined) throw error;
       if (error.outcome === 'unknown') call.wasUnknown = true;
-      else if (error.code === 'RAFT_APPLY_THREW' && error.reason !== 'moved') {
+      else if (isAboutInstance(error)) {
         const problem = `${ref} has succeeded, and is rejected on day ${day}: ${error.message}`;
         if (success !== undefined) throw new Violated(defaultsLaws.effects, problem);
         this.#checkRejection(error, effectCount, call);
@@ -110,7 +114,7 @@ export class ShopCallers {
       (snapshot) => this.#show('a read', snapshot, effectCount),
       (error: RaftError) => {
         if (error.code === undefined) throw error;
-        if (error.reason !== undefined) this.#checkRejection(error, effectCount);
+        if (isAboutInstance(error)) this.#checkRejection(error, effectCount);
       },
     );
   }
@@ -179,7 +183,6 @@ export class ShopCallers {
       idReused: this.calls.some((it) => it !== call && it.id === call?.id && it.isSent),
       // An activity fails its instance if it loses too many processes.
       failed: true,
-      moved: true,
     };
     if (!isTrue[reason!])
       throw new Violated(defaultsLaws.rejections, `${call?.ref ?? 'a read'}: ${message}`);

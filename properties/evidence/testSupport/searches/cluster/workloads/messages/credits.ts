@@ -243,9 +243,7 @@ export class CreditRun {
   async #repairAll(): Promise<string | undefined> {
     const instances = this.#instances;
     const canApply = ({ to, isDeadLetter }: Message): boolean =>
-      !isDeadLetter ||
-      (to !== `payee/${hopelessKey}` &&
-        !instances.some((it) => it.address === to && JSON.parse(it.text).status === 'done'));
+      !isDeadLetter || (to !== `payee/${hopelessKey}` && !this.#lastNotes.has(to));
     const addresses = new Set([
       ...instances.flatMap((it) => ((it.pause ?? it.failure) ? it.address : [])),
       ...this.#messages.filter(canApply).map(({ to }) => to),
