@@ -17,7 +17,7 @@ const shopMutants: readonly Mutant[] = [
   mutant(
     'event-creates-workflow',
     'An event creates a workflow without its input.',
-    [effects, rejections, states],
+    [rejections],
     ['step/machineCode.ts', 'if (step.isImplicit) this.assertCreatable(step.address);', ''],
   ),
   mutant(

@@ -178,7 +178,7 @@ export class ShopCallers {
     const isOrder = this.machine === 'order';
     const isTrue: Partial<Record<string, boolean>> = {
       missing: isOrder && effectCount === 0,
-      unhandled: isOrder,
+      unhandled: this.calls.some(({ type, isSent }) => type === 'start' && isSent),
       ended: isOrder && this.#ledger.entriesOf(this.key).length >= 3,
       idReused: this.calls.some((it) => it !== call && it.id === call?.id && it.isSent),
       // An activity fails its instance if it loses too many processes.
