@@ -190,7 +190,8 @@ export class AccountModel {
   }
 
   repair(operation: RepairOperation, key: string, event?: AccountEvent, id?: string): string {
-    if (!this.canRepair(operation, key)) return 'skipped';
+    // An event with a known id is sent whatever the condition of the instance.
+    if (!this.receiptOf(key, id, false) && !this.canRepair(operation, key)) return 'skipped';
     if (operation === 'send') {
       const isUsed = this.receiptOf(key, id) !== undefined;
       const verdict = this.execute(key, event!, id, true);
