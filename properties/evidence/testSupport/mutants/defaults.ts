@@ -29,7 +29,7 @@ const shopMutants: readonly Mutant[] = [
   mutant(
     'digest-ignored',
     'Another event under a used id is reported as handled.',
-    [effects],
+    [effects, states],
     ['model/state/ids/eventDigest.ts', 'first.hash !== second.hash', 'false'],
   ),
   mutant(
@@ -47,7 +47,7 @@ const shopMutants: readonly Mutant[] = [
   mutant(
     'ids-last-six-days',
     'Ids expire before a week is over.',
-    [effects],
+    [effects, rejections, states],
     ['model/state/ids/idExpiry.ts', 'idKeptMsDefault = 7', 'idKeptMsDefault = 6'],
   ),
 ];

@@ -103,7 +103,7 @@ class IdTest {
   }
 
   #checkAge(what: string, ageMs: number, keptMs = Math.min(...this.#plan.retentionsMs)): void {
-    check(ageMs >= keptMs, `${what} was used again after`, ageMs);
+    check(ageMs >= keptMs, `${what} has expired after`, ageMs);
     if (ageMs < Infinity) this.#world.reach(`${what} has expired`);
   }
 
@@ -113,10 +113,13 @@ class IdTest {
     const result = await this.#send(command).catch((error: RaftError) => {
       if (error.reason !== 'ended') throw error;
       if (this.#plan.finalKeptMs > 1e6) this.#world.reach('an instance was removed early');
+      return error.reason;
     });
-    if (result?.created !== true) return;
-    this.#checkAge('a key', result.at - this.#ticketMs);
-    this.#ticketMs = result.at;
+    if (result === 'ended' || (result !== undefined && result.created !== true)) return;
+    // Only a start with a free key needs memory. A later command bounds the time of its refusal.
+    const { at } = result ?? (await this.#send({ key: 'a', events: [] }))!;
+    this.#checkAge('a key', at - this.#ticketMs);
+    if (result !== undefined) this.#ticketMs = at;
   }
 
   /** An id applies again only after its retention, however short the memory is. */
