@@ -95,7 +95,7 @@ export class ShopCallers {
         if (success !== undefined) throw new Violated(defaultsLaws.effects, problem);
         this.#checkRejection(error, effectCount, call);
       }
-      return error.outcome === 'done' ? undefined : error;
+      return error.reason === 'ended' || error.reason === 'idReused' ? undefined : error;
     }
     const { index, snapshot, created: hasEffect = true } = result;
     const first = (call.success ??= { index, day, hasEffect });
