@@ -59,7 +59,7 @@ class IdTest {
   readonly #plan: IdPlan;
   /** The latest call that was applied under each key and id, wholly or in part. */
   readonly #originals = new Map<string, SendResult & { readonly events: readonly object[] }>();
-  /** The log time at which the ticket was last created. */
+  /** The log time at which the ticket was last seen. */
   #ticketMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: World, plan: IdPlan) {
@@ -107,7 +107,7 @@ class IdTest {
     if (ageMs < Infinity) this.#world.reach(`${what} has expired`);
   }
 
-  /** A key stays used for the retention, even if its instance is removed early. */
+  /** A key stays used for the retention from the removal of its instance, even an early one. */
   async #startTicket(): Promise<void> {
     const command = { machine: 'ticket', key: 'k', events: [], start: {} };
     const result = await this.#send(command).catch((error: RaftError) => {
@@ -115,10 +115,10 @@ class IdTest {
       if (this.#plan.finalKeptMs > 1e6) this.#world.reach('an instance was removed early');
       return error.reason;
     });
-    if (result === 'ended' || (result !== undefined && result.created !== true)) return;
+    if (result === 'ended') return;
     // Only a start with a free key needs memory. A later command bounds the time of its refusal.
     const { at } = result ?? (await this.#send({ key: 'a', events: [] }))!;
-    this.#checkAge('a key', at - this.#ticketMs);
+    if (result === undefined || result.created) this.#checkAge('a key', at - this.#ticketMs);
     if (result !== undefined) this.#ticketMs = at;
   }
 
