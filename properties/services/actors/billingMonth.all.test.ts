@@ -155,7 +155,11 @@ class Month {
     const types = dice.pick([['pay'], ['pay', 'pay'], ['cancel'], ['pay', 'cancel']]);
     const invoice = this.#client.actor('invoice', key);
     await invoice.start({ input: { ...bill, title: key } });
-    await Promise.all(types.map((type, n) => invoice.execute({ type }, { id: `click ${n}`, rejectUnhandled: false })));
+    await Promise.all(
+      types.map((type, n) =>
+        invoice.execute({ type }, { id: `click ${n}`, rejectUnhandled: false }),
+      ),
+    );
     const afterPay = bill.cents > 1_000_000 ? '{"unpaid":"due"}' : 'paid';
     this.#expected.set(`invoice/${key}`, types[0] === 'pay' ? afterPay : 'cancelled');
   }

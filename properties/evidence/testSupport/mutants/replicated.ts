@@ -209,7 +209,11 @@ const clusterMutants: readonly Mutant[] = [
     'machine-ignores-create',
     'An event creates an instance of a machine with `create: false`.',
     ['Only Allowed Calls Create Instances'],
-    ['step/machineCode.ts', 'if (cause !== undefined)', "if (cause !== undefined && cause !== 'option')"],
+    [
+      'step/machineCode.ts',
+      'if (cause !== undefined)',
+      "if (cause !== undefined && cause !== 'option')",
+    ],
   ),
   mutant(
     'erasure-ends-early',
