@@ -85,7 +85,7 @@ export function checkBookkeeping(store: InstanceStore): string | undefined {
 export function checkSpeculation(store: InstanceStore): string | undefined {
   const [actual, expected] = [new SpeculativeStore(store), store].map((it) => {
     const { counters, digest, instanceCount, timerCount, receipts, outbox } = it;
-    const ids = [receipts.count, receipts.bytes, receipts.shortage, receipts.texts.oldestMs];
+    const ids = [receipts.count, receipts.bytes, receipts.isFull, receipts.texts.oldestMs];
     const messages = [outbox.length, outbox.parkedLength, outbox.lastNumber, outbox.hash];
     return { counters, digest, instanceCount, timerCount, ids, messages };
   });

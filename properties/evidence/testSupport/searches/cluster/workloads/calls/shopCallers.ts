@@ -2,7 +2,7 @@
  * The callers, readers and watchers of one instance of `shop.ts`. They pass no option but an id,
  * record what they are told, and compare that with the ledger.
  */
-import { type AnyActor, createActor } from 'xstate';
+import { type AnyActor, type AnyEventObject, createActor } from 'xstate';
 import type { RaftError } from '../../../../../../../actors/raftError.js';
 import type { Replicated } from '../../../../../../../services/replicated/replicate.js';
 import { Violated } from '../../../../runs/programChecks.js';
@@ -80,12 +80,13 @@ export class ShopCallers {
   async send(call: Call, day: number): Promise<RaftError | undefined> {
     const { type, id, ref, success } = call;
     const [{ dice, reach }, effectCount] = [this.#world, this.#effectCount];
+    const event: AnyEventObject = dice.oneIn(2) ? { type, ref } : { ref, type };
     call.isSent = true;
     let result: { index: number; snapshot?: any; created?: boolean };
     try {
       result = await (type === 'start'
         ? this.#logic.start({ id, input: { key: this.key, ref } })
-        : this.#logic.execute(dice.oneIn(2) ? { type, ref } : { ref, type }, { id }));
+        : this.#logic.execute(event, { id }));
     } catch (thrown) {
       const error = thrown as RaftError;
       if (error.outcome === undefined) throw error;
