@@ -106,8 +106,12 @@ export class MemoryGuard {
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
     const isShort = reserveUsed > (isFromClient ? 0 : 1);
-    if (isShort && !this.#admits(draft, base, source, reserveUsed, hasId))
-      throw this.#refusal(`${draft.address} cannot grow`);
+    const chargesId =
+      isShort && hasId && exceedsIdShare(store.receipts.bytes, this.#host.getMemory()!);
+    if (isShort && !this.#admits(draft, base, source, reserveUsed, chargesId)) {
+      const ofId = chargesId ? ' or keep a new id for idKeptMs' : '';
+      throw this.#refusal(`${draft.address} cannot grow${ofId}`);
+    }
     // One entry can start several generations of children, before the outbox shows any of them.
     if (draft.emitted.length > 0) store.uncommittedBytes += sentBytesOf(startsOf(draft));
     const parent = this.#loans && parentOf(draft.address, source);
@@ -202,7 +206,7 @@ export class MemoryGuard {
     base: DraftBase,
     source: StepSource,
     reserveUsed: number,
-    hasId: boolean,
+    chargesId: boolean,
   ): boolean {
     const [{ store }, { address }] = [source, draft];
     const stored = store.get(address);
@@ -218,7 +222,6 @@ export class MemoryGuard {
     const isNew = base.text === '';
     // A draft lacks the link to a parent, which no step changes.
     const next = stored?.parent === undefined ? draft : { ...draft, parent: stored.parent };
-    const chargesId = hasId && exceedsIdShare(store.receipts.bytes, this.#host.getMemory()!);
     const growth = sizeOf(next) - sizeOf(stored ?? base) + (chargesId ? bytesPerReceipt : 0);
     const message = cause === 'message' ? source.message : undefined;
     const isChildOutcome = message?.link?.kind === 'outcome';
