@@ -119,6 +119,8 @@ export const capabilities = {
 
   /** Replicated actors: a key is used once, only `start` creates a workflow, an id has one event. */
   safeCalls: 10,
+  /** A feed keeps the removals that a connected reader needs, and delivers removals first. */
+  feedReaders: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -339,6 +339,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#leaderTasks?.onHeartbeat(heartbeat);
       },
       onLinkWait: (wait) => this.#memoryGuard.onLinkWait(wait),
+      onFeedProgress: (...report) => this.#leaderTasks?.feedRetention.onProgress(...report),
       onSeal: () => {
         if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
       },

@@ -125,8 +125,9 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly indexes?: { readonly [K in keyof Ms]?: readonly FieldPath<Ms[K]>[] };
   /**
    * The machines whose changes `changes` can read. `keptBytes` is the memory in which each group
-   * keeps the latest removals for readers that are away, by default 16 MiB. The leader's value
-   * counts, and it may change without a new `version`.
+   * keeps the latest removals for readers that are away, by default 16 MiB. Those that a connected
+   * reader has yet to read may take more. The leader's value counts, and it may change without a
+   * new `version`.
    */
   readonly feeds?: { readonly [K in keyof Ms]?: boolean | { readonly keptBytes?: number } };
   /**

@@ -45,6 +45,7 @@ async function read(
 
 function groupWith(code: typeof machines, names: readonly string[], text = '', size = 1) {
   const group = new InstantGroup(code, size);
+  group.appliesCommandsAtOnce();
   for (const key of names) group.send(key, 'set', { text });
   return group;
 }
@@ -157,9 +158,14 @@ describe('a cursor', () => {
   it('resumes a first scan, until removals from after its start are lost', async () => {
     const group = groupWith(tiny, ['a', 'b']);
     for (const key of keys) group.send(key, 'end');
-    const { cursor } = await read(group, { limit: 1 }, 1);
-    expect((await read(group, { cursor })).lines[0]).toBe('changed b');
-    for (const key of keys) group.send(key, 'end');
+    const { cursor, lines } = await read(group, { limit: 1 }, 1);
+    expect([...lines, ...(await read(group, { cursor, limit: 1 })).lines]).toEqual([
+      ...keys.map((key) => `expired ${key}`),
+      'changed a',
+      'changed b',
+    ]);
+    for (const key of keys) group.send(`later ${key}`, 'end');
+    group.clock.advance(62_000);
     restart(group, tiny);
     expect(group.store.feeds!.bytes).toBeLessThanOrEqual(1_024);
     await expect(read(group, { cursor })).rejects.toMatchObject(expired);
@@ -253,6 +259,24 @@ describe('a reader', () => {
     await expect(connection.settled(read({ connection }))).rejects.toMatchObject({
       reason: 'unsupported',
     });
+  });
+
+  it('reads a group at feature level 9, which drops removals at once', async () => {
+    const connection = createTestCluster({ seed: 1, stateMachine: atLevel(9, tiny) });
+    onTestFinished(() => connection.stop());
+    const finish = async (key: string) => {
+      await connection.settled(tiny.actor(connection, 'm', key).start());
+      await connection.settled(tiny.actor(connection, 'm', key).execute({ type: 'end' }));
+      await connection.advance(10);
+    };
+    await connection.settled(tiny.actor(connection, 'm', 'a').start());
+    await finish('b');
+    const { cursor, lines } = await connection.settled(read({ connection }, { limit: 1 }));
+    expect(lines).toEqual(['changed a', 'expired b']);
+    for (const key of keys) await finish(key);
+    await expect(connection.settled(read({ connection }, { cursor }))).rejects.toMatchObject(
+      expired,
+    );
   });
 
   it('follows shards to a new group, and reads it while the other is down', async () => {

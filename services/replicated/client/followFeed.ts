@@ -4,6 +4,7 @@
  * Each group has at most one request in flight, so a group that is down holds up no other, and a
  * slow reader holds one page for each group. A page counts only if it continues the present
  * positions of its shards, which the page of another group may have advanced during a move.
+ * Each group's leader is told what the caller has processed (`feedProgress.ts`).
  */
 import { RaftError } from '../../../actors/raftError.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
@@ -18,11 +19,13 @@ import {
   parseCursor,
 } from '../reads/feeds/feedCursor.js';
 import type { FeedQuery, FeedStatus, GroupPage, WireChange } from '../reads/feeds/readFeed.js';
+import { FeedProgress } from './feedProgress.js';
 import type { FeedOptions, FeedPage } from './feedTypes.js';
 import { type ActorConnection, groupsOf } from './followChanges.js';
 import { isUnsupported, rejectionTextOf, sendRequest } from './sendRequest.js';
 
 interface Group {
+  readonly progress: FeedProgress;
   /** Set from the start of a request until its response has been handled. */
   request?: AbortController | undefined;
   /** The latest page, if it has left no change behind. */
@@ -66,7 +69,7 @@ export class FeedReader {
     signal?.addEventListener('abort', onAbort);
     try {
       for (;;) {
-        await this.#askGroups();
+        await this.#askGroups(last.cursor);
         if (this.#responses.length === 0 && !signal?.aborted)
           await new Promise<void>((resolve) => (this.#wake = resolve));
         signal?.throwIfAborted();
@@ -78,7 +81,7 @@ export class FeedReader {
       }
     } finally {
       signal?.removeEventListener('abort', onAbort);
-      for (const { request } of this.#groups.values()) request?.abort('the feed has ended');
+      for (const group of this.#groups.values()) leave(group, 'the feed has ended');
     }
   }
 
@@ -87,19 +90,23 @@ export class FeedReader {
     return new Set(groups.flatMap(({ caughtUp }) => caughtUp?.shards ?? [])).size === shardCount;
   }
 
-  /** Starts a request to each group that has none. */
-  async #askGroups(): Promise<void> {
+  /** Reports the cursor that the caller has processed, and asks each group that has no request. */
+  async #askGroups(cursor: string): Promise<void> {
     const connections = await groupsOf(this.#connection);
     const knownNames = this.#connection.groupNames?.();
     const names = connections.map((_, n) => knownNames?.[n] ?? String(n));
-    for (const [name, { request }] of this.#groups) {
+    for (const [name, group] of this.#groups) {
       if (names.includes(name)) continue;
-      request?.abort('the group has left');
+      leave(group, 'the group has left');
       this.#groups.delete(name);
     }
     for (const [n, name] of names.entries()) {
-      const group = this.#groups.get(name) ?? { refusalCount: 0 };
+      const group = this.#groups.get(name) ?? {
+        progress: new FeedProgress(this.#options.machine, this.#clock),
+        refusalCount: 0,
+      };
       this.#groups.set(name, group);
+      group.progress.report(connections[n]!, cursor);
       if (group.request !== undefined) continue;
       group.request = new AbortController();
       void this.#ask(group, connections[n]!, group.request.signal);
@@ -112,6 +119,7 @@ export class FeedReader {
       if (group.caughtUp) await this.#awaitChange(connection, group.caughtUp, signal);
       else if (group.error !== undefined && !isStopped(group.error))
         await sleep(this.#clock, backoffMs('unavailable'), signal);
+      await group.progress.registered;
       signal.throwIfAborted();
       const from = [...this.#positions];
       const query: FeedQuery = { feed: 'page', of: machine, limit, cursor: formatCursor(from) };
@@ -170,6 +178,11 @@ export class FeedReader {
     if (!hasMore) group.caughtUp = { shards, head, fingerprint };
     return changes;
   }
+}
+
+function leave({ request, progress }: Group, reason: string): void {
+  request?.abort(reason);
+  progress.stop();
 }
 
 function isStopped(error: unknown): boolean {

@@ -20,6 +20,7 @@ import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
 import type { Diagnostics } from './diagnostics.js';
+import { FeedRetention } from './feedRetention.js';
 import { FeedSwitch } from './feedSwitch.js';
 import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
 import type { SearchHooks } from './searchHooks.js';
@@ -53,6 +54,7 @@ export class LeaderTasks {
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly runner: ActivityRunner;
   readonly deployment: Deployment;
+  readonly feedRetention: FeedRetention;
   readonly #options: LeaderOptions;
   readonly #rateExpiry: RateExpiry;
   readonly #outboxSender: OutboxSender;
@@ -123,6 +125,10 @@ export class LeaderTasks {
       onEarlyExpiry: (ms) => diagnostics.onWarning({ type: 'idsExpireEarly', ms }),
     });
     this.#feedSwitch = new FeedSwitch(leaderContext, views);
+    this.feedRetention = new FeedRetention(leaderContext, getStore, () => {
+      if ((options.getMemory()?.leastFreeBytes ?? 0) >= 0) return 'free';
+      return options.memoryGuard.isBeyondReserve ? 'exhausted' : 'full';
+    });
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
     this.#scheduleWaitCheck();
@@ -136,6 +142,7 @@ export class LeaderTasks {
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
     this.#feedSwitch.reconcile();
+    this.feedRetention.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
     this.#scheduleWaitCheck();
@@ -196,6 +203,7 @@ export class LeaderTasks {
     this.#outboxSender.stop();
     this.#idExpiry.stop();
     this.#feedSwitch.stop();
+    this.feedRetention.stop();
   }
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */

@@ -68,4 +68,6 @@ export const limits = {
   patchedResponseLengthMax: 16 * 1024 * 1024,
   /** Watchers get a shorter state whole, in characters. */
   patchedLengthMin: 1_024,
+  /** How long a leader waits for the next report of a feed's reader, in ms. */
+  feedLeaseMs: 60_000,
 } as const;

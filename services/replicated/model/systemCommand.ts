@@ -28,6 +28,7 @@ import {
   type NumberedMessage,
   type Watermark,
 } from './state/outbox.js';
+import { shardCount } from './state/shardMapping.js';
 import type { Activation } from './state/storedCharts.js';
 import type { Delivery } from './stepResult.js';
 import {
@@ -85,6 +86,9 @@ export type SystemCommand =
   | { readonly kind: 'keepsMessages' }
   /** Sets the machines that have a feed of changes. It needs level 9. */
   | { readonly kind: 'feeds'; readonly settings: FeedSettings }
+  | FeedProgressCommand
+  /** Drops tombstones of a feed, up to a version in each shard. It needs level 10. */
+  | { readonly kind: 'trimFeed'; readonly of: string; readonly until: readonly number[] }
   | Decision
   | RepairCommand
   | OperatorCommand;
@@ -97,6 +101,16 @@ export interface UpgradeCommand {
   readonly rules?: number;
   /** The store's change counter at the time of the compatibility check, if one was run. */
   readonly since?: number;
+}
+
+/** Tells the leader what a reader of a feed has processed. It changes nothing, and needs level 10. */
+export interface FeedProgressCommand {
+  readonly kind: 'feedProgress';
+  /** The stored name of the machine. */
+  readonly of: string;
+  /** The index of the reader's first report, which lacks this field. */
+  readonly reader?: number | undefined;
+  readonly cursor: string;
 }
 
 /** Tells a leader that a full group awaits one of its instances (`speculation/linkWaits.ts`). */
@@ -324,6 +338,17 @@ const parsers: {
   feeds: (command) =>
     Array.isArray(command.settings) &&
     command.settings.every((it) => Array.isArray(it) && typeof it[0] === 'string' && isCount(it[1]))
+      ? command
+      : undefined,
+  feedProgress: (command) =>
+    [command.of, command.cursor].every((text) => typeof text === 'string') &&
+    (command.reader === undefined || (isCount(command.reader) && command.reader > 0))
+      ? command
+      : undefined,
+  trimFeed: (command) =>
+    Array.isArray(command.until) &&
+    command.until.length === shardCount &&
+    command.until.every(isCount)
       ? command
       : undefined,
   erase: (command) =>

@@ -135,6 +135,15 @@ export class InstantGroup {
     this.clock.advance(0);
   }
 
+  /** Makes the commands of `connection` end without a call of `clock.advance`. */
+  appliesCommandsAtOnce(): void {
+    const execute = this.connection.execute.bind(this.connection);
+    this.connection.execute = (command, options) => {
+      queueMicrotask(() => this.clock.advance(0));
+      return execute(command, options);
+    };
+  }
+
   addWorker(machines: Replicated<any>, settings: Partial<GroupWorkerOptions>): GroupWorker {
     const port: WorkerPort = {
       execute: (command, done) => {

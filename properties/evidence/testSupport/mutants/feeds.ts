@@ -1,10 +1,10 @@
 /** Mutants of feeds of changes: readers that silently miss a change. */
 
-import { feedLaw } from '../searches/cluster/workloads/reading/feeds.js';
+import { connectedReaderLaw, feedLaw } from '../searches/cluster/workloads/reading/feeds.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
 
-export const feedMutants: readonly Mutant[] = [
+const tableMutants = [
   mutant(
     'feed-ignores-lost-removals',
     'A cursor stays valid although the records of later removals are gone.',
@@ -17,8 +17,29 @@ export const feedMutants: readonly Mutant[] = [
     [feedLaw],
     [
       'reads/feeds/readFeed.ts',
-      'return { changes, until };',
-      'return { changes, until: item.version };',
+      'item.version > until) return until;',
+      'item.version > until) return item.version;',
     ],
   ),
 ].map((it) => ({ ...it, searchSpace: 'cluster/feeds' }));
+
+const retentionMutants = [
+  mutant(
+    'feed-ignores-its-readers',
+    'A leader drops the removals that a connected reader has yet to read.',
+    [connectedReaderLaw],
+    [
+      'leader/feedRetention.ts',
+      'Math.min(version, since[shard]!)',
+      'Math.max(version, since[shard]!)',
+    ],
+  ),
+  mutant(
+    'feed-waits-for-stuck-reader',
+    'The lease of a reader never ends.',
+    [connectedReaderLaw],
+    ['leader/feedRetention.ts', 'endMs <= nowMs', 'endMs <= -nowMs'],
+  ),
+].map((it) => ({ ...it, searchSpace: 'cluster/feedReaders' }));
+
+export const feedMutants: readonly Mutant[] = [...tableMutants, ...retentionMutants];

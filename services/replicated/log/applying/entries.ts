@@ -25,6 +25,7 @@ import {
   parseSystemCommand,
   type SystemCommand,
 } from '../../model/systemCommand.js';
+import { parseCursor } from '../../reads/feeds/feedCursor.js';
 import type { ActivityCommands } from './activityCommands.js';
 import type { Repairs, RepairsParts } from './repairs.js';
 
@@ -178,6 +179,13 @@ export class Entries {
         const { index, term, at: stampMs } = entry;
         return Feeds.configure(store, command.settings, { index, term, stampMs });
       }
+      case 'feedProgress': {
+        // Every server parses the cursor, so that all of them reject a damaged one.
+        const positions = parseCursor(command.cursor);
+        return observer?.onFeedProgress(command.of, command.reader ?? entry.index, positions);
+      }
+      case 'trimFeed':
+        return store.feeds?.byMachine.get(command.of)?.trim(store.serves, command.until);
       case 'flush':
         return messages.flush();
       case 'expireIds':
@@ -230,5 +238,6 @@ function capabilityOf(command: SystemCommand): Capability {
   if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
   if (name === 'feeds') return 'feeds';
+  if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';
   return name === 'catchUp' ? 'inboxes' : 'basics';
 }

@@ -5,7 +5,8 @@
  * cannot tell, and takes it along when it moves:
  *
  * - Tombstones: records of removed instances. The oldest give way beyond `keptBytes`, and the
- *   shard's `floor` remembers the highest version among those.
+ *   shard's `floor` remembers the highest version among those. The leader decides when, because it
+ *   knows the readers (`leader/feedRetention.ts`). At feature level 9 they give way at once.
  * - Epochs, like the leader epochs of a replicated log. The first change in a Raft term begins an
  *   epoch, whose id is a hash of that entry's position and time. A restored cluster reissues
  *   versions, but in a new epoch. So an epoch and a version identify one point of one history.
@@ -15,6 +16,7 @@
  */
 import type { UpcomingEntry } from '../../../../actors/applying/logAhead.js';
 import { sha1Hex } from '../../../../actors/basics/sha1.js';
+import { supports } from '../../../../actors/capabilities.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
 import { digestOf, formatDigest, type Instance, parseAddress } from './instance.js';
 import { bytesPerCharacter } from './instanceBytes.js';
@@ -59,6 +61,7 @@ export interface FeedRecord {
 interface FeedStore extends IndexedStore {
   feeds: Feeds | undefined;
   readonly isSpeculative: boolean;
+  readonly semanticsLevel: number;
   readonly version: number;
   readonly serves: (shard: number) => boolean;
   reserveVersion(): number;
@@ -67,6 +70,8 @@ interface FeedStore extends IndexedStore {
 /** How many ended epochs a shard remembers. */
 const epochsMax = 64;
 const tombstoneOverheadBytes = 160;
+/** How many tombstones one command `trimFeed` drops. */
+export const trimCountMax = 5_000;
 
 /** Returns the hash that stands for a key after its erasure. */
 export function keyHashOf(key: string): string {
@@ -144,14 +149,28 @@ export class Feed {
     shard.tombstones = shard.tombstones.filter((it) => !isDiscarded(it));
   }
 
-  /** Drops the oldest tombstones beyond `keptBytes`. A moving shard neither changes nor counts. */
-  trim(serves: (shard: number) => boolean): void {
+  /** Returns the bytes of tombstones beyond `keptBytes`. A moving shard does not count. */
+  excessBytes(serves: (shard: number) => boolean): number {
+    return this.shards.reduce((sum, it, n) => sum + (serves(n) ? it.bytes : 0), -this.keptBytes);
+  }
+
+  /**
+   * Drops the oldest tombstones beyond `keptBytes`. With `until`, it drops at most `trimCountMax`,
+   * and in each shard only those up to the given version. A moving shard does not change.
+   */
+  trim(serves: (shard: number) => boolean, until?: readonly number[]): void {
     if (this.tombstoneBytes <= this.keptBytes) return;
-    const served = this.shards.filter((_, shard) => serves(shard));
-    const movingBytes = served.reduce((rest, { bytes }) => rest - bytes, this.tombstoneBytes);
-    const oldestMs = ({ tombstones }: FeedShard): number => tombstones[0]?.atMs ?? Infinity;
-    while (this.tombstoneBytes - movingBytes > this.keptBytes) {
-      const shard = served.reduce((a, b) => (oldestMs(b) < oldestMs(a) ? b : a));
+    const bytesMax = this.tombstoneBytes - this.excessBytes(serves);
+    const served = [...this.shards.keys()].filter((shard) => serves(shard));
+    const oldestMs = (shard: number): number => {
+      const oldest = this.shards[shard]!.tombstones[0];
+      return oldest && oldest.version <= (until?.[shard] ?? Infinity) ? oldest.atMs : Infinity;
+    };
+    for (let left = until ? trimCountMax : Infinity; left > 0; left--) {
+      if (this.tombstoneBytes <= bytesMax) return;
+      const number = served.reduce((a, b) => (oldestMs(b) < oldestMs(a) ? b : a));
+      if (oldestMs(number) === Infinity) return;
+      const shard = this.shards[number]!;
       const oldest = shard.tombstones.shift()!;
       shard.floor = Math.max(shard.floor, oldest.version);
       this.#count(shard, -bytesOf(oldest));
@@ -185,7 +204,7 @@ export class Feeds {
       if (feed.epoch === '') feed.advance(store.version, entry);
       const hasShrunk = keptBytes < feed.keptBytes;
       feed.keptBytes = keptBytes;
-      if (hasShrunk) feed.trim(store.serves);
+      if (hasShrunk) feeds.#trimAtLevel9(feed);
       feeds.byMachine.set(machine, feed);
     }
     store.feeds = settings.length > 0 ? feeds : undefined;
@@ -304,13 +323,18 @@ export class Feeds {
 
   #record(address: string, removal: Removal): void {
     const feed = this.#feedOf(address)!;
-    const { version, serves } = this.#store;
+    const { version } = this.#store;
     feed.advance(version, this.entry);
     feed.add(feed.shards[shardOfAddress(address)]!, {
       ...removal,
       version,
       atMs: this.entry.stampMs,
     });
-    feed.trim(serves);
+    this.#trimAtLevel9(feed);
+  }
+
+  #trimAtLevel9(feed: Feed): void {
+    const { semanticsLevel, serves } = this.#store;
+    if (!supports(semanticsLevel, 'feedReaders')) feed.trim(serves);
   }
 }

@@ -50,7 +50,7 @@ export function describeUsage(store: InstanceStore, memory: ProcessMemory | unde
     [finishedBytes, 'finished instances', 'forget them and lower finalKeptMs'],
     [backlogBytes, 'waiting messages', 'check their receivers'],
     [idBytes, 'event ids', 'send fewer ids or shorter replies'],
-    [feedBytes, 'feeds of changes', 'lower their keptBytes'],
+    [feedBytes, 'feeds of changes', 'speed up their readers or lower keptBytes'],
   ];
   const [bytes, name, remedy] = holders.reduce((a, b) => (b[0] > a[0] ? b : a));
   const percent = Math.min(100, Math.round((100 * bytes) / (heldBytes || 1)));

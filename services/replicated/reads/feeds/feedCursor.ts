@@ -8,9 +8,12 @@ export interface Position {
   /** The epoch and latest version at the shard's last read. At first the epoch is empty. */
   readonly epoch: string;
   readonly head: number;
-  /** The reader has the changes up to this version. */
+  /**
+   * The reader has the instances up to this version. A first scan begins with the tombstones, and
+   * until its first instance, this is the negated version up to which it has those.
+   */
   readonly after: number;
-  /** The reader needs the removals after this version. It exceeds `after` during the first scan. */
+  /** The reader needs the removals after this version. At first it is the `head` of the first read. */
   readonly since: number;
 }
 

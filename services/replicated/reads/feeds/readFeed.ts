@@ -2,9 +2,13 @@
  * Serves one group's part of a feed of changes (`client.changes`). The watches of single instances
  * are in `../changes`.
  *
- * A page merges the instances and the tombstones of the served shards in the order of their
- * versions. The server keeps nothing for a reader. Pages are linearizable reads, so a position that
- * this group cannot continue is never due to a lagging server. A watch only wakes the reader.
+ * A page has the tombstones of the served shards and then their instances, each in the order of
+ * their versions. Tombstones go first, so that a long scan does not make the group keep them. That
+ * preserves the order of a key's changes, because an instance is newer than its key's tombstones.
+ * Below feature level 10 a page merges both, as the servers of earlier releases expect of a cursor.
+ *
+ * Pages are linearizable reads, so a position that this group cannot continue is never due to a
+ * lagging server. A watch only wakes the reader.
  *
  * Invariant: if a position is accepted, the reader has the latest change of each key in that shard,
  * unless the change has a version above `after`. A move keeps this true, because it gives the
@@ -89,14 +93,12 @@ export class FeedReads {
       if (expiry !== undefined) return { ...empty, expiry };
     }
     if (!feed.index.build(shards, workMax)) return { ...empty, hasMore: true };
-    const { changes, until } = this.#collect(feed, merge(feed, shards, positions), limit);
-    const { epoch, head } = feed;
-    for (const shard of shards) {
-      const before = positions[shard]!;
-      const after = Math.max(before.after, until);
-      const since = before.epoch === '' ? head : Math.max(before.since, after);
-      positions[shard] = { epoch, head, after, since };
-    }
+    const page = new PageBuilder(limit, (item) =>
+      'type' in item ? removalOf(item) : this.#changeOf(feed, item),
+    );
+    const fill = supports(store.semanticsLevel, 'feedReaders') ? fillRemovalsFirst : fillMerged;
+    const until = fill(page, feed, shards, positions);
+    const [{ changes }, { head }] = [page, feed];
     return { ...status, shards, cursor: formatCursor(positions), changes, hasMore: until < head };
   }
 
@@ -132,29 +134,6 @@ export class FeedReads {
       throw new Rejection('unsupported', level9MissingMessage('a feed of changes'));
   }
 
-  /** Fills a page, which then has all changes up to the version `until`. */
-  #collect(
-    feed: Feed,
-    items: Iterable<Item>,
-    limit: number,
-  ): { changes: WireChange[]; until: number } {
-    const changes: WireChange[] = [];
-    const countMax = Math.min(limit, listLimitMax);
-    let [until, length, work] = [0, 0, 0];
-    for (const item of items) {
-      const isFull =
-        changes.length >= countMax || length >= limits.responseLengthMax || work++ >= workMax;
-      // Tombstones from different groups can share a version, and a position cannot separate them.
-      if (isFull && item.version > until) return { changes, until };
-      until = item.version;
-      const change = 'type' in item ? removalOf(item) : this.#changeOf(feed, item);
-      if (change === undefined) continue;
-      changes.push(change);
-      length += JSON.stringify(change).length;
-    }
-    return { changes, until: feed.head };
-  }
-
   #changeOf(feed: Feed, entry: IndexEntry): WireChange | undefined {
     const instance = feed.index.instanceOf(entry);
     if (instance === undefined) return undefined;
@@ -176,36 +155,108 @@ function expiryOf(feed: Feed, shard: number, { epoch, head, since }: Position): 
   if (!feed.descendsFrom(shard, epoch, head))
     return 'it belongs to another feed, the cluster was restored, or the leader changed too often';
   if (since < feed.shards[shard]!.floor)
-    return 'the records of later removals are gone (keptBytes)';
+    return 'the reader was away or too slow, and later removals have exceeded keptBytes';
   return undefined;
 }
 
 type Item = IndexEntry | Tombstone;
 
+class PageBuilder {
+  readonly changes: WireChange[] = [];
+  readonly #countMax: number;
+  readonly #changeOf: (item: Item) => WireChange | undefined;
+  #length = 0;
+  #work = 0;
+
+  constructor(limit: number, changeOf: (item: Item) => WireChange | undefined) {
+    this.#countMax = Math.min(limit, listLimitMax);
+    this.#changeOf = changeOf;
+  }
+
+  /** Adds items while there is room. Returns the version up to which the page has them all. */
+  add(runs: readonly Run[], head: number): number {
+    let until = 0;
+    for (const item of merge(runs)) {
+      const isFull =
+        this.changes.length >= this.#countMax ||
+        this.#length >= limits.responseLengthMax ||
+        this.#work++ >= workMax;
+      // Tombstones from different groups can share a version, and a position cannot separate them.
+      if (isFull && item.version > until) return until;
+      until = item.version;
+      const change = this.#changeOf(item);
+      if (change === undefined) continue;
+      this.changes.push(change);
+      this.#length += JSON.stringify(change).length;
+    }
+    return head;
+  }
+}
+
+/** Fills a page and advances the positions. Returns the version up to which it has all changes. */
+type Fill = (
+  page: PageBuilder,
+  feed: Feed,
+  shards: readonly number[],
+  positions: Position[],
+) => number;
+
+const fillRemovalsFirst: Fill = (page, feed, shards, positions) => {
+  const { epoch, head } = feed;
+  const tombstones = shards.map((shard) => {
+    const { after, since } = positions[shard]!;
+    return runAfter(feed.shards[shard]!.tombstones, after > 0 ? since : -after);
+  });
+  const instances = shards.map((it) => runAfter(feed.index.entriesOf(it), positions[it]!.after));
+  const removedUntil = page.add(tombstones, head);
+  const until = tombstones.every(hasEnded) ? page.add(instances, head) : 0;
+  for (const shard of shards) {
+    const before = positions[shard]!;
+    const scannedUntil = Math.max(before.after, until);
+    const after = scannedUntil > 0 ? scannedUntil : Math.min(before.after, -removedUntil);
+    const since = before.epoch === '' ? head : Math.max(before.since, removedUntil);
+    positions[shard] = { epoch, head, after, since };
+  }
+  return until;
+};
+
+const fillMerged: Fill = (page, feed, shards, positions) => {
+  const { epoch, head } = feed;
+  const runs = shards.flatMap((shard) =>
+    [feed.index.entriesOf(shard), feed.shards[shard]!.tombstones].map((items) =>
+      runAfter(items, positions[shard]!.after),
+    ),
+  );
+  const until = page.add(runs, head);
+  for (const shard of shards) {
+    const before = positions[shard]!;
+    const after = Math.max(before.after, until);
+    const since = before.epoch === '' ? head : Math.max(before.since, after);
+    positions[shard] = { epoch, head, after, since };
+  }
+  return until;
+};
+
+/** Items in the order of their versions, and the first one that is not consumed yet. */
 interface Run {
   readonly items: readonly Item[];
   next: number;
 }
 
+function runAfter(items: readonly Item[], version: number): Run {
+  return { items, next: partitionPoint(items, (it) => it.version <= version) };
+}
+
+const hasEnded = ({ items, next }: Run): boolean => next === items.length;
 const versionOf = ({ items, next }: Run): number => items[next]?.version ?? Infinity;
 const isEarlier = (a: Run, b: Run): boolean => versionOf(a) < versionOf(b);
 
-/** Iterates over the items after each shard's position, in the order of their versions. */
-function* merge(
-  feed: Feed,
-  shards: readonly number[],
-  positions: readonly Position[],
-): Generator<Item> {
-  const heap: Run[] = [];
-  for (const shard of shards) {
-    for (const items of [feed.index.entriesOf(shard), feed.shards[shard]!.tombstones]) {
-      const next = partitionPoint<Item>(items, (it) => it.version <= positions[shard]!.after);
-      if (next < items.length) heap.push({ items, next });
-    }
-  }
-  heap.sort((a, b) => versionOf(a) - versionOf(b));
-  for (let run = heap[0]; run !== undefined && run.next < run.items.length; run = heap[0]) {
-    yield run.items[run.next++]!;
+/** Iterates over the items in the order of their versions. Asking for the next one consumes one. */
+function* merge(runs: readonly Run[]): Generator<Item> {
+  const heap = runs.filter((run) => !hasEnded(run)).sort((a, b) => versionOf(a) - versionOf(b));
+  for (let run = heap[0]; run !== undefined && !hasEnded(run); run = heap[0]) {
+    yield run.items[run.next]!;
+    run.next++;
     placeInHeap(heap, 0, run, isEarlier);
   }
 }

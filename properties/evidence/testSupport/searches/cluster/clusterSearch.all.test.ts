@@ -45,6 +45,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['desks', [...payloads.map((it) => `converted: ${it}`), ...deploys]],
     ['peers', ofPeers],
     ['feeds', feedSituations],
+    ['feedReaders', ['a feed: a stuck reader was given up']],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
     ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],

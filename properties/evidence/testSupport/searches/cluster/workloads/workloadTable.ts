@@ -26,7 +26,7 @@ import { backlogWorkload } from './overload/backlogs.js';
 import { lastingOverloadWorkload, overloadMs } from './overload/lastingOverload.js';
 import { orderWorkload } from './overload/orders.js';
 import { treeWorkload } from './overload/trees.js';
-import { feedWorkload } from './reading/feeds.js';
+import { burstPhaseMs, connectedReaderWorkload, feedWorkload } from './reading/feeds.js';
 import { patchWorkload } from './reading/patches.js';
 import { sortedListWorkload } from './reading/sortedLists.js';
 import { watchWorkload } from './reading/watches.js';
@@ -137,6 +137,12 @@ const rows = {
   watches: { draw: watchWorkload, tolerates: ['fullMemory', 'wrongClocks'], groups: 1 },
   results: { draw: resultWorkload, tolerates: ['deploy', 'wrongClocks', 'oldPeers'] },
   feeds: { draw: feedWorkload, tolerates: usual },
+  feedReaders: {
+    draw: connectedReaderWorkload,
+    tolerates: ['deploy'],
+    forMs: burstPhaseMs,
+    aloneBecause: 'the workload `feeds` sets another lease for readers',
+  },
   patches: { draw: patchWorkload, tolerates: ['wrongClocks'] },
   web: { draw: webWorkload, tolerates: ['deploy', 'wrongClocks'] },
   recipes: { draw: recipeWorkload, tolerates: ['deploy', 'oldPeers'] },

@@ -10,6 +10,7 @@ import { check, checkEqual, outcomeOf } from '../../../../runs/programChecks.js'
 import { until, type Workload, type World } from '../../world.js';
 
 export const feedLaw = 'A Reader’s Table Equals the Instances';
+export const connectedReaderLaw = 'A Connected Reader Gets Every Final State';
 export const feedSituations = ['changed', 'expired', 'forgotten', 'a new start'].map(
   (it) => `a feed: ${it}`,
 );
@@ -131,5 +132,75 @@ export function feedWorkload(dice: Dice): Workload {
     await Promise.all([expected, ...readers]);
   }
 
-  return { code: () => machines, programs: { [feedLaw]: copy } };
+  // With so short a lease, the groups soon drop what the readers still need.
+  return { code: () => machines, programs: { [feedLaw]: copy }, limits: { feedLeaseMs: 100 } };
+}
+
+/** How long `connectedReaderWorkload` ends instances, in ms. Several leases fit into it. */
+export const burstPhaseMs = 30_000;
+
+/** Bursts of removals exceed `keptBytes`, while one reader keeps up on average and one is stuck. */
+export function connectedReaderWorkload(dice: Dice): Workload {
+  const [feedLeaseMs, keptBytes] = [10_000, 1_024];
+  const options = { feeds: { job: { keptBytes } }, finalKeptMs: { job: dice.pick([0, 200]) } };
+  const machines = replicate({ job: row }, options);
+
+  async function write(world: World, ended: string[]): Promise<void> {
+    const { connection, cluster, sleep, below, faults, hasFaults } = world;
+    const end = async (key: string): Promise<void> => {
+      const logic = machines.actor(connection, 'job', key);
+      await logic.start();
+      await logic.execute({ type: 'end' });
+      ended.push(key);
+    };
+    for (let burst = 0; burst < 10; burst++) {
+      await Promise.all(
+        Array.from({ length: below(16) }, (_, n) => outcomeOf(end(`${burst}.${n}`))),
+      );
+      if (hasFaults && below(3) === 0) {
+        faults.add(60);
+        cluster.moveAway(shardOf('job', `${burst}.0`));
+      }
+      await sleep(below(burstPhaseMs / 5));
+    }
+  }
+
+  async function follow(world: World): Promise<void> {
+    const { client, healed, sleep, below, reach } = world;
+    const [ended, expired] = [[] as string[], new Map<string, string>()];
+    const reading = new AbortController();
+    const open = () => client.changes({ machine: 'job', limit: 2, signal: reading.signal });
+    const [pages, stuck] = [open(), open()];
+    for (const reader of [pages, stuck]) while (!(await reader.next()).value.isCurrent);
+    const read = async (): Promise<void> => {
+      for await (const { changes } of pages) {
+        for (const { type, key, snapshot } of changes)
+          if (type === 'expired') expired.set(key, summaryOf(snapshot));
+        await sleep(below(200 * changes.length + 1));
+      }
+    };
+    const verify = async (): Promise<void> => {
+      await Promise.all([write(world, ended), healed]);
+      await until(world, () => ended.every((key) => expired.has(key)), 'the reader has caught up');
+      for (const key of ended) checkEqual(key, expired.get(key), 'done ended 0');
+      await sleep(feedLeaseMs + 3_000);
+      let keptCount = 0;
+      for await (const { changes, isCurrent } of client.changes({ machine: 'job' })) {
+        keptCount += changes.filter(({ type }) => type === 'expired').length;
+        if (isCurrent) break;
+      }
+      const countMax = (world.cluster.groups.length * keptBytes) / 160;
+      check(keptCount <= countMax, 'the groups keep too many removals:', keptCount);
+      if (keptCount < ended.length) reach('a feed: a stuck reader was given up');
+    };
+    await Promise.race([read(), verify()]);
+    reading.abort('the run has ended');
+    await stuck.return!();
+  }
+
+  return {
+    code: () => machines,
+    programs: { [connectedReaderLaw]: follow },
+    limits: { feedLeaseMs },
+  };
 }
