@@ -144,7 +144,12 @@ it('finished orders stay in the table when the reader starts over', needs(postgr
     'reports.js': textOf('reports.js'),
   };
   const project = projectWith(files, ['pg']);
-  const [database, { layout }] = await Promise.all([startDatabase(), machineCluster(project, 1)]);
+  // At this level, a group does not wait a minute for a reader that has gone.
+  const env = { RAFTCHART_HOLD_LEVEL: '9' };
+  const [database, { layout }] = await Promise.all([
+    startDatabase(),
+    machineCluster(project, 1, { env }),
+  ]);
   const client = stoppedLater(await connect(layout.raftAddresses, patient));
   const startReader = () => project.runScript('reports.js', layout.members.join(), database.url);
   const states = () => database.select('select state from orders order by state');
@@ -162,8 +167,10 @@ it('finished orders stay in the table when the reader starts over', needs(postgr
     await pay(`other-${n}`);
     await client.actor('order', `other-${n}`).forget(patient);
   }
-  await client.actor('order', 'open').start(patient);
-  startReader();
+  // PostgreSQL cannot store this key as it is.
+  await client.actor('order', 'op\0en').start(patient);
+  const restarted = startReader();
+  await eventually(() => expect(restarted.output()).toContain('the cursor has expired'));
   await eventually(() => expect(states()).toContain('open'));
   expect(states()).toEqual(['open', 'paid']);
 });

@@ -136,8 +136,8 @@ export function feedWorkload(dice: Dice): Workload {
   return { code: () => machines, programs: { [feedLaw]: copy }, limits: { feedLeaseMs: 100 } };
 }
 
-/** How long `connectedReaderWorkload` ends instances, in ms. Several leases fit into it. */
-export const burstPhaseMs = 30_000;
+/** How long `connectedReaderWorkload` ends instances, in ms. It is longer than a lease. */
+export const burstPhaseMs = 20_000;
 
 /** Bursts of removals exceed `keptBytes`, while one reader keeps up on average and one is stuck. */
 export function connectedReaderWorkload(dice: Dice): Workload {
