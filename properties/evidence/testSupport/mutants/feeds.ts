@@ -28,11 +28,7 @@ const retentionMutants = [
     'feed-ignores-its-readers',
     'A leader drops the removals that a connected reader has yet to read.',
     [connectedReaderLaw],
-    [
-      'leader/feedRetention.ts',
-      'Math.min(version, since[shard]!)',
-      'Math.max(version, since[shard]!)',
-    ],
+    ['leader/feedRetention.ts', 'Math.min(version, since', 'Math.max(version, since'],
   ),
   mutant(
     'feed-waits-for-stuck-reader',
