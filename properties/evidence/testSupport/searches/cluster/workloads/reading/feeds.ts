@@ -95,7 +95,8 @@ export function feedWorkload(dice: Dice): Workload {
   async function write(world: World): Promise<void> {
     const { connection, cluster, sleep, below, faults, hasFaults } = world;
     for (let n = 0; n < 30; n++) {
-      const key = `${below(keyCount)}`;
+      // With such a key, a tiny feed keeps a single removal.
+      const key = `${below(keyCount)}`.padEnd(isTiny ? 200 : 0, '.');
       const logic = machines.actor(connection, 'row', key);
       const type = world.dice.pick(['add', 'add', 'add', 'end', 'forget', 'forget', 'break']);
       await outcomeOf(type === 'forget' ? logic.forget() : logic.execute({ type }));
