@@ -339,7 +339,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#leaderTasks?.onHeartbeat(heartbeat);
       },
       onLinkWait: (wait) => this.#memoryGuard.onLinkWait(wait),
-      onFeedProgress: (...report) => this.#leaderTasks?.feedRetention.onProgress(...report),
+      onFeedProgress: (machine, reader, positions) =>
+        this.#leaderTasks?.feedRetention.onProgress(machine, reader, positions),
       onSeal: () => {
         if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
       },

@@ -21,7 +21,7 @@ import type { InstanceStore } from '../model/state/instanceStore.js';
 import type { SystemCommand } from '../model/systemCommand.js';
 import type { Position } from '../reads/feeds/feedCursor.js';
 
-/** `full` is above the memory limit. `exhausted` is beyond its reserve, where accepted work waits. */
+/** `full` is above the memory limit. `exhausted` is beyond its reserve as well. */
 export type MemoryState = 'free' | 'full' | 'exhausted';
 
 const ageMsMax: Readonly<Record<MemoryState, number>> = {
@@ -189,12 +189,11 @@ export class FeedRetention {
     });
     if (count === 0) return;
     this.#trimming.add(feed);
-    this.#leader.propose({ kind: 'trimFeed', of: feed.machine, until }, (isApplied) => {
-      if (!isApplied || count <= trimCountMax) return void this.#trimming.delete(feed);
+    this.#leader.propose({ kind: 'trimFeed', of: feed.machine, until }, (isApplied) =>
       this.#leader.clock.defer(() => {
         this.#trimming.delete(feed);
-        if (!this.#isStopped) this.#trim(feed);
-      });
-    });
+        if (isApplied && count > trimCountMax && !this.#isStopped) this.#trim(feed);
+      }),
+    );
   }
 }

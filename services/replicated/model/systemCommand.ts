@@ -103,7 +103,7 @@ export interface UpgradeCommand {
   readonly since?: number;
 }
 
-/** Tells the leader what a reader of a feed has processed. It changes nothing, and needs level 10. */
+/** Tells the leader what a feed's reader has processed. It changes nothing, and needs level 10. */
 export interface FeedProgressCommand {
   readonly kind: 'feedProgress';
   /** The stored name of the machine. */

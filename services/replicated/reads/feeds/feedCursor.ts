@@ -13,7 +13,7 @@ export interface Position {
    * until its first instance, this is the negated version up to which it has those.
    */
   readonly after: number;
-  /** The reader needs the removals after this version. At first it is the `head` of the first read. */
+  /** The reader needs the removals after this version. It starts at the first read's `head`. */
   readonly since: number;
 }
 
