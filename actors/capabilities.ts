@@ -119,6 +119,8 @@ export const capabilities = {
 
   /** Replicated actors: keys are used once, only `start` creates a workflow, calls are strict. */
   safeCalls: 10,
+  /** A feed keeps the removals that a connected reader needs, and delivers removals first. */
+  feedReaders: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

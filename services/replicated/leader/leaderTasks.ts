@@ -21,6 +21,7 @@ import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
 import type { Diagnostics } from './diagnostics.js';
 import { EarlyRemoval } from './earlyRemoval.js';
+import { FeedRetention } from './feedRetention.js';
 import { FeedSwitch } from './feedSwitch.js';
 import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
 import type { SearchHooks } from './searchHooks.js';
@@ -54,6 +55,7 @@ export class LeaderTasks {
   readonly leaderContext: LeaderContext<SystemCommand>;
   readonly runner: ActivityRunner;
   readonly deployment: Deployment;
+  readonly feedRetention: FeedRetention;
   readonly #options: LeaderOptions;
   readonly #rateExpiry: RateExpiry;
   readonly #outboxSender: OutboxSender;
@@ -127,6 +129,10 @@ export class LeaderTasks {
       onRemoval: (count) => diagnostics.onWarning({ type: 'finishedRemovedEarly', count }),
     });
     this.#feedSwitch = new FeedSwitch(leaderContext, views);
+    this.feedRetention = new FeedRetention(leaderContext, getStore, () => {
+      if ((options.getMemory()?.leastFreeBytes ?? 0) >= 0) return 'free';
+      return options.memoryGuard.isBeyondReserve ? 'exhausted' : 'full';
+    });
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);
     this.#stopDeploying = deployment.lead(leaderContext);
     this.#scheduleWaitCheck();
@@ -141,6 +147,7 @@ export class LeaderTasks {
     this.#idExpiry.reconcile();
     this.#earlyRemoval.reconcile();
     this.#feedSwitch.reconcile();
+    this.feedRetention.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
     this.#scheduleWaitCheck();
@@ -202,6 +209,7 @@ export class LeaderTasks {
     this.#idExpiry.stop();
     this.#earlyRemoval.stop();
     this.#feedSwitch.stop();
+    this.feedRetention.stop();
   }
 
   /** Runs a machine's plain function actions at most once, after their step is applied. */

@@ -49,6 +49,7 @@ it('keeps its invariants until it has met each workload, fault and situation', a
     ['feeds', feedSituations],
     ['defaults', defaultsSituations],
     ['ids', idSituations],
+    ['feedReaders', ['a feed: a stuck reader was given up']],
     ['children', outcomes.map((it) => `a child: ${it}`)],
     ['children', creditSituations],
     ['replies', ['an id served a start and an event', 'an unhandled event was rejected']],
