@@ -119,6 +119,8 @@ export const capabilities = {
 
   /** Replicated actors: keys are used once, only `start` creates a workflow, calls are strict. */
   safeCalls: 10,
+  /** An activity whose outcome stays unknown fails its instance, and bypasses `onError`. */
+  activitiesInDoubt: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

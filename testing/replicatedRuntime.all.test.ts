@@ -233,7 +233,8 @@ describe('an activity', () => {
     expect(calls[3]!.atMs - calls[2]!.atMs).toBeGreaterThanOrEqual(900);
     const cause = { name: 'Error', message: 'funds' };
     const { result } = (await cluster.settled(logic.read())).context;
-    expect(result).toEqual({ name: 'Error', message: 'declined', status: 402, cause });
+    const error = { name: 'Error', message: 'declined', status: 402, cause };
+    expect(result).toEqual({ ...error, outcome: 'unknown' });
     await cluster.settled(logic.forget());
     await cluster.settled(logic.start());
     await cluster.eventually(() => calls.length === 5);

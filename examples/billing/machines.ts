@@ -59,10 +59,11 @@ const invoice = setup({
           target: 'paid',
           actions: assign({ note: ({ event }) => `Receipt ${event.output.receipt}` }),
         },
-        onError: [
-          { guard: 'isDeclined', target: 'unpaid', actions: assign({ note: 'The bank declined' }) },
-          { target: 'inDoubt' },
-        ],
+        onError: {
+          guard: 'isDeclined',
+          target: 'unpaid',
+          actions: assign({ note: 'The bank declined' }),
+        },
       },
     },
     paid: {
@@ -72,8 +73,6 @@ const invoice = setup({
         ({ context }) => ({ type: 'paid', cents: context.cents }),
       ),
     },
-    // Too many workers were lost during the charge. An operator must ask the bank.
-    inDoubt: {},
     cancelled: { type: 'final' },
   },
 });

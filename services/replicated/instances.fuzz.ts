@@ -163,6 +163,7 @@ function commandSource(
         { error: { message: 'lost' } },
         { retryInMs: 5 },
         { unstorable: 'x' },
+        { error: { message: 'lost' }, doubt: 'lost' },
       ]),
     };
     const duty = dice.pick(['settle', 'settle', 'settleAll', 'stable']);

@@ -145,6 +145,8 @@ export interface ErrorDescription {
   readonly name: string;
   readonly message: string;
   readonly code?: string;
+  /** Set on the error of an activity that may have had its effect. */
+  readonly outcome?: 'unknown';
   /** Present if the responding server ran the code that threw, since its last start. */
   readonly stack?: string;
 }

@@ -14,6 +14,10 @@ export const limits = {
   activitiesAtOnceMax: 256,
   /** The default for how many attempts of an activity may be interrupted by a lost leader. */
   interruptionsMax: 5,
+  /** Without `timeoutMs`, an attempt is in doubt after this long without progress, in ms. */
+  attemptSilenceMsMax: 600_000,
+  /** Without `retry`, an activity that is in doubt fails its instance after this many attempts. */
+  attemptsInDoubtMax: 10,
   /** An attempt of XState's own logic that runs this long resets that count, in ms. */
   stableAttemptMs: 60_000,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,

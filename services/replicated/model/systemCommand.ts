@@ -222,6 +222,11 @@ export interface SettleCommand {
   readonly error?: Packed;
   /** Why `output` has only a part of the result. The instance then fails. It needs level 6. */
   readonly unstorable?: string;
+  /**
+   * With `error`: why the outcome is unknown, if no limit of the activity's own has ended it. From
+   * level 10 on, the instance then fails, and `onError` does not get the error.
+   */
+  readonly doubt?: string;
   /** The delay before the next attempt, in ms. If set, `output` and `error` are absent. */
   readonly retryInMs?: number;
   /** With `retryInMs`: why the attempt has failed. */

@@ -115,11 +115,19 @@ export interface RateOptions<I = any> {
 
 export interface ActivityOptions<Concurrency = number, I = any> {
   /**
-   * Retries failed attempts with exponential backoff. By default the first failure is final. An
-   * error with a number in its field `retryAfterMs` sets the next delay itself.
+   * Retries failed attempts with exponential backoff. An error with a number in its field
+   * `retryAfterMs` sets the next delay itself. If any attempt may have had its effect, the error
+   * that `onError` receives has `outcome: 'unknown'`.
+   *
+   * By default the first failure is final, unless an attempt may have had its effect. The activity
+   * then gets ten attempts, after which its instance fails with `ACTIVITY_IN_DOUBT`.
    */
   readonly retry?: RetryOptions;
-  /** Fails an attempt after this many ms, with the code `ACTIVITY_TIMEOUT`. Default: no limit. */
+  /**
+   * Fails an attempt after this many ms, with the code `ACTIVITY_TIMEOUT` and `outcome: 'unknown'`.
+   * `Infinity` sets no limit. By default, an attempt that reports no progress for ten minutes is
+   * aborted, and treated like one whose connection has broken.
+   */
   readonly timeoutMs?: number;
   /**
    * How many calls a group runs at a time; the others start oldest first. The limit is shared by
@@ -137,9 +145,10 @@ export interface ActivityOptions<Concurrency = number, I = any> {
   readonly rate?: RateOptions<I>;
   /**
    * How many attempts may be interrupted by the loss of their leader or their worker, or
-   * `Infinity`. Then `onError` receives an error with the code `ACTIVITY_INTERRUPTED`, so that work
-   * which kills its process does not kill one leader after another. A transfer of leadership, as in
-   * a rolling restart, does not count, and a new checkpoint restarts the count. Default: 5.
+   * `Infinity`, so that work which kills its process does not kill one leader after another. Then
+   * `onError` receives an error with the code `ACTIVITY_INTERRUPTED` and `outcome: 'unknown'`. A
+   * transfer of leadership, as in a rolling restart, does not count, and a new checkpoint restarts
+   * the count. By default, the instance fails with `ACTIVITY_IN_DOUBT` after five such attempts.
    */
   readonly interruptionsMax?: number;
   /**
@@ -165,6 +174,10 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * token. Only the outcome of the latest run is applied. `onDone` receives the resolved value, which
  * must be serializable like a context. `onError` receives the thrown value as data; an `Error`
  * becomes `{ name, message, cause }` with its own fields.
+ *
+ * An attempt that hangs, or loses its connection or its process, may have had its effect. Unless
+ * `options` set a limit for that, `onError` is not told: the attempt is repeated, and in the end
+ * the instance fails and waits for an operator's `retry`.
  *
  * Outside a cluster it behaves like XState's `fromPromise`, and `options` have no effect.
  * `sendBack` then sends to the parent at once, and no checkpoint is kept.
@@ -248,7 +261,7 @@ function validateOptions(options: ActivityOptions<AnyConcurrency>): void {
   warnOfUnknownOptions('activity: retry', options.retry, knownRetryOptions);
   const { retry, timeoutMs, concurrency, interruptionsMax } = options;
   const { POSITIVE_INFINITY: infinity } = Number;
-  assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
+  if (timeoutMs !== infinity) assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
   validateConcurrency(concurrency ?? 1);
   if (options.rate !== undefined) validateRate(options.rate);
   assertInRange('interruptionsMax', interruptionsMax ?? 1, 1, infinity);

@@ -1,8 +1,9 @@
 /**
  * Handles failed instances. An instance fails if its machine throws on an event from a timer or an
- * activity. It also fails if an activity fails and no `onError` handles the error. XState would end
- * such an actor. Here the instance keeps its previous state until an operator calls `retry` or
- * `forget`, because that state is the only record of the instance's side effects.
+ * activity. It also fails if an activity fails and no `onError` handles the error, or if the
+ * outcome of an activity stays unknown. XState would end such an actor. Here the instance keeps its
+ * previous state until an operator calls `retry` or `forget`, because that state is the only record
+ * of the instance's side effects.
  */
 
 import type { FailedInstance, Failures } from '../../../actors/failedActors.js';
@@ -22,6 +23,16 @@ export function unstorableResult(problem: string): Error {
   return Object.assign(new Rejection('invalid', `${problem}. ${remedy}`), {
     code: 'ACTIVITY_OUTPUT',
   });
+}
+
+/** The error for an activity that may have had its effect. No `onError` gets it. */
+export class ActivityInDoubt extends UnhandledActivityError {
+  constructor({ id }: Activity, problem: string) {
+    const remedy = 'It may have had its effect: retry runs it again under the same id';
+    const message = `the outcome of activity ${id} is unknown (${problem}). ${remedy}`;
+    const fields = { code: 'ACTIVITY_IN_DOUBT', outcome: 'unknown' };
+    super(message, { cause: Object.assign(new Error(message), fields) });
+  }
 }
 
 /** The receiver of a failure's event if `retry` must only resume the instance. No actor has it. */

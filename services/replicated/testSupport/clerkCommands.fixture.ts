@@ -300,6 +300,8 @@ export class ClerkCommands extends ClerkInboxes {
     if (outcome.retryInMs && this.rules >= 4)
       Object.assign(task, { claim: undefined, failures: task.failures + 1 });
     else if (outcome.unstorable && this.rules >= 6) this.fail(key, idle, order);
+    else if (outcome.doubt && this.rules >= 10)
+      this.clerks.set(key, { ...clerk, failure: { ...noOrder } });
     else if (outcome.error && this.rules >= 2) this.fail(key, clerk, noOrder);
     else this.step(key, idle, order);
     this.record(key, outcome.retryInMs ? 'attempt' : 'activity');

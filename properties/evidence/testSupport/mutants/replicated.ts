@@ -3,6 +3,7 @@
 import { actorLawNames } from '../actorProbes/peers/actorLaws.js';
 import { hazardLawName } from '../actorProbes/peers/hazards.js';
 import { repairLawName } from '../actorProbes/peers/repairs.js';
+import { doubtLaw } from '../searches/cluster/workloads/activities/doubt.js';
 import { progressLaws } from '../searches/cluster/workloads/activities/progress.js';
 import { rateLaw } from '../searches/cluster/workloads/activities/rates.js';
 import type { Mutant } from './mutant.js';
@@ -410,6 +411,13 @@ const clusterMutants: readonly Mutant[] = [
       'finalKeptMs(base.address)',
       'finalKeptMs(base.address) - 300',
     ],
+  ),
+  mutant(
+    'later-error-ends-doubt',
+    'An error after an attempt that was in doubt goes to `onError`.',
+    [doubtLaw],
+    ['leader/activities/doubt.ts', "lastError?.outcome === 'unknown'", 'false'],
+    'leader/activities/doubt',
   ),
   mutant(
     'retry-without-delay',

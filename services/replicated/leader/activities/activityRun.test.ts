@@ -157,6 +157,26 @@ describe('a run', () => {
     },
   );
 
+  it('times out after ten minutes without progress, but not while a report waits', () => {
+    const { call, clock, claim, end } = begin(retried);
+    void call.saveCheckpoint(1);
+    clock.advance(900_000);
+    claim.reports = 1;
+    end();
+    clock.advance(599_999);
+    expect(call.signal.aborted).toBe(false);
+    clock.advance(1);
+    expect(end()).toMatchObject({ lastError: { code: 'ACTIVITY_TIMEOUT', outcome: 'unknown' } });
+  });
+
+  it('of plain logic passes a broken connection on, since it has no id to repeat', () => {
+    const { done, pending } = begin(fromCallback(() => {}));
+    done({ error: { code: 'ECONNRESET' } });
+    expect(pending).toEqual([
+      { kind: 'settle', number: 1, token: 7, error: { code: 'ECONNRESET' } },
+    ]);
+  });
+
   it('goes on at once after reports that were applied, and otherwise pauses', () => {
     const logic = fromCallback(({ receive, sendBack }) => receive(sendBack));
     const { run, clock, claim, end, pending } = begin(logic);

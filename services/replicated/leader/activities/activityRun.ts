@@ -10,6 +10,7 @@ import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { scheduleRetry } from '../../../../actors/time/retry.js';
 import { withLazyFields } from '../../../../actors/wire/lazyFields.js';
 import { encoder } from '../../../../actors/wire/utf8.js';
+import { isPromiseLogic } from '../../../../machines/xstate/xstateInternals.js';
 import type { ErrorDescription } from '../../../operations/admin/actorAdmin.js';
 import { type InvokedActivity, idempotencyKeyOf } from '../../log/applying/activityClaims.js';
 import { type AbortCode, abortMessages } from '../../model/abortReason.js';
@@ -41,6 +42,7 @@ import {
   withInstance,
 } from '../../step/activity.js';
 import { endedError, type Progress, progressFunctions, withProgress } from '../../step/progress.js';
+import { isInDoubt } from './doubt.js';
 import { runLogic } from './runLogic.js';
 import { storablePartsOf } from './storableParts.js';
 
@@ -83,6 +85,9 @@ export interface OfferedAttempt {
   readonly clock: Clock;
 }
 
+/** Why an attempt has ended, if its function has neither returned nor thrown. */
+type Limit = 'key' | 'interruptionsMax' | 'timeoutMs';
+
 interface QueuedReport {
   report: ActivityReport;
   /** Set for progress: the caller's promise, and the functions that settle it. */
@@ -113,6 +118,7 @@ export class ActivityRun {
    */
   #localFailureCount = 0;
   #attemptStartMs = 0;
+  #progressMs = 0;
   #span: OpenSpan | undefined;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: QueuedReport[] = [];
@@ -173,6 +179,7 @@ export class ActivityRun {
   confirm(reportCount: number): void {
     const count = Math.max(0, reportCount - this.#appliedReportCount);
     this.#appliedReportCount += count;
+    if (count > 0) this.#progressMs = this.#options.clock.monotonicMs();
     for (const { resolve } of this.#reports.splice(0, count)) resolve?.();
   }
 
@@ -211,20 +218,20 @@ export class ActivityRun {
     const { activity, instance } = this.#pending;
     const controller = new AbortController();
     this.#abortController = controller;
-    this.#attemptStartMs = clock.monotonicMs();
+    this.#attemptStartMs = this.#progressMs = clock.monotonicMs();
     const done = (outcome: ActivityOutcome) =>
       this.#abortController === controller && this.#finish(outcome);
     if (this.#logic === undefined) {
       return void done({ error: new Error(`${this.#displayName} is not defined in this version`) });
     }
-    if (refusal !== undefined) return this.#finish({ error: refusal }, true);
+    if (refusal !== undefined) return this.#finish({ error: refusal }, 'key');
     const { interruptions = 0, number, checkpoint } = activity;
     if (interruptions >= (this.#definition?.interruptionsMax ?? limits.interruptionsMax)) {
       const [lost, crashed] = activity.claim!.worker ? ['process', 'worker'] : ['leader', 'server'];
       const reason = `was interrupted ${interruptions} times by the loss of its ${lost}`;
       const error = new Error(`${this.#displayName} ${reason}; it may be crashing the ${crashed}`);
-      const fields = { name: 'InterruptedError', code: 'ACTIVITY_INTERRUPTED' };
-      return this.#finish({ error: Object.assign(error, fields) }, true);
+      const fields = { name: 'InterruptedError', code: 'ACTIVITY_INTERRUPTED', outcome: 'unknown' };
+      return this.#finish({ error: Object.assign(error, fields) }, 'interruptionsMax');
     }
     // The user's code calls this, and the server must not go on in that code's async context.
     const report = (kind: LogicReport['kind'], value: unknown) =>
@@ -276,11 +283,11 @@ export class ActivityRun {
       return;
     }
     const { work, timeoutMs } = this.#definition;
-    if (timeoutMs !== undefined) {
-      this.#cancelTimer = clock.schedule(timeoutMs, () => {
-        const error = new Error(`${this.#displayName} timed out after ${timeoutMs} ms`);
-        this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
-      });
+    if (timeoutMs === undefined) this.#watchProgress(limits.attemptSilenceMsMax);
+    else if (timeoutMs !== Infinity) {
+      this.#cancelTimer = clock.schedule(timeoutMs, () =>
+        this.#timeOut(`timed out after ${timeoutMs} ms`, 'timeoutMs'),
+      );
     }
     if (isTakenOver()) return;
     // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
@@ -290,10 +297,31 @@ export class ActivityRun {
     );
   }
 
+  /** An attempt whose reports wait for the log is not to blame for its silence. */
+  #watchProgress(delayMs: number): void {
+    const [{ clock }, { attemptSilenceMsMax }] = [this.#options, limits];
+    const checkedMs = this.#progressMs;
+    this.#cancelTimer = clock.schedule(delayMs, () => {
+      if (this.#reports.length > 0) this.#progressMs = clock.monotonicMs();
+      if (this.#progressMs === checkedMs)
+        this.#timeOut(`reported no progress for ${attemptSilenceMsMax} ms, and has no timeoutMs`);
+      else
+        this.#watchProgress(
+          Math.max(0, this.#progressMs + attemptSilenceMsMax - clock.monotonicMs()),
+        );
+    });
+  }
+
+  #timeOut(problem: string, limit?: Limit): void {
+    const fields = { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT', outcome: 'unknown' };
+    const error = Object.assign(new Error(`${this.#displayName} ${problem}`), fields);
+    this.#failAttempt(error, error, limit);
+  }
+
   /** Fails the current attempt, although the activity's function is still running. */
-  #failAttempt(error: unknown, reason: unknown = error): void {
+  #failAttempt(error: unknown, reason: unknown, limit?: Limit): void {
     const controller = this.#abortController;
-    this.#finish({ error });
+    this.#finish({ error }, limit);
     this.#runUserCode(() => controller?.abort(reason));
   }
 
@@ -348,15 +376,17 @@ export class ActivityRun {
     return { kind: 'progress', ...event, checkpoint: JSON.parse(json) as Packed };
   }
 
-  #finish(outcome: ActivityOutcome, isFinal = false): void {
+  #finish(outcome: ActivityOutcome, limit?: Limit): void {
     this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, source, claim, attempt = 1, failures = 0 } = this.#pending.activity;
     const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
+    const isUnknown = 'error' in outcome && this.#isInDoubt(outcome.error, limit);
+    const isHeld = isUnknown && !this.#hasOwnLimit(limit);
     const delayMs =
-      'error' in outcome && !isFinal
+      'error' in outcome && limit !== 'key' && limit !== 'interruptionsMax'
         ? retryDelayMs(
-            this.#definition?.retry,
+            isHeld ? { attempts: limits.attemptsInDoubtMax } : this.#definition?.retry,
             failures + this.#localFailureCount + 1,
             outcome.error,
             (thrown) => this.#reportWhenError(thrown),
@@ -364,7 +394,10 @@ export class ActivityRun {
           )
         : undefined;
     const thrown = 'error' in outcome ? outcome.error : undefined;
-    const lastError = 'error' in outcome ? describeThrown(thrown) : undefined;
+    const lastError: ErrorDescription | undefined =
+      'error' in outcome
+        ? { ...describeThrown(thrown), ...(isUnknown && { outcome: 'unknown' }) }
+        : undefined;
     this.#endSpan(lastError?.message);
     this.#options.onAttemptEnded({
       address: this.#pending.instance.address,
@@ -380,12 +413,28 @@ export class ActivityRun {
     }
     const fields =
       delayMs === undefined
-        ? this.#packOutcome(outcome)
+        ? { ...this.#packOutcome(outcome, isUnknown), ...(isHeld && { doubt: lastError!.message }) }
         : { retryInMs: delayMs, lastError: lastError! };
     this.#outcome = { kind: 'settle', number, token: this.token, ...fields };
     const pauseMs = claim!.rate && pauseMsOf(this.#definition?.rate, thrown);
     if (pauseMs) this.#outcome = { ...this.#outcome, pauseMs };
     this.#proposeNext();
+  }
+
+  /**
+   * XState's own logic has no id under which it could be repeated, so its own errors keep XState's
+   * meaning. A callback or an observable has no outcome to doubt.
+   */
+  #isInDoubt(error: unknown, limit: Limit | undefined): boolean {
+    if (this.#isPlainLogic) return limit === 'interruptionsMax' && isPromiseLogic(this.#logic);
+    return isInDoubt(this.#pending.activity, error);
+  }
+
+  /** Whether the chart's author has said when this kind of failure goes to `onError`. */
+  #hasOwnLimit(limit: Limit | undefined): boolean {
+    const { retry, interruptionsMax } = this.#definition ?? {};
+    if (limit === 'interruptionsMax') return interruptionsMax !== undefined;
+    return limit === 'timeoutMs' || retry !== undefined;
   }
 
   #reportWhenError(cause: unknown): void {
@@ -395,15 +444,17 @@ export class ActivityRun {
     clock.defer(() => onActionError?.(error, this.#pending.instance.address));
   }
 
-  #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
+  #packOutcome(
+    outcome: ActivityOutcome,
+    isUnknown: boolean,
+  ): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
     if ('error' in outcome) {
       const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
-      return {
-        error:
-          hasActorSystems || this.#isPlainLogic
-            ? packThrown(outcome.error, this.#isPlainLogic)
-            : packError(outcome.error),
-      };
+      if (this.#isPlainLogic) return { error: packThrown(outcome.error, true) };
+      const error = hasActorSystems ? packThrown(outcome.error, false) : packError(outcome.error);
+      if (!isUnknown) return { error };
+      const fields = isPackedRecord(error) ? error : (packError(outcome.error) as object);
+      return { error: { ...fields, outcome: 'unknown' } };
     }
     if (outcome.output === undefined) return {};
     try {
@@ -486,6 +537,12 @@ function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
   }
   const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
   return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
+}
+
+/** Whether a packed value can take a further field. An array, a `Map` or a text cannot. */
+function isPackedRecord(value: Packed): value is Record<string, Packed> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  return !Object.keys(value).some((name) => name.startsWith('$'));
 }
 
 /** Describes any thrown value in a few short texts. */

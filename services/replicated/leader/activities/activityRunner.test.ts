@@ -142,7 +142,7 @@ it('the wait for a worker is measured until an attempt begins', () => {
 function lead(options: ActivityOptions<AnyConcurrency> = {}, overrides: object = {}) {
   const [store, leader, attempts] = [emptyStore(), scriptedLeader(), [] as OfferedAttempt[]];
   const server = {
-    logic: activity(async () => {}, options),
+    logic: activity(async () => {}, { timeoutMs: Infinity, ...options }),
     code: { version: 1 },
     hasCode: true,
     isDraining: false,
@@ -381,7 +381,7 @@ it.each([own, remote])('the attempt %j keeps its slot under new code, until it e
   set(2);
   Object.assign(server, {
     code: { version: 2 },
-    logic: activity(async () => {}, { concurrency: 1 }),
+    logic: activity(async () => {}, { concurrency: 1, timeoutMs: Infinity }),
   });
   expect(running()).not.toContain(2);
   set(1, null);
@@ -513,7 +513,7 @@ it('a lower limit also holds for what has waited for a worker', () => {
   for (const number of [1, 2]) set(number);
   Object.assign(server, {
     code: { version: 2 },
-    logic: activity(async () => {}, { workerOnly: true, concurrency: 1 }),
+    logic: activity(async () => {}, { workerOnly: true, concurrency: 1, timeoutMs: Infinity }),
   });
   runner.reconcile();
   expect(runner.workers.waitingCount).toBe(1);

@@ -97,7 +97,9 @@ it('an endless key function fails waiting work, and times out in a new step', as
     return input;
   };
   const more = { [interrupterOption]: () => new SimulatedInterrupter() };
-  await jobs.deployment.deploy(jobs.code({ concurrency: { key: endless, limit: 1 } }, more));
+  await jobs.deployment.deploy(
+    jobs.code({ concurrency: { key: endless, limit: 1 }, retry: { attempts: 1 } }, more),
+  );
   for (const [name, ms] of [
     ['x1', 500],
     ['x2', 25],

@@ -23,7 +23,7 @@ function createLog(src: AnyActorLogic, hasOnError = true) {
   return { log, runs, loseLeaders, code: () => Object(log.state()?.context).code };
 }
 
-describe('an activity whose leaders keep dying', () => {
+describe('an activity whose leaders keep dying at feature level 5', () => {
   it.each([
     [{}, 5],
     [{ interruptionsMax: 2 }, 2],

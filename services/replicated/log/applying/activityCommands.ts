@@ -4,7 +4,12 @@ import { asError } from '../../../../actors/raftError.js';
 import { invariant } from '../../../../machines/basics/invariant.js';
 import type { Packed } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
-import { type Checkpoint, checkpointOf, isCount } from '../../model/state/instance.js';
+import {
+  type Activity,
+  type Checkpoint,
+  checkpointOf,
+  isCount,
+} from '../../model/state/instance.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { activityDelivery, type Delivery, madeBy } from '../../model/stepResult.js';
 import type {
@@ -17,7 +22,7 @@ import type {
 } from '../../model/systemCommand.js';
 import type { AssignCommand, BeginCommand } from '../../model/workerProtocol.js';
 import { seedOf } from '../../sandbox/stepContext.js';
-import { noActor, unstorableResult } from '../../step/failure.js';
+import { ActivityInDoubt, noActor, unstorableResult } from '../../step/failure.js';
 import {
   assignActivity,
   beginAttempt,
@@ -103,7 +108,7 @@ export class ActivityCommands {
 
   #applyOutcome(pending: PendingActivity, outcome: SettleCommand): void {
     const { context, steps } = this.parts;
-    const { number, unstorable } = outcome;
+    const { number, unstorable, doubt } = outcome;
     if (outcome.retryInMs !== undefined)
       return this.retryAt(context.logTimeMs + outcome.retryInMs, pending, outcome);
     const { instance, activity } = pending;
@@ -112,14 +117,21 @@ export class ActivityCommands {
       outcome.error === undefined
         ? activityDelivery(activity, 'done', outcome.output)
         : activityDelivery(activity, 'error', outcome.error);
-    const error = typeof unstorable === 'string' ? unstorableResult(unstorable) : undefined;
-    const source = { number, activity, cause: 'activity', error } as const;
+    let error: Error | undefined;
+    if (typeof unstorable === 'string') error = unstorableResult(unstorable);
+    else if (typeof doubt === 'string') error = new ActivityInDoubt(activity, doubt);
+    const source = { number, activity: this.toRerun(activity), cause: 'activity', error } as const;
     steps.setCause(activity.trace);
     steps.applyInternalEvent(
       { ...instance, activities },
       madeBy(activity.claim!.release, delivery),
       source,
     );
+  }
+
+  /** Returns what `retry` runs again if the activity's error fails the instance. */
+  protected toRerun(activity: Activity): Activity {
+    return { ...activity, attemptsBeforeRepair: activity.attempt ?? 1 };
   }
 
   /** Applies outcomes within the entry's budget. The leader proposes the others again. */

@@ -10,7 +10,7 @@ import { statusAndValueOf } from '../../model/state/stateText.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { Change } from '../../reads/changes/changeRing.js';
 import { deltaOf } from '../../reads/changes/stateDelta.js';
-import { type FailureCause, markFailed } from '../../step/failure.js';
+import { ActivityInDoubt, type FailureCause, markFailed } from '../../step/failure.js';
 import { isMessageEvent } from '../../step/messages/encodeMessage.js';
 import { Backpressure } from '../../step/stepRunner.js';
 import type { DeadLetters } from './deadLetters.js';
@@ -53,6 +53,8 @@ export class InstanceWriter {
   fail(instance: Instance, cause: FailureCause): Instance {
     const failed = this.update(markFailed(instance, cause));
     this.context.observer?.onFailure(failed, cause.error);
+    // The parent's `onError` would take the doubt for a failure, so the parent waits.
+    if (cause.error instanceof ActivityInDoubt) return failed;
     const failure = { code: 'INSTANCE_FAILED', problem: 'has failed', onRetry: 'wait' } as const;
     this.#outgoing.reportFailure(failed, { ...failure, cause: unpackError(failed.reason) });
     return failed;

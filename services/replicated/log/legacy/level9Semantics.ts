@@ -6,7 +6,11 @@
  * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
  * skipped for that reason, even if it is a repetition. A message for an instance that has not been
  * started never becomes a dead letter.
+ *
+ * The error of an activity that is in doubt goes to `onError`, like any other.
  */
+import type { Activity } from '../../model/state/instance.js';
+import type { SettleCommand } from '../../model/systemCommand.js';
 import { ClientEvents } from '../applying/clientEvents.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
 import type { Refusal } from '../applying/rejectedMessages.js';
@@ -44,10 +48,21 @@ class Level9Repairs extends Repairs {
   }
 }
 
+class Level9Activities extends currentSemantics.ActivityCommands {
+  override settle({ doubt: _, ...outcome }: SettleCommand): void {
+    super.settle(outcome);
+  }
+
+  protected override toRerun(activity: Activity): Activity {
+    return activity;
+  }
+}
+
 export const level9Semantics: Semantics = {
   ...currentSemantics,
   Timers: Level9Timers,
   ClientEvents: Level9Events,
   MessageDelivery: Level9Delivery,
   Repairs: Level9Repairs,
+  ActivityCommands: Level9Activities,
 };

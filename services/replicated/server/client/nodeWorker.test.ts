@@ -138,17 +138,21 @@ it.each([0, 5_000])(
   'an activity that kills after %i ms fails, and no other does',
   slow,
   async (poisonMs) => {
-    const { spawn, start, wait, byState, run, actor } = await setUp({ workerOnly: true });
+    const { spawn, start, wait, byState, run, actor, admin } = await setUp({ workerOnly: true });
     await start(['a', 'b', 'poison', 'c']);
     let [worker, deaths] = [await spawn({ poisonMs }), 0];
-    while ((await byState()).busy) {
+    const running = { machine: 'job', state: 'busy', status: 'active' } as const;
+    while ((await run(admin.list(running))).instances.length > 0) {
       await wait(12_000);
       if (worker.state.isDead) [worker, deaths] = [await spawn({ poisonMs }), deaths + 1];
       else
         for (const { input } of worker.calls.splice(0))
           await run(actor(input as string).execute({ type: 'cancel' }));
     }
-    expect([deaths, await byState()]).toEqual([5, { failed: 1, over: 3 }]);
+    expect([deaths, await byState()]).toEqual([5, { busy: 1, over: 3 }]);
+    expect(await run(actor('poison').read())).toMatchObject({
+      error: { code: 'ACTIVITY_IN_DOUBT' },
+    });
   },
 );
 

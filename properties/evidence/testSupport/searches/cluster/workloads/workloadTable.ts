@@ -3,6 +3,7 @@ import type { Theme } from '../../../../../services/kv/loadWriter.js';
 import type { Dice } from '../../../runs/dice.js';
 import type { Workload } from '../world.js';
 import { activityWorkload, interruptionWorkload } from './activities/activities.js';
+import { doubtWorkload } from './activities/doubt.js';
 import { streamWorkload, tenantWorkload } from './activities/progress.js';
 import { rateWorkload } from './activities/rates.js';
 import { workerWorkload } from './activities/workers.js';
@@ -132,6 +133,11 @@ const rows = {
   },
   children: { draw: childWorkload, tolerates: ['deploy', 'fullMemory'], weight: 2 },
   activities: { draw: activityWorkload, tolerates: ['fullMemory'] },
+  doubt: {
+    draw: doubtWorkload,
+    tolerates: ['fullMemory'],
+    aloneBecause: 'its short limits would end the attempts of others',
+  },
   streams: { draw: streamWorkload, tolerates: usual },
   tenants: { draw: tenantWorkload, tolerates: ['deploy'], groups: 1, weight: 2 },
   rates: { draw: rateWorkload, tolerates: ['deploy', 'fullMemory'] },
