@@ -121,6 +121,8 @@ export const capabilities = {
   safeCalls: 10,
   /** An activity whose outcome stays unknown fails its instance, and bypasses `onError`. */
   activitiesInDoubt: 10,
+  /** A cancelled child instance stops, unless its chart names `@cancelled`. */
+  stoppedChildren: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

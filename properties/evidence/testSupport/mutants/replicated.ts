@@ -420,6 +420,13 @@ const clusterMutants: readonly Mutant[] = [
     'leader/activities/doubt',
   ),
   mutant(
+    'cancelled-child-runs-on',
+    'A cancelled child runs on although its chart does not name `@cancelled`.',
+    ['Stopped Children Are Told'],
+    ['log/applying/messageDelivery.ts', 'stops === true &&', 'false &&'],
+    'step/messages/stoppedChildren.all',
+  ),
+  mutant(
     'retry-without-delay',
     'An error with `retryAfterMs` does not delay the next attempt.',
     ['Attempts Follow Their Options'],

@@ -27,7 +27,7 @@ import type { Delivery, Draft } from '../../model/stepResult.js';
 import { shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { publicAddressOf } from '../../step/machineVersions.js';
-import { cancellation, isNotice, type LinkOutcome } from '../../step/messages/links.js';
+import { cancellation, isNotice, type LinkOutcome, stopEvent } from '../../step/messages/links.js';
 import { inboxEvent } from '../../step/stepRunner.js';
 import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
 import type { Refusal, RejectedMessages } from './rejectedMessages.js';
@@ -454,7 +454,14 @@ export class MessageDelivery {
     const child = { ...instance, parent: { ...instance.parent!, isCancelled: true as const } };
     // The step may end the child, whose output must then not count as awaited.
     const onAdmitted = (): void => void this.parts.writer.update(child);
-    return applyLinkEnd(this.parts, message, child, delivery, onAdmitted);
+    const end = this.isStoppedBy(message) ? { event: stopEvent } : delivery;
+    return applyLinkEnd(this.parts, message, child, end, onAdmitted);
+  }
+
+  /** A wildcard does not count as naming the event, because it does not ask to clean up. */
+  protected isStoppedBy({ to, stops }: Message): boolean {
+    const chart = this.parts.context.store.charts?.machines.get(parseAddress(to).machine);
+    return stops === true && chart?.skeleton.events?.includes(cancellation.type) === false;
   }
 
   /**

@@ -76,7 +76,8 @@ export class OutgoingMessages {
   send(from: string, events: readonly MessageEvent[]): void {
     const { store } = this.context;
     const messages = events.map((sent) => {
-      const message = encodeMessage(from, sent, this.context.catalog());
+      const encoded = encodeMessage(from, sent, this.context.catalog());
+      const message: Message = this.stopsChild(sent) ? { ...encoded, stops: true } : encoded;
       return this.withRelease(this.withReturnFields(message, sent), store.machinesVersion);
     });
     for (const message of messages) store.work += lengthOf(message);
@@ -85,6 +86,10 @@ export class OutgoingMessages {
     )
       throw new Backpressure(outboxFullReason);
     for (const message of messages) this.#messages.push(message);
+  }
+
+  protected stopsChild({ link, outlivesParent }: MessageEvent): boolean {
+    return link?.kind === 'cancel' && outlivesParent !== true;
   }
 
   /** Sends the outcome of an instance that has ended to its parent, if it has one. */

@@ -7,7 +7,8 @@
  * skipped for that reason, even if it is a repetition. A message for an instance that has not been
  * started never becomes a dead letter.
  *
- * The error of an activity that is in doubt goes to `onError`, like any other.
+ * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
+ * never stops a child.
  */
 import type { Activity } from '../../model/state/instance.js';
 import type { SettleCommand } from '../../model/systemCommand.js';
@@ -25,6 +26,10 @@ class Level9Timers extends Timers {
 class Level9Delivery extends MessageDelivery {
   protected override refusalOfEarly(): Refusal {
     return { reason: 'missing' };
+  }
+
+  protected override isStoppedBy(): boolean {
+    return false;
   }
 }
 
@@ -48,6 +53,12 @@ class Level9Repairs extends Repairs {
   }
 }
 
+class Level9OutgoingMessages extends currentSemantics.OutgoingMessages {
+  protected override stopsChild(): boolean {
+    return false;
+  }
+}
+
 class Level9Activities extends currentSemantics.ActivityCommands {
   override settle({ doubt: _, ...outcome }: SettleCommand): void {
     super.settle(outcome);
@@ -64,5 +75,6 @@ export const level9Semantics: Semantics = {
   ClientEvents: Level9Events,
   MessageDelivery: Level9Delivery,
   Repairs: Level9Repairs,
+  OutgoingMessages: Level9OutgoingMessages,
   ActivityCommands: Level9Activities,
 };

@@ -159,6 +159,8 @@ export interface Message {
   readonly atMs?: number;
   /** Set if the message only makes its receiver catch up; see `applying/inbox.ts`. */
   readonly isWakeUp?: true;
+  /** Set on a cancellation that ends a child whose chart does not name it. It needs level 10. */
+  readonly stops?: true;
   /** Set on the output of a child that has not received `@cancelled`. */
   readonly isAwaited?: true;
   /** Set if the end of a link was parked until a `retry`, which counts for a failure in it too. */

@@ -65,7 +65,7 @@ import {
 import { noActor } from '../failure.js';
 import { endActor, type MachineRelease } from '../machineVersions.js';
 import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
-import { cancellationsBetween } from '../messages/links.js';
+import { cancellationsAtEnd, cancellationsBetween } from '../messages/links.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
 import { actionLabelsOf } from './actionLabels.js';
 import { type ActorVersion, isEntryDone } from './addedStates.js';
@@ -223,7 +223,7 @@ class InstanceUpgrade {
     if (this.#isLogged) this.#root = adaptHistory(this.#root, oldChart, hosted.chart);
     if (!hosted.hasState(this.#root)) throw new MissingState();
     const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
-    if (isFinal || this.#root.status !== 'active') return this.#finalDraft(hosted.chart);
+    if (isFinal || this.#root.status !== 'active') return this.#finalDraft(hosted.chart, oldChart);
     // Drop the timer that removes a finished instance, as `migrate` may have made it active.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
     this.#timers = this.#timers.map((timer) => this.#convertTimer(timer));
@@ -268,7 +268,7 @@ class InstanceUpgrade {
     return pause || (failure && !isResumed) ? 'trial' : 'now';
   }
 
-  #finalDraft({ machine }: HostedChart): ComputedDraft {
+  #finalDraft({ machine }: HostedChart, oldChart: HostedChart | undefined): ComputedDraft {
     if (this.#isLogged && this.#root.status === 'active' && machine.root.output !== undefined) {
       const snapshot = resolveSnapshot(machine, this.#root);
       const outputOf = (): Packed => {
@@ -280,7 +280,9 @@ class InstanceUpgrade {
       this.#root = { ...this.#root, output };
     }
     const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
-    const emitted = this.#oldState.status === 'done' ? [] : cancellationsBetween(this.#oldState);
+    const { root } = oldChart?.machine ?? machine;
+    const emitted =
+      this.#oldState.status === 'done' ? [] : cancellationsAtEnd(this.#oldState, root);
     const noEffects = { emitted, timers: [], kept: [], started: [], effects: [] };
     const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
     const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);

@@ -74,7 +74,13 @@ import {
   timerDelayMs,
 } from '../../model/stepResult.js';
 import { now, reportTransitions } from '../../sandbox/stepContext.js';
-import { cancellationOf, createLink, messageToChild } from '../messages/links.js';
+import {
+  cancellationOf,
+  createLink,
+  isInvokedIn,
+  messageToChild,
+  stopEvent,
+} from '../messages/links.js';
 import type { ReplyEvent } from '../messages/reply.js';
 import { messageType } from '../messages/sendToInstance.js';
 import { effectsRemedy } from '../validation/validateMachine.js';
@@ -194,6 +200,7 @@ export class ActorSystem implements SystemHost {
     this.#receiver = this.#members.get(to)?.actor;
     this.#deliveredEvent = unpack(event, 'event', this.#references.extension) as EventObject;
     const { type, value } = this.#deliveredEvent as ReportEvent;
+    if (type === stopEvent.type && to === 0) return this.#stop(restored);
     const isRecorded = base.recordsWork === true && this.#recordTimer(to, type);
     if (fallbacks !== undefined) this.#bubble([to, ...fallbacks]);
     else if (this.#receiver === undefined) return this.#finish(restored);
@@ -209,6 +216,13 @@ export class ActorSystem implements SystemHost {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
     return this.#finish(restored, isRecorded);
+  }
+
+  /** Stops all actors. The instance counts as done, which is how servers and clients see an end. */
+  #stop(base: StepBase): StepResult {
+    hostedActor.mailboxOf(this.#receiver!)({ type: 'xstate.stop' });
+    const result = this.#finish(base);
+    return { ...result, state: { ...result.state, status: 'done' } };
   }
 
   /** Returns true if the event is that of an `after`, which has then been recorded as fired. */
@@ -618,7 +632,8 @@ export class ActorSystem implements SystemHost {
     const send = (event: EventObject): void => this.#emit(member.parent!.number, event);
     const stub = this.#stub(
       (event) => member.link && send(messageToChild(member.link, 'event', event)),
-      () => member.link && send(cancellationOf(member.link)),
+      // `stopChild` removes an actor from its parent's children, and the parent's end does not.
+      () => member.link && send(cancellationOf(member.link, isListed(member) && outlives(member))),
     );
     return { ...stub, start: () => this.#startChild(member) };
   }
@@ -718,7 +733,7 @@ export class ActorSystem implements SystemHost {
       if (!(hostedActor.isRunning(actor) ? isOrphan(member) : isLastStepChild(member))) continue;
       hostedActor.markStopped(actor);
       hostedActor.setSnapshot(actor, ended(actor.getSnapshot(), { status: 'stopped' }));
-      this.#emit(0, cancellationOf(link));
+      this.#emit(0, cancellationOf(link, outlives(member)));
     }
   }
 
@@ -918,11 +933,22 @@ function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
  * Whether an actor stands for a child instance, and was created by the step that has ended its
  * parent. XState stops such an actor before its start, but leaves it among the parent's children.
  */
-function isLastStepChild({ logic, previousSnapshot, actor, parent }: ActorRecord): boolean {
+function isLastStepChild(member: ActorRecord): boolean {
+  const { logic, previousSnapshot, actor, parent } = member;
   if (logic?.kind !== 'link' || previousSnapshot !== undefined) return false;
   if (!hostedActor.isStopped(actor) || actor.getSnapshot().status !== 'active') return false;
-  const { status, children } = parent!.actor.getSnapshot() as AnyMachineSnapshot;
-  return status === 'done' && Object.values(children).includes(actor);
+  return parent!.actor.getSnapshot().status === 'done' && isListed(member);
+}
+
+function isListed({ actor, parent }: ActorRecord): boolean {
+  const { children = {} } = parent!.actor.getSnapshot() as Partial<AnyMachineSnapshot>;
+  return Object.values(children).includes(actor);
+}
+
+/** Whether an actor was spawned by a parent that has now reached its end. */
+function outlives({ actor: { id }, src, parent }: ActorRecord): boolean {
+  if (parent!.actor.getSnapshot().status !== 'done') return false;
+  return !isInvokedIn((parent!.logic as HostedChart).machine.root, { id, src });
 }
 
 function isOrphan({ parent }: ActorRecord): boolean {

@@ -11,7 +11,8 @@ import { type ChildKey, withLinkDefinition } from '../../../../machines/xstate/r
 /**
  * Creates actor logic that runs an instance of `machine` as a child, in any group. The child starts
  * with the `input` of `invoke` or `spawnChild`. Exactly once, `onDone` receives its output or
- * `onError` its failure. If the parent stops it first, it receives the event `@cancelled`.
+ * `onError` its failure. If the parent stops it first, the child stops too, unless its chart names
+ * the event `@cancelled`, which it then receives. A spawned child outlives the end of its parent.
  *
  * Without `key`, each invocation gets a new key. If a key is in use, `onError` receives an error
  * with the code `INSTANCE_EXISTS`. Give the child's type to check its input and output, as in

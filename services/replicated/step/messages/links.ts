@@ -15,6 +15,10 @@
  * `applying/linkDelivery.ts` applies them. Invariant: the first outcome that a parent handles
  * ends its actor.
  *
+ * A child whose chart names `@cancelled` receives a cancellation as that event. Any other child is
+ * stopped, as in XState, and is then finished in its current state, without an output. Only a
+ * spawned child whose parent has reached its end runs on, such as a mail of the parent's last step.
+ *
  * A cancellation can cross the child's output. The parent then finds no running actor for that
  * output, and receives it as the bounce of the cancellation. The child itself could not send that
  * bounce, because it may have been removed by the time that the cancellation arrives.
@@ -25,7 +29,7 @@
  * spawned in the parent's last step starts, and is cancelled. If `migrate` ends a child, the parent
  * gets the `output` that it returns, and any end other than `done` is a failure.
  */
-import type { AnyEventObject } from 'xstate';
+import type { AnyEventObject, AnyStateNode } from 'xstate';
 import type { LinkDefinition } from '../../../../machines/xstate/replicatedParts.js';
 import { limits } from '../../model/limits.js';
 import { type Packed, pack, unpack } from '../../model/packing/pack.js';
@@ -94,8 +98,21 @@ export function messageToChild(
 
 export const cancellation = { type: '@cancelled' } as const;
 
-export function cancellationOf(link: Link): MessageEvent {
-  return messageToChild(link, 'cancel', cancellation);
+/** Takes the place of a cancellation if the child's chart does not name that. */
+export const stopEvent = { type: 'xstate.replicated.stop' } as const;
+
+export function cancellationOf(link: Link, outlivesParent = false): MessageEvent {
+  const message = messageToChild(link, 'cancel', cancellation);
+  return outlivesParent ? { ...message, outlivesParent } : message;
+}
+
+/** Whether a state that can be left invokes a child. A final state does not count. */
+export function isInvokedIn(node: AnyStateNode, child: Pick<PackedActor, 'id' | 'src'>): boolean {
+  if (node.type === 'final') return false;
+  return (
+    node.invoke.some(({ id, src }) => id === child.id && src === child.src) ||
+    Object.values(node.states).some((state) => isInvokedIn(state, child))
+  );
 }
 
 /** Returns the actors that wait for an outcome. */
@@ -108,6 +125,13 @@ export function cancellationsBetween(before: PackedState, after?: PackedState): 
   const kept = new Set(after && linkedActorsOf(after).map(({ number }) => number));
   return linkedActorsOf(before).flatMap((it) =>
     kept.has(it.number) ? [] : cancellationOf(it.link!),
+  );
+}
+
+/** Returns the messages for the children of an instance that a deploy has ended. */
+export function cancellationsAtEnd(before: PackedState, root: AnyStateNode): MessageEvent[] {
+  return linkedActorsOf(before).map((it) =>
+    cancellationOf(it.link!, it.parent === 0 && !isInvokedIn(root, it)),
   );
 }
 

@@ -22,6 +22,8 @@ export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
   readonly key: string;
   readonly event: EventObject;
   readonly returnUnhandled?: true;
+  /** Set on the cancellation of a spawned child whose parent has ended. */
+  readonly outlivesParent?: true;
   /** The numbers of the sending child and of its ancestors below the root, innermost first. */
   readonly senders?: readonly number[];
 }

@@ -19,7 +19,7 @@ import { CreditRun, creditLaw, creditMachines, drawKeepLimits } from './credits.
 export const linkLaws = {
   /** A parent gets one outcome for each child that it has not stopped, and it is that child's. */
   outcomes: 'Children Report Once',
-  /** A child is cancelled if, and only if, its parent has stopped it or is gone. */
+  /** A child is told or stopped if, and only if, its parent has stopped it or is gone. */
   cancellations: 'Stopped Children Are Told',
   /** The output of a child that has missed its cancellation reaches the parent, once. */
   lateOutputs: 'Late Outputs Return',
@@ -61,7 +61,12 @@ const codes: Partial<Record<Job['kind'], string>> = {
 };
 
 /** Each payload names the version that it is meant for. Events create the `others`. */
-function linkMachines(version: number, isBroken: () => boolean, others: object): Replicated<any> {
+function linkMachines(
+  version: number,
+  isBroken: () => boolean,
+  cleansUp: boolean,
+  others: object,
+): Replicated<any> {
   const crash: any = assign(() => {
     if (isBroken()) throw new Error('broken');
     return {};
@@ -72,7 +77,7 @@ function linkMachines(version: number, isBroken: () => boolean, others: object):
       return { ...input, isConverted: input.version === version };
     },
     initial: 'working',
-    on: { '@cancelled': '.cleaning' },
+    on: cleansUp ? { '@cancelled': '.cleaning' } : {},
     states: {
       working: {
         entry: raise({ type: 'due' }, { delay: ({ context }) => context.ms }),
@@ -177,13 +182,16 @@ export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Wor
   const hasLowLimits = isAlone && !dice.oneIn(4);
   const credits = new CreditRun(hasLowLimits);
   const others = hasCredits ? creditMachines(() => credits.isBroken) : {};
+  const limits = hasCredits && hasLowLimits ? drawKeepLimits(dice) : {};
+  const cleansUp = !dice.oneIn(3);
   let run: LinkRun | undefined;
-  const code = (edition: number) => linkMachines(edition + 1, () => run?.isBroken ?? true, others);
+  const code = (edition: number) =>
+    linkMachines(edition + 1, () => run?.isBroken ?? true, cleansUp, others);
   const play = (world: World) => (run = new LinkRun(world, code(0))).play();
   if (!hasCredits) return { code, programs: { [linkLaws.outcomes]: play } };
   return {
     code,
-    limits: hasLowLimits ? drawKeepLimits(dice) : {},
+    limits,
     onStart: (process) => credits.observe(process),
     programs: { [linkLaws.outcomes]: play, [creditLaw]: (world) => credits.play(world, code(0)) },
   };
@@ -373,8 +381,10 @@ class LinkRun {
           throw new Violated(linkLaws.order, `the deadline of ${id} has overtaken its output`);
       }
       this.#world.reach(`a child: ${outcome === id ? 'output' : (outcome ?? 'none')}`);
-      if (this.#childOf(id)?.state.value !== 'cancelled') continue;
-      this.#world.reach('a child: cancelled');
+      // All children have finished, so one that is still in its first state was stopped.
+      const value: unknown = this.#childOf(id)?.state.value;
+      if (value !== 'cancelled' && value !== 'working') continue;
+      this.#world.reach(`a child: ${value === 'working' ? 'ended by force' : 'cancelled'}`);
       if (
         outcome === undefined
           ? !this.#forgottenParents.has(parent)
