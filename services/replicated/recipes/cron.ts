@@ -34,6 +34,8 @@ export interface CronContext {
   readonly run?: CronRun | undefined;
   /** The scheduled time of a run that must be repeated, as it was declined or lost its lease. */
   readonly owedMs?: number | undefined;
+  /** How many runs of the latest tick have lost their lease. `repeatsMax` starts the count. */
+  readonly lapses?: number;
 }
 
 export type CronEvent =
@@ -53,6 +55,8 @@ export type CronEvent =
       readonly latestMs?: number | undefined;
       readonly leaseMs: number;
       readonly mayRepeat: boolean;
+      /** With `mayRepeat`: how often a tick is repeated at most. Default: no limit. */
+      readonly repeatsMax?: number;
     }
   | {
       readonly type: 'renew';
@@ -86,9 +90,10 @@ export const cron = setup({
     })),
     finish: assign({ run: undefined }),
     decline: assign(({ context: { run } }) => ({ run: undefined, owedMs: run!.tickMs })),
-    abandon: assign(({ context: { run } }) => ({
+    abandon: assign(({ context: { run, lapses } }) => ({
       run: undefined,
       owedMs: run!.mayRepeat ? run!.tickMs : undefined,
+      ...(lapses !== undefined && { lapses: lapses + 1 }),
     })),
   },
 }).createMachine({
@@ -119,11 +124,12 @@ function isDue({ lastMs, owedMs }: CronContext, event: EventOf<'claim'>): boolea
 }
 
 function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronContext> {
-  const { runner, tickMs, atMs, mayRepeat } = event;
+  const { runner, tickMs, atMs, mayRepeat, repeatsMax } = event;
   if (!(Number.isSafeInteger(tickMs) && Number.isSafeInteger(atMs) && tickMs <= atMs)) {
     throw new RangeError(`tickMs, atMs: expected integer times in order, got ${tickMs}, ${atMs}`);
   }
   const token = context.lastToken + 1;
+  const lapses = tickMs === context.owedMs ? (context.lapses ?? 0) : 0;
   return {
     // Use the earlier of the client's time and the log's time, so that a fast clock on the client
     // or the leader does not skip future runs.
@@ -135,7 +141,8 @@ function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronCo
       runner: validateName('runner', runner),
       tickMs,
       token,
-      mayRepeat,
+      mayRepeat: mayRepeat && lapses < (repeatsMax ?? Infinity),
     },
+    ...(repeatsMax !== undefined && { lapses }),
   };
 }

@@ -69,7 +69,7 @@ class Competition {
     this.#group = new InstantGroup(this.#machines);
     const [missed, delivery] = [
       dice.pick(['once', 'skip']),
-      dice.pick(['atMostOnce', 'atLeastOnce']),
+      dice.pick([undefined, 'atMostOnce', 'atLeastOnce']),
     ];
     this.#cronOptions = {
       schedule: every(periodMs),
@@ -118,7 +118,7 @@ class Competition {
       const isRepeated = tickMs <= latest.tickMs;
       this.#require(lateMs >= 0 && tickMs % periodMs === 0, 'a tick runs early');
       this.#require(
-        this.#isCalm ? isRepeated === latest.isOwed : !isRepeated || delivery === 'atLeastOnce',
+        this.#isCalm ? isRepeated === latest.isOwed : !isRepeated || delivery !== 'atMostOnce',
         'a tick ignores `delivery`',
       );
       this.#require(

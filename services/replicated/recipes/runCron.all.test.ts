@@ -45,11 +45,12 @@ describe('a job', () => {
     expect(ticks.length).toBeGreaterThan(5);
   });
 
-  it('continues when a runner dies, and does not repeat its tick', async () => {
+  it('continues when a runner dies, and does not repeat its tick with atMostOnce', async () => {
     const cluster = new SimulatedClients({ cron });
-    const { programs, runs } = startTwoRunners(cluster, (program, { tickMs }) => {
+    const kill = (program: Program, { tickMs }: Run) => {
       if (tickMs === beginningMs + 2_000) program.kill();
-    });
+    };
+    const { programs, runs } = startTwoRunners(cluster, kill, { delivery: 'atMostOnce' });
     await cluster.runUntil(5_200);
     const at2000 = runs.filter(({ tick }) => tick === 2_000);
     expect(at2000).toHaveLength(1);
@@ -59,21 +60,65 @@ describe('a job', () => {
     expect(later.map(({ tick }) => tick)).toEqual([2_500, 3_000, 3_500, 4_000, 4_500, 5_000]);
   });
 
-  it('repeats the tick of a dead runner under a new token with atLeastOnce', async () => {
+  it.each([
+    [{}, 4],
+    [{ missed: 'skip', graceMs: 1_000 }, 2],
+    [{ delivery: 'atLeastOnce' }, 6],
+  ] as const)(
+    'with %j loses %i of six runners to a tick that kills them',
+    async (options, count) => {
+      const cluster = new SimulatedClients({ cron });
+      const ticks: number[] = [];
+      for (const program of Array.from({ length: 6 }, () => cluster.program())) {
+        const work = ({ tickMs }: Run) => {
+          ticks.push(tickMs - beginningMs);
+          if (ticks.at(-1) === 2_000) program.kill();
+        };
+        void start(program, work, options);
+      }
+      await cluster.runUntil(7_200);
+      expect(ticks.filter((tick) => tick === 2_000)).toHaveLength(count);
+      expect(ticks.at(-1)).toBe(count < 6 ? 7_000 : 2_000);
+    },
+  );
+
+  it.each([
+    ['does not repeat a tick whose work throws', false],
+    ['repeats a tick whose work the end of its runner aborts', true],
+  ])('%s', async (_, isAborted) => {
     const cluster = new SimulatedClients({ cron });
-    let hasDied = false;
-    const kill = (program: Program, { tickMs }: Run) => {
-      if (hasDied || tickMs !== beginningMs + 2_000) return;
-      hasDied = true;
-      program.kill();
+    const [controller, ticks] = [new AbortController(), [] as number[]];
+    const fail = ({ tickMs, signal }: Run) => {
+      ticks.push(tickMs);
+      if (isAborted) controller.abort();
+      throw signal.reason ?? new Error('broken');
     };
-    const { runs } = startTwoRunners(cluster, kill, { delivery: 'atLeastOnce' });
-    await cluster.runUntil(4_200);
-    const [first, again, ...more] = runs.filter(({ tick }) => tick === 2_000);
-    expect(more).toEqual([]);
-    expect(again!.by).not.toBe(first!.by);
-    expect(again!.token).toBe(first!.token + 1);
+    const ended = start(cluster.program(), fail, { signal: controller.signal }).catch(String);
+    await cluster.runUntil(1_200);
+    void start(cluster.program(), ({ tickMs }) => ticks.push(tickMs));
+    await cluster.runUntil(3_000);
+    expect(await ended).toBe(isAborted ? undefined : 'Error: broken');
+    expect(ticks[1]! - ticks[0]!).toBe(isAborted ? 0 : 500);
   });
+
+  it.each([undefined, 'atLeastOnce'] as const)(
+    'repeats the tick of a dead runner under a new token with the delivery %s',
+    async (delivery) => {
+      const cluster = new SimulatedClients({ cron });
+      let hasDied = false;
+      const kill = (program: Program, { tickMs }: Run) => {
+        if (hasDied || tickMs !== beginningMs + 2_000) return;
+        hasDied = true;
+        program.kill();
+      };
+      const { runs } = startTwoRunners(cluster, kill, { delivery });
+      await cluster.runUntil(4_200);
+      const [first, again, ...more] = runs.filter(({ tick }) => tick === 2_000);
+      expect(more).toEqual([]);
+      expect(again!.by).not.toBe(first!.by);
+      expect(again!.token).toBe(first!.token + 1);
+    },
+  );
 
   it('repeats a tick whose work threw with atLeastOnce', async () => {
     const cluster = new SimulatedClients({ cron });

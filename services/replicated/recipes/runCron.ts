@@ -27,8 +27,10 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   /** How late a run may still start if `missed` is `skip`, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
-   * The delivery guarantee. With `atLeastOnce`, a run is repeated if its runner died, threw or lost
-   * its lease. With the default, `atMostOnce`, it is not.
+   * The delivery guarantee. By default, a run is repeated up to three times if its runner dies, or
+   * if its work throws after `signal` has aborted. Any other error ends the tick. With
+   * `atLeastOnce`, a run is repeated after any error too, without limit, and even if `missed` would
+   * skip it. With `atMostOnce`, it is never repeated.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
@@ -47,6 +49,8 @@ export interface Run {
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
+/** The limit keeps a tick that kills its runners from blocking all later ticks. */
+const repeatsMaxDefault = 3;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
 
@@ -145,8 +149,10 @@ class CronRunner {
 
   #nextTick({ lastMs, owedMs }: CronContext): number {
     const { schedule, missed = 'once', graceMs = graceMsDefault } = this.#options;
-    if (owedMs !== undefined) return owedMs;
-    const fromMs = this.#client.clock.wallMs() - graceMs - 1;
+    const nowMs = this.#client.clock.wallMs();
+    if (owedMs !== undefined && nowMs <= (this.#claimDeadline(owedMs, owedMs) ?? nowMs))
+      return owedMs;
+    const fromMs = nowMs - graceMs - 1;
     return schedule.next(missed === 'skip' ? Math.max(lastMs, fromMs) : lastMs);
   }
 
@@ -178,10 +184,11 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /** Only a run that may be skipped and is not a repeat has a deadline for its claim. */
-  #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
-    const { missed, graceMs = graceMsDefault } = this.#options;
-    return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
+  /** A run that may be skipped has a deadline for its claim, unless `delivery` demands it. */
+  #claimDeadline(tickMs: number, owedMs: number | undefined): number | undefined {
+    const { missed, delivery, graceMs = graceMsDefault } = this.#options;
+    const isDemanded = tickMs === owedMs && delivery !== undefined;
+    return missed === 'skip' && !isDemanded ? tickMs + graceMs : undefined;
   }
 
   async #claimTick(previous: CronContext, tickMs: number): Promise<CronContext> {
@@ -191,9 +198,10 @@ class CronRunner {
     // one.
     const claim = `${this.#client.claim}.${++this.#claimCount}`;
     const atMs = Math.floor(this.#client.clock.wallMs());
-    const mayRepeat = delivery === 'atLeastOnce';
-    const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
-    const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
+    const limit = delivery === undefined && { repeatsMax: repeatsMaxDefault };
+    const repeats = { mayRepeat: delivery !== 'atMostOnce', ...limit };
+    const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous.owedMs) };
+    const event = { type: 'claim', claim, runner, ...ticks, leaseMs, ...repeats } as const;
     const retryOptions = { validForMs, isUninterruptible: true, ...mayBeLate };
     const { snapshot, sentMs } = await this.#client.executeWithRetry(
       this.#logic,
@@ -224,7 +232,9 @@ class CronRunner {
     try {
       await this.#work({ tickMs: run.tickMs, token: run.token, signal });
     } catch (error) {
-      if (run.mayRepeat) lease.end(new Error('the work has failed'));
+      // A lease that ends without `done` has its tick repeated.
+      const isUnfinished = signal.aborted || this.#options.delivery === 'atLeastOnce';
+      if (run.mayRepeat && isUnfinished) lease.end(new Error('the work has failed'));
       else await lease.release();
       throw error;
     }

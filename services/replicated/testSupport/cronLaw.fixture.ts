@@ -18,7 +18,7 @@ export function cronLaw(machine: string): RecipeLaw {
     name: 'Ticks Once',
     sentence:
       'A tick is claimed once, when it is due by log time, and again only if its runner ' +
-      'declined it or let an at-least-once lease expire; runs of a job never overlap.',
+      'declined it or let a lease expire while it had repeats left; runs of a job never overlap.',
     sometimes,
     check: (counts) => {
       const jobs = new Map<string, JobChecker>();
@@ -38,6 +38,8 @@ class JobChecker {
   /** Ticks that may be claimed again. */
   readonly #reclaimable = new Set<number>();
   #last: CronRun | undefined;
+  /** How many leases of the latest tick have expired since a claim has limited its repeats. */
+  #lapses: number | undefined;
 
   constructor(counts: typeof sometimes) {
     this.#counts = counts;
@@ -59,6 +61,7 @@ class JobChecker {
 
   #onRunEnded(last: CronRun, { event, logTimeMs }: AppliedEvent<CronEvent, CronContext>): void {
     const isExpired = last.untilMs <= logTimeMs;
+    if (isExpired && this.#lapses !== undefined) this.#lapses++;
     if (isExpired) this.#counts['the lease of a run expired']++;
     else if (event.type === 'done') this.#counts['a run was done']++;
     if (isExpired ? last.mayRepeat : event.type === 'decline') this.#reclaimable.add(last.tickMs);
@@ -71,7 +74,7 @@ class JobChecker {
   }
 
   #checkRunStart(
-    { tickMs, token }: CronRun,
+    { tickMs, token, mayRepeat }: CronRun,
     last: CronRun | undefined,
     { event, logTimeMs, before }: AppliedEvent<CronEvent, CronContext>,
   ): string | undefined {
@@ -86,6 +89,10 @@ class JobChecker {
     const isReclaim = this.#reclaimable.delete(tickMs);
     if (isReclaim) this.#counts['a tick was claimed again']++;
     else if (tickMs <= this.#claimedMs) return `tick ${tickMs} was claimed before`;
+    const { repeatsMax = Infinity } = event;
+    if (repeatsMax < Infinity) this.#lapses = isReclaim ? (this.#lapses ?? 0) : 0;
+    if (mayRepeat !== (event.mayRepeat && (this.#lapses ?? 0) < repeatsMax))
+      return `tick ${tickMs} ignores its limit of ${repeatsMax} repeats`;
     this.#claimedMs = Math.max(this.#claimedMs, tickMs);
     return undefined;
   }

@@ -37,6 +37,7 @@ const cronClaim = fc
   .map((event) => ({
     ...event,
     atMs: event.tickMs + 30,
+    ...(event.runner === event.claim && { repeatsMax: 1 }),
     ...(!event.mayRepeat && { latestMs: event.tickMs + 300 }),
   }));
 export const cronEvent = fc.oneof(

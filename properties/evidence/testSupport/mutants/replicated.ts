@@ -575,7 +575,13 @@ const clusterMutants: readonly Mutant[] = [
     'failed-tick-not-repeated',
     'A job with `atLeastOnce` drops a tick whose work throws.',
     ['Missed Ticks Follow Their Options'],
-    ['recipes/runCron.ts', 'if (run.mayRepeat) lease', 'if (false) lease'],
+    ['recipes/runCron.ts', 'if (run.mayRepeat && isUnfinished) lease', 'if (false) lease'],
+  ),
+  mutant(
+    'dead-runner-loses-tick',
+    'By default, a job drops the tick of a runner that has died.',
+    ['Ticks Outlive Their Runners'],
+    ['recipes/runCron.ts', "delivery !== 'atMostOnce'", "delivery === 'atLeastOnce'"],
   ),
   mutant(
     'map-ignores-version',

@@ -26,7 +26,7 @@ export function drawLeasePlan(dice: Dice) {
     marginMs: dice.pick([undefined, 60, 250]),
     missed: dice.pick([undefined, 'skip']),
     graceMs: dice.pick([80, 120]),
-    delivery: dice.pick([undefined, 'atLeastOnce']),
+    delivery: dice.pick([undefined, undefined, 'atLeastOnce', 'atMostOnce']),
     offsetMs: dice.pick([0, 37]),
     /** How the first holder stops. If it is cut off, its requests wait until it is reconnected. */
     ending: dice.pick(['release', 'cut', 'abort']),
@@ -160,8 +160,30 @@ async function missTicks(world: World, plan: Plan): Promise<void> {
   checkEqual('the errors', (await Promise.all(runners)).join(''), throws ? 'failed' : '');
   const ticks = ticksMs.map((ms) => (ms - ticksMs[0]!) / periodMs);
   checkEqual('the offset', ticksMs[0]! % periodMs, plan.offsetMs);
-  if (throws) checkEqual('the tick after an error', ticks[1], plan.delivery ? 0 : 1);
+  if (throws)
+    checkEqual('the tick after an error', ticks[1], plan.delivery === 'atLeastOnce' ? 0 : 1);
   else checkEqual('the ticks', ticks.slice(1, 3), plan.missed ? [4, 5] : [1, 4]);
+}
+
+/** A runner is cut off during its first tick, whose work never ends in time. */
+async function dieInTick(world: World, plan: Plan): Promise<void> {
+  const [first, second] = [createClient(world, plan), createClient(world, plan)];
+  const ticksMs: number[] = [];
+  const run = ({ connection, options }: typeof first, work: () => unknown) =>
+    runCron(
+      machines.actor(connection, 'cron', 'dying'),
+      ({ tickMs }) => ticksMs.push(tickMs) && work(),
+      { ...options, schedule: every(300) },
+    );
+  const dying = run(first, () => {
+    first.abort();
+    return first.cut();
+  });
+  await until(world, () => ticksMs.length > 0, 'a job runs');
+  const surviving = run(second, second.abort);
+  await Promise.all([dying, surviving]);
+  const isOwed = plan.delivery === undefined ? !plan.missed : plan.delivery === 'atLeastOnce';
+  checkEqual('whether the tick is repeated', ticksMs[1] === ticksMs[0], isOwed);
 }
 
 async function compareAndSet({ connection }: World): Promise<void> {
@@ -196,6 +218,7 @@ export function leaseWorkload(dice: Dice): Workload {
       'A Deposed Leader Runs Again': (world) => leadAgain(world, plan),
       'Lost Items Return First': (world) => redeliver(world, plan),
       'Missed Ticks Follow Their Options': (world) => missTicks(world, plan),
+      'Ticks Outlive Their Runners': (world) => dieInTick(world, plan),
       'No Update Is Lost': compareAndSet,
     },
   };

@@ -84,11 +84,12 @@ async function consume(world: World): Promise<void> {
   check(isComplete && ready + taken === 0, 'a queue has', { acknowledged, ready, taken });
 }
 
-/** Two runners run each scheduled time at most once, and go on after the faults. */
+/** With `atMostOnce`, two runners run each tick at most once, and go on after the faults. */
 async function runJobs(world: World): Promise<void> {
   const { connection, sleep } = world;
   const controller = new AbortController();
-  const options = { ...leaseOptionsOf(world), schedule: every(400), signal: controller.signal };
+  const job = { schedule: every(400), delivery: 'atMostOnce' } as const;
+  const options = { ...leaseOptionsOf(world), ...job, signal: controller.signal };
   const ticksMs: number[] = [];
   const runners = [0, 1].map(() =>
     runCron(machines.actor(connection, 'cron', 'k'), ({ tickMs }) => ticksMs.push(tickMs), options),
