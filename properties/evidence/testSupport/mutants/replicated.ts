@@ -3,6 +3,7 @@
 import { actorLawNames } from '../actorProbes/peers/actorLaws.js';
 import { hazardLawName } from '../actorProbes/peers/hazards.js';
 import { repairLawName } from '../actorProbes/peers/repairs.js';
+import { doubtLaw } from '../searches/cluster/workloads/activities/doubt.js';
 import { progressLaws } from '../searches/cluster/workloads/activities/progress.js';
 import { rateLaw } from '../searches/cluster/workloads/activities/rates.js';
 import type { Mutant } from './mutant.js';
@@ -412,6 +413,20 @@ const clusterMutants: readonly Mutant[] = [
     ],
   ),
   mutant(
+    'later-error-ends-doubt',
+    'An error after an attempt that was in doubt goes to `onError`.',
+    [doubtLaw],
+    ['leader/activities/doubt.ts', "lastError?.outcome === 'unknown'", 'false'],
+    'leader/activities/doubt',
+  ),
+  mutant(
+    'cancelled-child-runs-on',
+    'A cancelled child runs on although its chart does not name `@cancelled`.',
+    ['Stopped Children Are Told'],
+    ['log/applying/messageDelivery.ts', 'stops === true &&', 'false &&'],
+    'step/messages/stoppedChildren.all',
+  ),
+  mutant(
     'retry-without-delay',
     'An error with `retryAfterMs` does not delay the next attempt.',
     ['Attempts Follow Their Options'],
@@ -560,7 +575,13 @@ const clusterMutants: readonly Mutant[] = [
     'failed-tick-not-repeated',
     'A job with `atLeastOnce` drops a tick whose work throws.',
     ['Missed Ticks Follow Their Options'],
-    ['recipes/runCron.ts', 'if (run.mayRepeat) lease', 'if (false) lease'],
+    ['recipes/runCron.ts', 'if (run.mayRepeat && isUnfinished) lease', 'if (false) lease'],
+  ),
+  mutant(
+    'dead-runner-loses-tick',
+    'By default, a job drops the tick of a runner that has died.',
+    ['Ticks Outlive Their Runners'],
+    ['recipes/runCron.ts', "delivery !== 'atMostOnce'", "delivery === 'atLeastOnce'"],
   ),
   mutant(
     'map-ignores-version',

@@ -83,6 +83,8 @@ export interface Activity {
   readonly failures?: number;
   /** The error of the latest of those attempts, without its stack. It needs feature level 5. */
   readonly lastError?: ErrorDescription;
+  /** The value of `attempt` when the activity last failed its instance. It needs level 10. */
+  readonly attemptsBeforeRepair?: number;
   /** The log time before which the next attempt does not start, in ms. */
   readonly notBeforeMs?: number;
   /** The number of attempts that ended because their leader or their worker was lost. */
@@ -157,6 +159,8 @@ export interface Message {
   readonly atMs?: number;
   /** Set if the message only makes its receiver catch up; see `applying/inbox.ts`. */
   readonly isWakeUp?: true;
+  /** Set on a cancellation that ends a child whose chart does not name it. It needs level 10. */
+  readonly stops?: true;
   /** Set on the output of a child that has not received `@cancelled`. */
   readonly isAwaited?: true;
   /** Set if the end of a link was parked until a `retry`, which counts for a failure in it too. */
