@@ -89,7 +89,7 @@ export interface LeftOut {
 }
 
 /** Lists the input that a job skipped. */
-export function leftOut({ plan, skipped = [] }: JobContext): readonly LeftOut[] {
+export function leftOut({ plan, skipped = [] }: Partial<JobContext>): readonly LeftOut[] {
   return skipped.map(({ task, from, to, reason }) => {
     return { ...locateRange(plan!, task, { from, to }), reason };
   });

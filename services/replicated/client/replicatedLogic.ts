@@ -156,14 +156,14 @@ export interface ReplicatedLogic<
    * Creates the instance with this input, unless it already exists. Rejects with the reason `ended`
    * if an instance with this key has finished and was removed.
    */
-  // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
   start(
     options?: { readonly input?: InputFrom<M> } & ExecuteOptions<undefined>,
+    // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the last signature
   ): Promise<StartResult<M, S>>;
   /** A call with an `id` has no `snapshot` if it is repeated after its instance was removed. */
-  // oxlint-disable-next-line typescript/no-misused-promises -- see above
   start(
     options?: { readonly input?: InputFrom<M> } & ExecuteOptions,
+    // oxlint-disable-next-line typescript/no-misused-promises -- see above
   ): Promise<StartResult<M, S | undefined>>;
   /** Called by XState when an actor starts. */
   // oxlint-disable-next-line typescript/no-misused-promises -- see above

@@ -103,7 +103,7 @@ export class ShopCallers {
     if (first.index !== index || first.hasEffect !== hasEffect)
       throw new Violated(defaultsLaws.effects, `${ref} has another result on day ${day}`);
     if (snapshot !== undefined) this.#show('a result', snapshot, effectCount);
-    if (success === undefined) return void (call.wasEarly && reach(situations.accepted));
+    if (success === undefined) return call.wasEarly ? reach(situations.accepted) : undefined;
     reach(snapshot === undefined ? situations.removed : situations.repeated);
     if (day - success.day === 7) reach(situations.week);
     return undefined;
@@ -189,7 +189,7 @@ export class ShopCallers {
       throw new Violated(defaultsLaws.rejections, `${call?.ref ?? 'a read'}: ${message}`);
     if (reason === 'ended' && (call === undefined || call.type === 'start'))
       return this.#world.reach(call ? situations.restart : situations.unread);
-    if (call === undefined || !(reason! in situations)) return;
+    if (call === undefined || !Object.hasOwn(situations, reason!)) return;
     if (reason === 'missing' || reason === 'unhandled') call.wasEarly = true;
     this.#world.reach(situations[reason as keyof typeof situations]);
   }
