@@ -161,7 +161,7 @@ describe('a workflow', () => {
     await expectRun('start order a', 0, /a +done +open/u);
   });
 
-  it('rejects an event that no transition takes, and takes it later under the same id', async () => {
+  it('rejects an unhandled event, and takes it later under the same id', async () => {
     const expectRun = await serveOrders();
     for (const key of 'abc') await expectRun(`start order ${key}`, 0, /1 done/u);
     await expectRun('send order a --event confirm', 1, /open +no transition takes the event\n/u);

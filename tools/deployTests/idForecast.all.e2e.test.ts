@@ -1,4 +1,4 @@
-/** Evaluates the alert that predicts a memory full of ids, on models of loads that last for weeks. */
+/** Evaluates the alert that predicts a memory full of ids, on models of loads that last weeks. */
 import { expect, it } from 'vitest';
 import { needs } from '../../properties/evidence/testSupport/programs.js';
 import { rules, runPromtool } from './prometheus.fixture.js';

@@ -335,7 +335,7 @@ export interface ActorAdmin {
   dump(request?: { readonly cursor?: string }): Promise<InstanceDump>;
   /** @internal Returns the progress of a deploy, also while some groups are down. */
   deploy?(): Promise<DeployProgress>;
-  /** Creates an instance with this input. It is skipped if it exists, and rejected for a used key. */
+  /** Creates an instance with this input. It is skipped if it exists. A used key is rejected. */
   start(request: InstanceName & { readonly input?: unknown }): Promise<RepairResult>;
   /**
    * Sends an event, which is rejected unless a transition takes it. A single instance is created if

@@ -260,7 +260,7 @@ describe('no state is invented', () => {
   });
 });
 
-it('an instance that an event would create reads as its initial state, which an actor keeps', async () => {
+it('a missing counter reads as its initial state, which an actor keeps', async () => {
   const { cluster, page, run } = setUp();
   const actor = createActor(page, { snapshot: await run(page.read()) }).start();
   await cluster.advance(200);

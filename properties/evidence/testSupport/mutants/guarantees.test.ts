@@ -18,11 +18,11 @@ function rowsOf(path: string): string[][] {
 
 const checks = rowsOf('internals/guarantee-checks.md');
 
-it('each of the ten main guarantees has exactly one row', () => {
+it('each of the eleven main guarantees has exactly one row', () => {
   const [promises] = page('3-reference/guarantees.md').split('## What is missing');
   const plain = promises!.replaceAll('\n  ', ' ').replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, '$1');
   const guarantees = plain.match(/^- .*/gmu)!.map((item) => /\*\*(.*?)\.?\*\*/u.exec(item)?.[1]);
-  expect(guarantees).toHaveLength(10);
+  expect(guarantees).toHaveLength(11);
   const checked = checks.map(([guarantee]) => guarantee);
   expect(checked).toEqual(expect.arrayContaining(guarantees));
   expect(checked).toEqual([...new Set(checked)]);

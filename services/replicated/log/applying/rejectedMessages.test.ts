@@ -313,7 +313,8 @@ describe('a receiver that throws', () => {
     [8, true],
     [9, false],
   ])('asks a group of level %i before a move (refused: %s)', async (level, isRefused) => {
-    const prerequisite = prerequisiteOf((await withDeadLetters(1)).store(), shards)!;
+    const source = Object.assign((await withDeadLetters(1)).store(), { semanticsLevel: 9 });
+    const prerequisite = prerequisiteOf(source, shards)!;
     const { cluster, send } = setUp(level);
     await send('seller', 'hello');
     const result = cluster.settled(cluster.execute(prerequisite.command as never));
