@@ -36,7 +36,7 @@ it('removes a few of the next finished instances at a time, only while memory is
   expect([onRemoval.mock.calls, clock.timers]).toEqual([[[3]], 0]);
 });
 
-it('makes room for the ids of accepted work', () => {
+it('makes room while the ids are full', () => {
   const { clock, pending, store } = lead();
   store.receipts.expire({ kind: 'expireIds', keptMs: 0, count: 0, isFull: true }, 0, store.serves);
   clock.advance(1_000);

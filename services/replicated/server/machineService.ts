@@ -131,7 +131,7 @@ function createStore(instances: Instances, host: GroupStoreHost): GroupStore {
     peek: (query) => codec.encode(stateMachine.query!(query)),
     heldBytes: () => instances.usage.heldBytes,
     heapBytes: () => instances.usage.heapBytes,
-    whenFull: () => `new work is refused unless old ids can expire; ${instances.describeUsage()}`,
+    whenFull: () => `new work is refused; ${instances.describeUsage()}`,
     counts: () => ({ keys: instances.size.instances, expires: 0 }),
   };
 }

@@ -128,6 +128,21 @@ it.each([
   expect(highestUsage(group, admits)).toBe(share);
 });
 
+it('while the ids are full, only a running instance that can end takes one', () => {
+  const group = new Group();
+  const command = { kind: 'expireIds', keptMs: 0, count: 0, isFull: true } as const;
+  group.store.receipts.expire(command, 0, group.store.serves);
+  const [workflow, counter] = [put(group.store, 'm/k'), put(group.store, 'endless/k')];
+  const admits = (base: object, hasId: boolean) =>
+    group.admits(base, { text: workflow.text }, { isFromClient: true }, hasId);
+  const others = [admits(counter, true), admits({ ...workflow, text: '' }, false)];
+  expect([admits(workflow, true), admits(counter, false), others]).toEqual([
+    true,
+    true,
+    [false, false],
+  ]);
+});
+
 it('beyond the reserve, only a finisher reports progress', () => {
   const [group, restore] = [new Group(), overrideLimits({ finishersMax: 1 })];
   const instances = [2, 3].map((number) =>

@@ -102,6 +102,9 @@ export class MemoryGuard {
   /** Throws if a step adds data for which the group has no memory. A new instance has no text. */
   assertFits(draft: Draft, base: DraftBase, source: StepSource, hasId = false): void {
     const { store, isFromClient } = source;
+    // This also holds without a memory limit, where only the ids have one.
+    if (isFromClient && store.receipts.isFull && isNewWork(base, source, hasId))
+      store.receipts.reserve();
     const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.machinesVersion;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
     const reserveUsed = this.#reserveUsed(store, pendingBytes);
@@ -338,6 +341,11 @@ function parentOf(address: string, { store, message }: StepSource): string | und
   const stored = store.get(address);
   if (stored !== undefined) return stored.parent?.address;
   return message?.link?.kind === 'start' ? message.from : undefined;
+}
+
+/** Whether a client's step adds an id or a key that no running workflow needs. */
+function isNewWork({ address, text }: DraftBase, source: StepSource, hasId: boolean): boolean {
+  return text === '' || (hasId && !machineCanEnd(parseAddress(address).machine, source));
 }
 
 function machineCanEnd(name: string, { code }: StepSource): boolean {

@@ -162,7 +162,8 @@ export class ClientEvents {
       while (outcomes.length < events.length) outcomes.push(this.rejectionOf(obstacle));
       return { index, outcomes, ...this.#currentView(command, address) };
     }
-    if (id !== undefined) this.receipts.reserve(logTimeMs);
+    const leavesIdToStep = id !== undefined && this.leavesIdToStep(command, address);
+    if (id !== undefined && !leavesIdToStep) this.receipts.reserve(logTimeMs);
     const isCreated =
       typeof start === 'object' && receipt === undefined && store.get(address) === undefined;
     if (isCreated) {
@@ -201,6 +202,9 @@ export class ClientEvents {
         outcomes.push(this.rejectionOf(thrown));
       }
     }
+    // Without an admitted step, a rejection that the id would remember needs the memory itself.
+    if (leavesIdToStep && !draft && outcomes.some((it) => 'error' in it && this.isFinal(it)))
+      this.receipts.reserve(logTimeMs);
     const created = isCreated || receipt?.created === true ? { created: true as const } : {};
     if (id !== undefined) {
       const isIgnored = draft?.handled === false && (draft.isOnlyCreated ?? !draft.isChanged);
@@ -256,6 +260,11 @@ export class ClientEvents {
 
   protected isStrict(command: InstanceCommand | SendCommand): boolean {
     return command.strict === true;
+  }
+
+  /** An event may finish accepted work, so the leader judges its id together with its step. */
+  protected leavesIdToStep({ events }: SendCommand, address: string): boolean {
+    return events.length > 0 && this.parts.context.store.get(address) !== undefined;
   }
 
   protected isBrief(command: SendCommand): boolean {

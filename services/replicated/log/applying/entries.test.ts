@@ -433,6 +433,19 @@ describe('timers', () => {
   );
 });
 
+it.each([
+  [9, 'overloaded'],
+  [10, undefined],
+])('at level %i, full ids give the event of a running instance the reason %s', (level, reason) => {
+  const { apply, send, store } = setUp(level);
+  send('note');
+  apply({ duty: 'expireIds', keptMs: 0, count: 0, isFull: true });
+  const call = (key: string, type: string) =>
+    apply({ duty: 'send', machine: 'm', key, id: type, events: [{ type }], why: true }).reason;
+  expect([call('k', 'end'), call('other', 'note')]).toEqual([reason, 'overloaded']);
+  if (level === 10) expect([call('k', 'note'), store.receipts.count]).toEqual(['overloaded', 1]);
+});
+
 it('an early removal takes only finished instances of served shards, and keeps their keys', () => {
   const { apply, send, store } = setUp();
   const finished = { text: '{"status":"done"}', timers: [{ dueMs: 1e6, number: 99 }] };

@@ -5,7 +5,7 @@
  * A removed instance leaves no record of its key. An id matches any event, and the fields `strict`
  * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
  * skipped for that reason, even if it is a repetition. A message for an instance that has not been
- * started never becomes a dead letter.
+ * started never becomes a dead letter. A group whose ids are full refuses those of all calls.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
  * never stops a child.
@@ -35,6 +35,10 @@ class Level9Delivery extends MessageDelivery {
 
 class Level9Events extends ClientEvents {
   protected override isStrict(): boolean {
+    return false;
+  }
+
+  protected override leavesIdToStep(): boolean {
     return false;
   }
 

@@ -3,8 +3,9 @@
  * retention and its knowledge of the servers' memory count.
  *
  * No id expires early. If memory is full, `speculation/memoryGuard.ts` refuses the ids of new work.
- * This task refuses all new ids once those of accepted work have used up their overdraft. Neither
- * happens while the ids take a small share of the limit, because that would free almost nothing.
+ * An eighth above the limit, this task marks the ids as full: then only an event for a running
+ * workflow can have a new id. Neither happens while the ids take a small share of the limit,
+ * because that would free almost nothing.
  *
  * The memory of other groups and servers changes without notice, so the task polls if it has to
  * respect their limits. Otherwise it sleeps until an id is due or the state changes, which lets a
@@ -21,7 +22,7 @@ import { type ExpireIdsCommand, receiptLimits } from './receipts.js';
 /** A week, because payment providers repeat their webhooks for three days. */
 export const idKeptMsDefault = 7 * 24 * 60 * 60 * 1_000;
 
-/** The ids of events that finish accepted work are accepted this far above the limit. */
+/** This far above the limit, the ids count as full. */
 export const overdraftFraction = 1 / 8;
 /** The part of the limit that the ids of all groups may always take. */
 const protectedFraction = 0.1;
@@ -107,7 +108,7 @@ export function exceedsIdShare(idBytes: number, memory: IdMemory): boolean {
   return idBytes > (protectedFraction * limitBytesOf(memory)) / (memory.groupCountMax ?? 1);
 }
 
-/** Whether a group must refuse all new ids. */
+/** Whether a group must refuse all new ids but those for running workflows. */
 export function areIdsFull(
   idBytes: number,
   memory: IdMemory = { usedBytes: idBytes, leastFreeBytes: embeddedBytesMax - idBytes },

@@ -134,7 +134,7 @@ it.each([
   ['not within their overdraft', 500, -125, false],
   ['beyond their overdraft', 500, -126, true],
   ['not if instances fill the memory', 100, -500, false],
-])('all new ids are refused %s', (_, bytes, leastFreeBytes, expected) => {
+])('ids count as full %s', (_, bytes, leastFreeBytes, expected) => {
   const memory = { usedBytes: Math.max(0, 1_000 - leastFreeBytes), leastFreeBytes };
   expect(areIdsFull(bytes, memory)).toBe(expected);
 });

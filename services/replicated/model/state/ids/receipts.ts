@@ -99,7 +99,7 @@ export class Receipts {
     return this.texts.bytes + 2 * this.#packedCount + Number(this.#isFull);
   }
 
-  /** Whether new ids are refused. */
+  /** Whether new ids are refused, except for running workflows. */
   get isFull(): boolean {
     return this.#isFull;
   }
