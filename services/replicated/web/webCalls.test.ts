@@ -43,7 +43,7 @@ function setUp(rules: JournalOptions = {}, served = machines) {
 }
 
 describe('an event for a missing instance', () => {
-  const remedy = expect.stringContaining('let authorize allow the action start');
+  const remedy = expect.stringContaining('allow start if its input is undefined');
 
   it.each([{}, { rejectUnhandled: true }])(
     'with %j needs the permission to start',

@@ -74,7 +74,7 @@ interface CheckedResult extends SendResult {
 
 const creationRemedy =
   'the instance does not exist, and the user may not start it; ' +
-  'call start() on the server first, or let authorize allow the action start';
+  'call start() on the server first, or let authorize allow start if its input is undefined';
 
 export class ActorService {
   readonly connection: ActorConnection;
