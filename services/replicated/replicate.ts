@@ -499,7 +499,14 @@ function createRelease<Ms extends MachinesByName>(
     const trialInput = inputs[name]
       ? undefined
       : { value: observedInput(trialKey, () => (cause = 'needsInput')) };
-    const problems = dryRun(hostedMachine, machine.id, trialInput, indexes.get(storedName));
+    const { problems, hasThrown } = dryRun(
+      hostedMachine,
+      machine.id,
+      trialInput,
+      indexes.get(storedName),
+    );
+    // The trial may have thrown before it would have read its input.
+    if (hasThrown && trialInput !== undefined) cause ??= 'mayNeedInput';
     if (creates[name] !== undefined) cause = creates[name] ? undefined : 'option';
     if (cause !== undefined) explicitMachines.set(storedName, cause);
     return problems;
@@ -646,7 +653,7 @@ function dryRun(
   rootId: string,
   input: { readonly value: unknown } | undefined,
   indexed: readonly string[] = [],
-): Finding[] {
+): { readonly problems: Finding[]; readonly hasThrown: boolean } {
   try {
     const { state } = hosted.begin(trialKey, { at: now(), seed: 0, runsOnce: true }, input);
     for (const path of indexed) {
@@ -655,10 +662,12 @@ function dryRun(
     }
   } catch (error) {
     // Ignore other errors: they may come from the dummy key, or from input that is missing here.
-    if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];
+    if (!(error instanceof NotPackable || error instanceof NotDeterministic))
+      return { problems: [], hasThrown: true };
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');
-    return [{ machine: hosted.name, state: `${rootId}, at startup`, reason, remedy }];
+    const problem = { machine: hosted.name, state: `${rootId}, at startup`, reason, remedy };
+    return { problems: [problem], hasThrown: true };
   }
-  return [];
+  return { problems: [], hasThrown: false };
 }

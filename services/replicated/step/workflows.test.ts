@@ -23,6 +23,8 @@ it.each([
   ['reads a field', withContext(({ cents }) => cents), 'needsInput'],
   ['reads a field with a default', withContext(({ limit = 5 }) => limit), 'needsInput'],
   ['throws without a field', withContext(({ user }) => user.name), 'needsInput'],
+  ['throws on the trial key', withContext(({ key }) => key.split('/')[1].length), 'mayNeedInput'],
+  ['clones its input', withContext((input) => structuredClone(input)), 'mayNeedInput'],
   ['tests for a field', withContext((input) => 'cents' in input), 'needsInput'],
   ['copies its input', withContext((input) => ({ ...input })), 'needsInput'],
   ['stores its input', withContext((input) => input), 'needsInput'],

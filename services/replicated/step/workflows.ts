@@ -7,7 +7,7 @@ import type { AnyStateNode } from 'xstate';
 import { Rejection } from '../model/rejection.js';
 
 /** Why no event creates a machine's instances: `create: false`, or what makes it a workflow. */
-export type ExplicitCause = 'option' | 'canEnd' | 'needsInput';
+export type ExplicitCause = 'option' | 'canEnd' | 'needsInput' | 'mayNeedInput';
 
 /** Whether a state can reach its final state. */
 export function canEnd({ type, states }: AnyStateNode): boolean {
@@ -35,10 +35,12 @@ export function observedInput(key: string, onOtherRead: () => void): object {
 
 /** Returns the rejection of an event for a missing instance of the machine `name`. */
 export function missingRejection(address: string, name: string, cause: ExplicitCause): Rejection {
-  const remedy = `call it first, or set create: { ${name}: true }`;
+  const override = `set create: { ${name}: true }`;
+  const remedy = `call it first, or ${override}`;
   const why = {
     option: 'its machine has create: false; call start() first',
     canEnd: `only start() creates a machine that can end; ${remedy}`,
+    mayNeedInput: `a trial of its machine without input threw; call start() first, or ${override}`,
     needsInput: `only start({ input }) creates a machine that reads its input; ${remedy}`,
   };
   return new Rejection('missing', `${address} does not exist, and ${why[cause]}`);
