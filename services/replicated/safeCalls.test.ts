@@ -1,6 +1,6 @@
 /** The rules that keep an early, late or repeated call from being lost or applied twice. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { assign, createMachine } from 'xstate';
+import { assign, createActor, createMachine } from 'xstate';
 import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import { replicate } from './replicate.js';
@@ -103,6 +103,22 @@ it('no event, message or read stands in for the start of a workflow', async () =
   await cluster.settled(seven.start());
   const { snapshot } = await cluster.settled(seven.execute({ type: 'pay' }, { id: 'pay' }));
   expect(snapshot?.value).toBe('paid');
+});
+
+it('the watcher of a missing instance shows what `read` returns, and nothing before', async () => {
+  const { cluster, seven, ann } = open();
+  const watchers = [createActor(seven).start(), createActor(ann).start()];
+  const states = () => watchers.map((it) => it.getSnapshot()).map((it) => [it.value, it.context]);
+  expect(states()).toEqual([
+    [{}, {}],
+    [{}, {}],
+  ]);
+  await cluster.advance(5_000);
+  expect(states()).toEqual([
+    [{}, {}],
+    [{}, { cents: 0, bounces: [] }],
+  ]);
+  for (const watcher of watchers) watcher.stop();
 });
 
 it('an early message that its sender does not take back waits for an operator', async () => {

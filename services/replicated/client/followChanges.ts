@@ -61,6 +61,8 @@ export async function groupsOf(connection: ActorConnection): Promise<readonly Ac
 /** Receives an instance's updates in a later event-loop tick, never while entries are applied. */
 export interface Subscriber {
   onUpdate(update: InstanceUpdate): void;
+  /** Called if the first response says that the instance does not exist. */
+  onMissing?(): void;
   onStopped(error: RaftError): void;
 }
 
@@ -149,6 +151,7 @@ class UpdateQueue {
 
   put(update: InstanceUpdate): void {
     if (this.#isClosed || update.version <= this.#version) return;
+    if (this.#version < 0 && update.state === undefined) this.#reportMissing();
     this.#version = update.version;
     // Skip updates for an instance that does not exist yet. Clear `isCompacted` (changes were
     // skipped) on the first update, because a new subscriber has missed nothing.
@@ -167,6 +170,12 @@ class UpdateQueue {
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  #reportMissing(): void {
+    this.#clock.defer(() => {
+      if (!this.#isClosed) this.#subscriber.onMissing?.();
+    });
   }
 
   #deliver(): void {

@@ -2,7 +2,7 @@
  * The client side of a replicated instance: XState actor logic that acts as its proxy.
  *
  * The actor's snapshots are the latest known states of the instance, and match no state until the
- * first one is known. `send` queues an event
+ * first one is known. A missing instance has the state that `read` returns. `send` queues an event
  * (`actorSender.ts`) and returns nothing: a rejection is emitted as `{ type: '@rejected', event,
  * error }`. An actor ends only after all its events have been applied or rejected.
  *
@@ -35,7 +35,7 @@ import { Deadline } from '../../../actors/client/deadline.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import { backoffMs, sleep } from '../../../actors/time/retry.js';
+import { backoffMs, scheduleRetry, sleep } from '../../../actors/time/retry.js';
 import { historyStateIds } from '../../../machines/xstate/xstateInternals.js';
 import { copyPacked, type Packed, pack, unpack } from '../model/packing/pack.js';
 import {
@@ -590,7 +590,24 @@ class InstanceProxy {
       if (update.version >= Math.max(startVersion, this.#versionMin))
         onUpdate(this.#toProxyUpdate(update));
     };
+    let isCancelled = false;
+    const isEmpty = () => !isCancelled && latest === undefined && startVersion === 0;
+    const showInitial = (): void => {
+      if (!isEmpty() || input !== undefined || this.#options.hosted.begin === undefined) return;
+      this.#query(undefined, { isRead: true }).then(
+        (view) => {
+          if (view === undefined && isEmpty())
+            onUpdate({ emitted: [], snapshot: () => this.#snapshotBeforeStart() });
+        },
+        // A rejection has a reason, and means that the instance has no such state.
+        ({ reason }: RaftError) => {
+          if (reason === undefined && isEmpty())
+            scheduleRetry(this.#clock, 'background', showInitial);
+        },
+      );
+    };
     const subscriber: Subscriber = {
+      onMissing: showInitial,
       onUpdate: (update) => {
         latest = update;
         if (!update.awaitsMigration) return deliver(update);
@@ -605,7 +622,7 @@ class InstanceProxy {
     };
     const stop = subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber);
     const cancel = (): void => {
-      latest = undefined;
+      [latest, isCancelled] = [undefined, true];
       stop();
     };
     if (input === undefined) return cancel;

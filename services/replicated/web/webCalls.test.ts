@@ -247,7 +247,7 @@ describe('no state is invented', () => {
   });
 
   it('by an actor that has the chart', async () => {
-    const { cluster, page, backend, run } = setUp();
+    const { cluster, page, backend, run } = setUp({}, workflows);
     const { actor } = observe(page);
     for (const exists of [undefined, false]) {
       await cluster.eventually(() => actor.getSnapshot().exists === exists);
@@ -258,6 +258,14 @@ describe('no state is invented', () => {
     await run(backend.start());
     await cluster.eventually(() => actor.getSnapshot().matches('open'));
   });
+});
+
+it('the actor of a missing counter comes to show its initial state', async () => {
+  const { cluster, page } = setUp();
+  const actor = createActor(page).start();
+  expect(actor.getSnapshot().value).toEqual({});
+  await cluster.eventually(() => actor.getSnapshot().can(write('a')));
+  expect([actor.getSnapshot().exists, actor.getSnapshot().value]).toEqual([false, 'open']);
 });
 
 it('a missing counter reads as its initial state, which an actor keeps', async () => {

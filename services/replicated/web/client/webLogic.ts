@@ -276,11 +276,19 @@ export class WebProxy {
     const fail = (error: unknown) => {
       if (!isCancelled) onUpdate(failureUpdate(error));
     };
+    let initial: Promise<void> | undefined;
+    // The actor of a missing instance shows what `read` returns, and stays empty if that rejects.
+    const showInitial = async (): Promise<void> => {
+      const snapshot = await this.#read({ timeoutMs: timeoutMsMax }).catch(() => undefined);
+      if (snapshot && isOfMissing(snapshot) && !hasExisted && !isCancelled)
+        onUpdate({ emitted: [], snapshot: () => snapshot });
+    };
     const onChange = (change: VisibleChange, isCompacted: boolean) => {
       if (change.state === undefined && hasExisted) {
         return fail(new Error(`${idOf(this.#address)} was removed`));
       }
       hasExisted = change.state !== undefined;
+      if (!hasExisted && input === undefined && this.#chart) initial ??= showInitial();
       onUpdate(this.#updateOf(change, isCompacted && hasExisted));
     };
     const subscribe = (onError: (error: RaftError) => void) => {
