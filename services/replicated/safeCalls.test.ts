@@ -76,10 +76,11 @@ describe('the key of a removed workflow', () => {
     expect([(await context()).bounces, warnings]).toEqual([['final', 'final'], ['order ended']]);
   });
 
-  it('is free after `forget`', async () => {
-    const { cluster, seven, finish } = open();
+  it('is free after `forget`, but not for the id of the earlier start', async () => {
+    const { cluster, seven, outcomeOf, finish } = open();
     await finish();
     await cluster.settled(seven.forget());
+    expect(await outcomeOf(seven.start({ id: 'import' }))).toBe('idReused');
     expect(await cluster.settled(seven.start())).toMatchObject({ created: true });
   });
 

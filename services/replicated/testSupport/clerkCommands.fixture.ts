@@ -162,6 +162,8 @@ export class ClerkCommands extends ClerkInboxes {
     const json = events.length > 0 && this.rules >= 10 ? JSON.stringify(events) : undefined;
     if (known && json && json !== (this.#eventsById.get(id) ?? json))
       return { outcomes: events.map(() => 'idReused'), created: false, duplicate: false };
+    const isFree = !this.clerks.has(key) && !this.usedKeys.has(key);
+    if (known && events.length === 0 && isFree && this.rules >= 10) throw new Denial('idReused');
     if (known?.duplicate) return known;
     if (obstacle && known) {
       const outcomes = events.map((_: Order, n: number) => known.outcomes[n] ?? obstacle.message);

@@ -146,6 +146,7 @@ export class ClientEvents {
       const outcomes = events.map(() => rejection);
       return { index, outcomes, ...this.#currentView(command, address) };
     }
+    if (receipt !== undefined && events.length === 0) this.assertRepeatable(address);
     if (receipt !== undefined && receipt.isPartial !== true) {
       const {
         address: _,
@@ -265,6 +266,14 @@ export class ClientEvents {
   /** An event may finish accepted work, so the leader judges its id together with its step. */
   protected leavesIdToStep({ events }: SendCommand, address: string): boolean {
     return events.length > 0 && this.parts.context.store.get(address) !== undefined;
+  }
+
+  /** A repeated `start` must not report success for a free key, since it creates nothing. */
+  protected assertRepeatable(address: string): void {
+    const { store } = this.parts.context;
+    if (store.get(address) !== undefined || store.receipts.isKeyUsed(address)) return;
+    const problem = `the id has started an earlier instance ${address}, which is gone`;
+    throw new Rejection('idReused', `${problem}; give the start of a new one a new id`);
   }
 
   protected isBrief(command: SendCommand): boolean {

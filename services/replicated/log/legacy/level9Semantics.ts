@@ -42,6 +42,8 @@ class Level9Events extends ClientEvents {
     return false;
   }
 
+  protected override assertRepeatable(): void {}
+
   protected override isBrief(): boolean {
     return false;
   }

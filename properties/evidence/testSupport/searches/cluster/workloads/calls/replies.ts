@@ -117,8 +117,16 @@ function createCaller(
       creationsById.set(id, count === undefined);
       count ??= 0;
     }
-    const { created } = await logic.start({ id });
-    checkEqual('whether a start creates', created, creationsById.get(id), creationLaw);
+    const result = await logic.start({ id }).then(
+      ({ created }) => created,
+      (error: RaftError) => {
+        if (error.reason !== 'idReused') throw error;
+        return error.reason;
+      },
+    );
+    // Only a repetition after `forget` leaves the instance missing.
+    const expected = count === undefined ? 'idReused' : creationsById.get(id);
+    checkEqual('whether a start creates', result, expected, creationLaw);
   };
   return async ({ type, ...options }: Call, token: string): Promise<void> => {
     if (type === 'start') return start(options.id);
