@@ -88,6 +88,12 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
     const remedy = 'if any has `workerOnly`, keep one old worker until all groups run the new code';
     lines.unshift(`new workers will lack ${removedActivities.join(', ')}; ${remedy}`);
   }
+  for (const name of report.newWorkflows ?? []) {
+    const remedy = `call start() first, or set create: { ${name}: true }`;
+    lines.unshift(
+      `${name} gains a final state, so events will not create its instances; ${remedy}`,
+    );
+  }
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
   if (shortage !== undefined) throw new CliError(`${total} cannot follow ${target}: ${shortage}`);

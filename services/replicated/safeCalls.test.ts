@@ -3,6 +3,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { assign, createActor, createMachine } from 'xstate';
 import { slow } from '../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
+import { actorAdmin } from './admin/createActorAdmin.js';
+import { findUnfitInstances } from './admin/findUnfitInstances.js';
 import { replicate } from './replicate.js';
 import { sendToInstance } from './step/messages/sendToInstance.js';
 import { atLevel } from './testSupport/atLevel.fixture.js';
@@ -153,6 +155,19 @@ it('an id belongs to one event, whatever the order of its fields', async () => {
   expect(await outcomeOf(ann.execute({ cents: 5, type: 'credit' }, { id: 'i' }))).toBe('ok');
   expect(await outcomeOf(ann.execute({ type: 'order' }, { id: 'i' }))).toBe('idReused');
   expect((await context()).cents).toBe(5);
+});
+
+it('the check of a deploy names a machine that becomes a workflow', async () => {
+  const { cluster, ann } = open();
+  await cluster.settled(ann.start());
+  const check = async (options?: object) => {
+    const next = replicate({ order, wallet: order, courier }, options);
+    return (await cluster.settled(findUnfitInstances(next, actorAdmin(cluster)))).newWorkflows;
+  };
+  expect([await check(), await check({ create: { wallet: true } })]).toEqual([
+    ['wallet'],
+    undefined,
+  ]);
 });
 
 it('a group of feature level 9 has none of these rules', async () => {

@@ -32,8 +32,14 @@ import {
 } from '../step/adapting/fitCheck.js';
 import { growthOf } from '../step/adapting/migrationGrowth.js';
 import { chartSetOf } from '../step/adapting/skeleton.js';
-import { type MachineRelease, publicAddressOf, type Releases } from '../step/machineVersions.js';
+import {
+  type MachineRelease,
+  publicAddressOf,
+  publicNameOf,
+  type Releases,
+} from '../step/machineVersions.js';
 import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
+import { canEnd } from '../step/workflows.js';
 import { Consequences, type DeployConsequence } from './consequences.js';
 
 /** An instance that new machines could not take over. */
@@ -56,6 +62,8 @@ export interface FitReport {
   readonly shortage?: string;
   /** The activities that only a worker with the old code has, as `machine/activity`, if any. */
   readonly removedActivities?: readonly string[];
+  /** The machines that gain a final state, so that no event creates their instances any more. */
+  readonly newWorkflows?: readonly string[];
   /** What the deploy would do to the instances that fit, and the fields that they lack, if any. */
   readonly consequences?: readonly DeployConsequence[];
 }
@@ -124,12 +132,16 @@ export async function findUnfitInstances(
     if (page.room !== undefined) check.endGroup(page.room);
   }
   const consequences = plan.list();
+  const workflows = new Set(
+    [...chartsByVersion.values()].flatMap((it) => newWorkflowsOf(it, release)),
+  );
   return {
     version,
     instanceCount: addresses.size,
     unfit: describeUnfit(release, check.unfit.values()),
     ...(check.shortage !== undefined && { shortage: check.shortage }),
     ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
+    ...(workflows.size > 0 && { newWorkflows: [...workflows].sort() }),
     ...(consequences.length > 0 && { consequences }),
   };
 }
@@ -181,6 +193,16 @@ function* removedActivitiesOf({ charts, release, rules }: Page, code: Releases):
       if (isComparable && !kept.has(key)) yield `${chart.publicName}/${logicNameOf(source)}`;
     }
   }
+}
+
+/** The stored charts do not say whether a machine has read its input. */
+function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[] {
+  return [...charts.machines]
+    .filter(
+      ([name, it]) =>
+        release.explicitMachines?.get(name) === 'canEnd' && !canEnd(it.skeleton.config),
+    )
+    .map(([name]) => publicNameOf(release, name));
 }
 
 /** A group that has missed a deploy cannot know what that version converts, but the others do. */

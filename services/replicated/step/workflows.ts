@@ -3,14 +3,19 @@
  * parent creates one, because an early event would discard its input, and a late one would run it
  * again. Any other machine, such as a counter or a cart, is created by its first event.
  */
-import type { AnyStateNode } from 'xstate';
 import { Rejection } from '../model/rejection.js';
 
 /** Why no event creates a machine's instances: `create: false`, or what makes it a workflow. */
 export type ExplicitCause = 'option' | 'canEnd' | 'needsInput' | 'mayNeedInput';
 
+/** A state of a chart, or of its stored skeleton. */
+interface StateTree {
+  readonly type: string;
+  readonly states?: Readonly<Record<string, StateTree>>;
+}
+
 /** Whether a state can reach its final state. */
-export function canEnd({ type, states }: AnyStateNode): boolean {
+export function canEnd({ type, states = {} }: StateTree): boolean {
   const children = Object.values(states);
   return type === 'parallel' ? children.every(canEnd) : children.some((it) => it.type === 'final');
 }
