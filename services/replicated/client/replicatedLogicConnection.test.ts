@@ -102,7 +102,8 @@ describe('an actor', () => {
     await waitFor(silent, ({ context }) => context.lines?.length === 1);
     await cluster.stop();
     await Promise.all(failures);
-    expect(sizes).toEqual([1]);
+    // The initial state comes first if the actor has found the order missing.
+    expect(sizes.filter((size) => size > 0)).toEqual([1]);
     await eventually(() => expect(silent.getSnapshot().status === 'error').toBe(true));
     expect(silent.getSnapshot()).toMatchObject({ error: stopped });
   });

@@ -366,8 +366,8 @@ describe('a call', () => {
     },
   );
 
-  it('is refused only for a new id while ids fill the memory', () => {
-    const { sendAll, apply } = setUp();
+  it('of level 9 is refused only for a new id while ids fill the memory', () => {
+    const { sendAll, apply } = setUp(9);
     sendAll(['note'], { id: 'old' });
     apply({ duty: 'expireIds', keptMs: 1, count: 1, isFull: true });
     expect(['old', 'new', undefined].map((id) => sendAll(['note'], { id }).reason)).toEqual([

@@ -21,7 +21,8 @@ export function digestOfEvents(events: readonly Packed[], version: number): Even
     const [value, pathHash] = next;
     const isContainer = typeof value === 'object' && value !== null;
     const kind = Array.isArray(value) ? 1 : isContainer ? 2 : typeof value === 'string' ? 3 : 4;
-    hash = (hash + hashOfText(isContainer ? '' : String(value as string | number | boolean | null), pathHash + kind)) | 0;
+    const text = isContainer ? '' : String(value as string | number | boolean | null);
+    hash = (hash + hashOfText(text, pathHash + kind)) | 0;
     if (!isContainer) continue;
     for (const name of Object.keys(value))
       pending.push([Reflect.get(value, name), hashOfText(name, pathHash)]);
