@@ -16,8 +16,8 @@ const fail = (): never => {
 const hang = (): Promise<void> => new Promise(() => {});
 const waits = {
   timer: { after: { [99 * hourMs]: 'idle' } },
-  activity: { invoke: { src: activity(hang) } },
-  worker: { invoke: { src: activity(hang, { workerOnly: true }) } },
+  activity: { invoke: { src: activity(hang, { timeoutMs: Infinity }) } },
+  worker: { invoke: { src: activity(hang, { workerOnly: true, timeoutMs: Infinity }) } },
   retry: { invoke: { src: activity(fail, { retry: { attempts: 2, delayMs: 99 * hourMs } }) } },
   child: { invoke: { src: instance('job') } },
   receiver: { entry: sendToInstance('job', 'paused', { type: 'stamp' }) },
