@@ -231,7 +231,8 @@ describe('the backup of several groups', () => {
       actions: assign(({ context }) => ({ log: [...context['log'], text] })),
     });
     const deploy = async (after: object, source?: BackupSource) => {
-      const machines = replicate({ m: createMachine({ context: { log: [] }, after } as never) });
+      const chart = { context: { log: [] }, after, on: { look: {} } };
+      const machines = replicate({ m: createMachine(chart as never) });
       const { groups, client } = await startGroups(machines, source && (await bytesOf(source)));
       const actor = machines.actor(client, 'm', 'k');
       const log = async () => (await actor.execute({ type: 'look' })).snapshot.context['log'];
