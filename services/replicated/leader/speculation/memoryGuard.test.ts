@@ -143,6 +143,21 @@ it('while the ids are full, only a running instance that can end takes one', () 
   ]);
 });
 
+it.each([
+  ['active', 1.26],
+  ['done', 2],
+])('while the ids are full, a step to the status %s takes one up to %d', (status, share) => {
+  const [group, restore] = [new Group(), overrideLimits({ finishersMax: 1 })];
+  for (let index = 0; index < 200; index++)
+    group.store.receipts.add({ address: 'm/k', id: `${index}`, at: 0, index, outcomes: [] });
+  const command = { kind: 'expireIds', keptMs: 1, count: 0, isFull: true } as const;
+  group.store.receipts.expire(command, 0, group.store.serves);
+  const [stored, text] = [put(group.store, 'm/k'), JSON.stringify({ status, value: 'a' })];
+  const admits = () => group.admits(stored, { text }, { isFromClient: true }, true);
+  expect(highestUsage(group, admits)).toBe(share);
+  restore();
+});
+
 it('beyond the reserve, only a finisher reports progress', () => {
   const [group, restore] = [new Group(), overrideLimits({ finishersMax: 1 })];
   const instances = [2, 3].map((number) =>

@@ -19,7 +19,12 @@ import type { Clock } from '../../../../actors/time/clock.js';
 import { limits } from '../../model/limits.js';
 import { pack } from '../../model/packing/pack.js';
 import { parseState } from '../../model/packing/packedState.js';
-import { exceedsIdShare, overdraftFraction } from '../../model/state/ids/idExpiry.js';
+import {
+  areIdsFull,
+  exceedsIdShare,
+  overdraftFraction,
+  workflowOverdraftFraction,
+} from '../../model/state/ids/idExpiry.js';
 import { bytesPerReceipt } from '../../model/state/ids/receiptQueue.js';
 import { type Activity, type Message, parseAddress } from '../../model/state/instance.js';
 import { bytesOf, bytesPerCharacter } from '../../model/state/instanceBytes.js';
@@ -103,7 +108,7 @@ export class MemoryGuard {
   assertFits(draft: Draft, base: DraftBase, source: StepSource, hasId = false): void {
     const { store, isFromClient } = source;
     // This also holds without a memory limit, where only the ids have one.
-    if (isFromClient && store.receipts.isFull && isNewWork(base, source, hasId))
+    if (isFromClient && store.receipts.isFull && !this.#fitsFullIds(draft, base, source, hasId))
       store.receipts.reserve();
     const isMigrating = store.upgradedFrom > 0 && store.upgradedFrom < store.machinesVersion;
     const pendingBytes = isFromClient && isMigrating ? this.#migration.pendingBytes : 0;
@@ -202,6 +207,18 @@ export class MemoryGuard {
 
   #forgetLoans(): void {
     this.#loans = this.#host.getStore().onChange = undefined;
+  }
+
+  /** While the ids are full, a client may add no key, and only the ids that a workflow needs. */
+  #fitsFullIds(draft: Draft, base: DraftBase, source: StepSource, hasId: boolean): boolean {
+    if (base.text === '') return false;
+    if (!hasId || draft.state.status !== 'active') return true;
+    // An account that can be closed may never end, so its ids need a bound too.
+    const { bytes } = source.store.receipts;
+    return (
+      machineCanEnd(parseAddress(base.address).machine, source) &&
+      !areIdsFull(bytes, this.#host.getMemory(), workflowOverdraftFraction)
+    );
   }
 
   #admits(
@@ -341,11 +358,6 @@ function parentOf(address: string, { store, message }: StepSource): string | und
   const stored = store.get(address);
   if (stored !== undefined) return stored.parent?.address;
   return message?.link?.kind === 'start' ? message.from : undefined;
-}
-
-/** Whether a client's step adds an id or a key that no running workflow needs. */
-function isNewWork({ address, text }: DraftBase, source: StepSource, hasId: boolean): boolean {
-  return text === '' || (hasId && !machineCanEnd(parseAddress(address).machine, source));
 }
 
 function machineCanEnd(name: string, { code }: StepSource): boolean {

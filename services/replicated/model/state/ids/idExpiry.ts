@@ -24,6 +24,8 @@ export const idKeptMsDefault = 7 * 24 * 60 * 60 * 1_000;
 
 /** This far above the limit, the ids count as full. */
 export const overdraftFraction = 1 / 8;
+/** This far above the limit, only an event that ends its workflow can have a new id. */
+export const workflowOverdraftFraction = 1 / 2;
 /** The part of the limit that the ids of all groups may always take. */
 const protectedFraction = 0.1;
 /** The limit for the ids of a group whose process has no `maxmemory`, as under `createServer`. */
@@ -112,7 +114,8 @@ export function exceedsIdShare(idBytes: number, memory: IdMemory): boolean {
 export function areIdsFull(
   idBytes: number,
   memory: IdMemory = { usedBytes: idBytes, leastFreeBytes: embeddedBytesMax - idBytes },
+  overdraft = overdraftFraction,
 ): boolean {
-  const isOverdrawn = memory.usedBytes > (1 + overdraftFraction) * limitBytesOf(memory);
+  const isOverdrawn = memory.usedBytes > (1 + overdraft) * limitBytesOf(memory);
   return isOverdrawn && exceedsIdShare(idBytes, memory);
 }
