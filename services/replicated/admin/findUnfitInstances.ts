@@ -198,10 +198,11 @@ function* removedActivitiesOf({ charts, release, rules }: Page, code: Releases):
 /** The stored charts do not say whether a machine has read its input. */
 function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[] {
   return [...charts.machines]
-    .filter(
-      ([name, it]) =>
-        release.explicitMachines?.get(name) === 'canEnd' && !canEnd(it.skeleton.config),
-    )
+    .filter(([name, it]) => {
+      const cause = release.explicitMachines?.get(name);
+      if (cause === undefined || cause === 'option' || canEnd(it.skeleton.config)) return false;
+      return canEnd(release.machines.get(name)!.chart.machine.root);
+    })
     .map(([name]) => publicNameOf(release, name));
 }
 
