@@ -481,6 +481,7 @@ function createRelease<Ms extends MachinesByName>(
   const creates = createsOf(options.create, Object.keys(machines));
   const hosted = new Map<string, HostedMachine>();
   const explicitMachines = new Map<string, ExplicitCause>();
+  const observedMachines = new Set<string>();
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine, effects);
     if (staticFindings.length > 0) return staticFindings;
@@ -499,15 +500,9 @@ function createRelease<Ms extends MachinesByName>(
     const trialInput = inputs[name]
       ? undefined
       : { value: observedInput(trialKey, () => (cause = 'needsInput')) };
-    const { problems, hasThrown } = dryRun(
-      hostedMachine,
-      machine.id,
-      trialInput,
-      indexes.get(storedName),
-    );
-    // The trial may have thrown before it would have read its input.
-    if (hasThrown && trialInput !== undefined) cause ??= 'mayNeedInput';
+    const problems = dryRun(hostedMachine, machine.id, trialInput, indexes.get(storedName));
     if (creates[name] !== undefined) cause = creates[name] ? undefined : 'option';
+    else if (trialInput !== undefined) observedMachines.add(storedName);
     if (cause !== undefined) explicitMachines.set(storedName, cause);
     return problems;
   });
@@ -532,6 +527,7 @@ function createRelease<Ms extends MachinesByName>(
     storedNames,
     earlier,
     autoUpgrade,
+    observedMachines,
     ...stepOptions,
   };
 }
@@ -653,7 +649,7 @@ function dryRun(
   rootId: string,
   input: { readonly value: unknown } | undefined,
   indexed: readonly string[] = [],
-): { readonly problems: Finding[]; readonly hasThrown: boolean } {
+): Finding[] {
   try {
     const { state } = hosted.begin(trialKey, { at: now(), seed: 0, runsOnce: true }, input);
     for (const path of indexed) {
@@ -662,12 +658,10 @@ function dryRun(
     }
   } catch (error) {
     // Ignore other errors: they may come from the dummy key, or from input that is missing here.
-    if (!(error instanceof NotPackable || error instanceof NotDeterministic))
-      return { problems: [], hasThrown: true };
+    if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');
-    const problem = { machine: hosted.name, state: `${rootId}, at startup`, reason, remedy };
-    return { problems: [problem], hasThrown: true };
+    return [{ machine: hosted.name, state: `${rootId}, at startup`, reason, remedy }];
   }
-  return { problems: [], hasThrown: false };
+  return [];
 }

@@ -18,7 +18,7 @@ import { LargeStates } from './evaluation/largeStates.js';
 import { currentSteps, type StepSemantics } from './evaluation/stepSemantics.js';
 import { type MachineRelease, publicNameOf, type Releases } from './machineVersions.js';
 import type { MachineStep } from './stepRunner.js';
-import { missingRejection } from './workflows.js';
+import { beginWithKey, missingRejection } from './workflows.js';
 
 export interface CodeHost extends Pick<StepContext, 'onTransitions'> {
   readonly releases: Releases;
@@ -42,9 +42,16 @@ export class MachineCode {
     if (step.isImplicit) this.assertCreatable(step.address);
     const { base, delivery, input, seed, lastNumber } = this.withCurrentPayload(step);
     const options = this.draftOptions(seed, lastNumber);
-    return delivery === undefined
-      ? beginDraft(this.release(), base.address, input, options)
-      : stepDraft(this.release(), base, delivery, options);
+    const [release, { address }] = [this.release(), base];
+    if (delivery !== undefined) return stepDraft(release, base, delivery, options);
+    const { machine, key } = parseAddress(address);
+    if (!step.isImplicit || !this.observesInput(machine))
+      return beginDraft(release, address, input, options);
+    return beginWithKey(
+      key,
+      (value) => beginDraft(release, address, { value }, options),
+      () => missingRejection(address, publicNameOf(release, machine), 'needsInput'),
+    );
   };
 
   /** Only earlier semantics start a log at the version of its first command's sender. */
@@ -106,6 +113,10 @@ export class MachineCode {
     const [release, { machine }] = [this.release(), parseAddress(address)];
     const cause = release.explicitMachines?.get(machine);
     if (cause !== undefined) throw missingRejection(address, publicNameOf(release, machine), cause);
+  }
+
+  protected observesInput(machine: string): boolean {
+    return this.release().observedMachines?.has(machine) === true;
   }
 
   protected withCurrentPayload(step: MachineStep): MachineStep {

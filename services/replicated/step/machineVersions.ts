@@ -108,6 +108,8 @@ export interface MachineRelease extends Migrations {
   readonly feeds?: FeedSettings;
   /** The machines whose instances no event or message creates, by their stored names. */
   readonly explicitMachines?: ReadonlyMap<string, ExplicitCause> | undefined;
+  /** The machines for which no option says whether an event may create them without input. */
+  readonly observedMachines?: ReadonlySet<string> | undefined;
   /** The machines by their stored names, which commands and addresses use. */
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** How long an instance is retained after it reaches a final state, in ms of log time. */

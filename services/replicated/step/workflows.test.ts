@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { createTestCluster } from '../../../testing/createTestCluster.js';
 import { definitionOf, replicate } from '../replicate.js';
 
 const causeOf = (config: object, options?: object) =>
@@ -23,8 +24,7 @@ it.each([
   ['reads a field', withContext(({ cents }) => cents), 'needsInput'],
   ['reads a field with a default', withContext(({ limit = 5 }) => limit), 'needsInput'],
   ['throws without a field', withContext(({ user }) => user.name), 'needsInput'],
-  ['throws on the trial key', withContext(({ key }) => key.split('/')[1].length), 'mayNeedInput'],
-  ['clones its input', withContext((input) => structuredClone(input)), 'mayNeedInput'],
+  ['throws on the trial key', withContext(({ key }) => key.split('/')[1].length), undefined],
   ['tests for a field', withContext((input) => 'cents' in input), 'needsInput'],
   ['copies its input', withContext((input) => ({ ...input })), 'needsInput'],
   ['stores its input', withContext((input) => input), 'needsInput'],
@@ -45,4 +45,21 @@ it('the options `create` and `input` override the chart', () => {
     causeOf(reading, { input: { m: () => ({ cents: 1 }) } }),
     causeOf(endless, { create: { m: false } }),
   ]).toEqual([undefined, undefined, undefined, 'option']);
+});
+
+it.each<[string, (input: any) => unknown, string, object?]>([
+  ['parses its key', ({ key }) => new Date(key).toISOString(), 'created'],
+  ['reads a field after its key', (it) => new Date(it.key).toISOString() + it.limit, 'missing'],
+  ['reads a field for some keys', (it) => (it.key.startsWith('20') ? it.limit : 1), 'missing'],
+  ['throws without a field for some keys', (it) => it.key.startsWith('20') && it.a.b, 'missing'],
+  ['clones its input', (it) => structuredClone(it), 'missing'],
+  ['has create: true', (it) => it.limit ?? 1, 'created', { create: { m: true } }],
+])('the first event of a machine that %s', async (_, compute, outcome, options) => {
+  const m = createMachine({ ...withContext(compute), on: { hit: {} } });
+  const machines = replicate({ m }, options);
+  const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+  const call = machines.actor(cluster, 'm', '2027-01-05').execute({ type: 'hit' });
+  const ended = call.then(() => 'created').catch(({ reason }) => reason);
+  expect(await cluster.settled(ended)).toBe(outcome);
+  await cluster.stop();
 });

@@ -6,7 +6,7 @@
 import { Rejection } from '../model/rejection.js';
 
 /** Why no event creates a machine's instances: `create: false`, or what makes it a workflow. */
-export type ExplicitCause = 'option' | 'canEnd' | 'needsInput' | 'mayNeedInput';
+export type ExplicitCause = 'option' | 'canEnd' | 'needsInput';
 
 /** A state of a chart, or of its stored skeleton. */
 interface StateTree {
@@ -38,6 +38,23 @@ export function observedInput(key: string, onOtherRead: () => void): object {
   );
 }
 
+/**
+ * Begins an instance with the default input, and throws `refusal()` if the machine needs more. The
+ * trial of `replicate` cannot show that for a machine whose start depends on its key.
+ */
+export function beginWithKey<T>(key: string, begin: (input: object) => T, refusal: () => Error): T {
+  let needsInput = false;
+  try {
+    const result = begin(observedInput(key, () => (needsInput = true)));
+    if (!needsInput) return result;
+  } catch (error) {
+    // `structuredClone` throws for the observed input instead of reading it.
+    const isCloning = error instanceof DOMException && error.name === 'DataCloneError';
+    if (!needsInput && !isCloning) throw error;
+  }
+  throw refusal();
+}
+
 /** Returns the rejection of an event for a missing instance of the machine `name`. */
 export function missingRejection(address: string, name: string, cause: ExplicitCause): Rejection {
   const override = `set create: { ${name}: true }`;
@@ -45,7 +62,6 @@ export function missingRejection(address: string, name: string, cause: ExplicitC
   const why = {
     option: 'its machine has create: false; call start() first',
     canEnd: `only start() creates a machine that can end; ${remedy}`,
-    mayNeedInput: `a trial of its machine without input threw; call start() first, or ${override}`,
     needsInput: `only start({ input }) creates a machine that reads its input; ${remedy}`,
   };
   return new Rejection('missing', `${address} does not exist, and ${why[cause]}`);

@@ -20,6 +20,10 @@ export class Level9Code extends MachineCode {
     if (this.hasCreateFalse(address)) super.assertCreatable(address);
   }
 
+  protected override observesInput(): boolean {
+    return false;
+  }
+
   protected hasCreateFalse(address: string): boolean {
     return this.release().explicitMachines?.get(parseAddress(address).machine) === 'option';
   }
