@@ -2,6 +2,7 @@
  * An in-memory cluster in a single process, for experiments, tests and programs that provide their
  * own durability. It runs the production servers with an in-memory transport and store.
  */
+
 import type { Observable, SchedulerLike } from 'rxjs';
 import type { ServerId } from '../machines/state/entry.js';
 import type { Settings } from '../machines/state/settings.js';
@@ -9,6 +10,7 @@ import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMa
 import { copyValue } from './basics/copyValue.js';
 import { type KnownOptions, warnOfUnknownOptions } from './basics/warnings.js';
 import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
+import { flushSenders } from './client/busySenders.js';
 import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
 import { clockScheduler } from './observing/clockScheduler.js';
@@ -294,6 +296,9 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   }
 
   async stop(): Promise<void> {
+    // The watchers of one server need the other servers too.
+    const flush = flushSenders([this, ...this.servers.values()], this.#clock);
+    if (flush !== undefined) await flush;
     this.#isStopped = true;
     void this.#client.stop();
     await Promise.all([...this.servers.values()].map((server) => server.stop()));

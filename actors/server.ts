@@ -19,6 +19,7 @@ import {
   defaultCommandBytesMax,
   type WatchOptions,
 } from './client/asyncClient.js';
+import { flushSenders } from './client/busySenders.js';
 import type { RequestPort } from './client/sessionClient.js';
 import type { MembersChange } from './membersFormat.js';
 import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
@@ -104,7 +105,7 @@ export interface Connection<C, R, Q = never, A = never> extends AsyncDisposable 
    * Rejects with RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   watch(query: Q, options?: WatchOptions): Promise<A>;
-  /** Stops the server or cluster. Idempotent. */
+  /** Stops the server or cluster, after up to 3 s for its watchers' queued events. Idempotent. */
   stop(): Promise<void>;
   readonly events$: Stream<RaftEvent>;
 }
@@ -396,10 +397,12 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   stop(): Promise<void> {
     clearFailure(this.#name);
-    this.#stopPromise ??= new Promise((resolve) => {
-      this.#stopRequests(stoppedReason);
-      this.#actor.stop(resolve);
-    });
+    const stopNow = (): Promise<void> =>
+      new Promise((resolve) => {
+        this.#stopRequests(stoppedReason);
+        this.#actor.stop(resolve);
+      });
+    this.#stopPromise ??= flushSenders([this], this.#clock)?.then(stopNow) ?? stopNow();
     return this.#stopPromise;
   }
 

@@ -7,6 +7,7 @@
 import { map, NEVER, type Observable, type SchedulerLike, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
+import { abandonSenders, flushMsMax, hasBusySenders } from '../actors/client/busySenders.js';
 import type { RequestPort } from '../actors/client/sessionClient.js';
 import type { ClusterChange } from '../actors/cluster.js';
 import {
@@ -157,6 +158,8 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly isDirect = true;
   readonly #client: AsyncClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
+  /** The time that `stop` lets pass for queued events. */
+  #flush: Promise<unknown> | undefined;
   /** Spare servers, which stay powered off until they are added. */
   readonly #spareServers: Set<ServerId>;
   readonly #subscriptions = new Map<
@@ -313,8 +316,22 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#timeDriver.check();
   }
 
-  /** Stops the cluster immediately. Pending requests reject with RAFT_STOPPED. */
+  /**
+   * Stops the cluster, after up to 3 s of virtual time for its watchers' queued events. Pending
+   * requests reject with RAFT_STOPPED.
+   */
   async stop(): Promise<void> {
+    if (hasBusySenders(this) && this.#timeDriver.canAdvance)
+      this.#flush = this.#timeDriver.advance(flushMsMax, () => !hasBusySenders(this));
+    try {
+      if (this.#flush !== undefined) await this.#flush;
+    } finally {
+      this.#stopNow();
+    }
+  }
+
+  #stopNow(): void {
+    abandonSenders(this);
     // Do not await the client's `stop`: closing its session needs virtual time, which no longer
     // advances.
     void this.#client.stop();

@@ -52,6 +52,10 @@ export class VirtualTimeDriver {
     }
   }
 
+  get canAdvance(): boolean {
+    return !this.#isAdvancing && !this.#isStopped;
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#leakDetector?.stop();

@@ -1,8 +1,8 @@
-/** Warns of mistakes that a working program may contain, such as a misspelled option. */
+/** Warns of mistakes, such as a misspelled option, and prints errors that have no receiver. */
 import { nearestName } from '../../machines/basics/nearestName.js';
 
 interface Platform {
-  readonly console: { warn(message: string): void };
+  readonly console: { warn(message: string): void; error(message: string): void };
 }
 
 /** A table with every option of `T`, so that the compiler notices a missing one. */
@@ -20,6 +20,12 @@ export function warnOnce(message: string, getAdvice: () => string = () => ''): v
   if (printed.has(message) || printed.size >= printedMax) return;
   printed.add(message);
   (globalThis as unknown as Platform).console.warn(`raftchart: ${message}${getAdvice()}`);
+}
+
+/** Prints one line. It may quote users, who must not be able to forge a further line. */
+export function printError(message: string): void {
+  const line = message.replaceAll(/\p{Cc}/gu, ' ');
+  (globalThis as unknown as Platform).console.error(`raftchart: ${line}`);
 }
 
 /**

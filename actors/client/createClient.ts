@@ -1,7 +1,9 @@
 /** Provides `createClient`, which creates the public client for a remote cluster. */
+
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
 import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';
+import { flushSenders } from './busySenders.js';
 import type { RequestPort } from './sessionClient.js';
 
 export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port' | 'obstacle'> {
@@ -58,8 +60,10 @@ export function createClient<C, R, Q = void, A = unknown>(
   const { clock = systemClock(), port, ...rest } = options;
   const client = new AsyncClient<C, R, Q, A>({ ...rest, port, clock });
   let stopPromise: Promise<void> | undefined;
+  const stopNow = (): Promise<void> =>
+    client.stop().then(() => new Promise((resolve) => port.close(resolve)));
   const stop = (): Promise<void> => {
-    stopPromise ??= client.stop().then(() => new Promise((resolve) => port.close(resolve)));
+    stopPromise ??= flushSenders([publicClient], clock)?.then(stopNow) ?? stopNow();
     return stopPromise;
   };
   const publicClient: Client<C, R, Q, A> & Pick<typeof client, 'isDirect'> = {

@@ -50,6 +50,8 @@ const policies = {
   watch: { firstMs: 20, maxMs: 1_000 },
   /** A group that has no memory for messages. Each attempt runs their steps on its leader. */
   fullReceiver: { firstMs: 100, maxMs: 2_000 },
+  /** A cluster that has refused an event of `actor.send` for overload, or has no leader. */
+  queuedEvent: { firstMs: 100, maxMs: 1_000 },
   /** A higher feature level. It starts short, as the servers of a new cluster connect at once. */
   featureLevel: { firstMs: 10, maxMs: 250 },
   /** A web server that responds to a browser. The caller adds jitter. */

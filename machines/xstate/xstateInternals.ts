@@ -368,6 +368,12 @@ export function observersOf(actor: object): Iterable<{ error?: (error: unknown) 
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }
 
+/** Whether an event that the actor emits would reach a listener. An ended actor has none. */
+export function hasListener(actor: object, type: string): boolean {
+  const { eventListeners } = actor as { readonly eventListeners?: Map<string, Set<unknown>> };
+  return [type, '*'].some((name) => (eventListeners?.get(name)?.size ?? 0) > 0);
+}
+
 /** Returns the actions of a state and of its transitions. */
 export function actionsOf(node: AnyStateNode): readonly unknown[] {
   return actionsByTrigger(node).flatMap(([, actions]) => actions);

@@ -5,9 +5,10 @@
  */
 import type { AnyActor, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 import { copyValue } from '../../../actors/basics/copyValue.js';
-import { observersOf } from '../../../machines/xstate/xstateInternals.js';
+import { hasListener, observersOf } from '../../../machines/xstate/xstateInternals.js';
 import { pack, unpack } from '../model/packing/pack.js';
 import type { Unsubscribe } from '../reads/changes/watchable.js';
+import { printRejection } from './unheardRejections.js';
 
 export type ActorSelf = AnyActorScope['self'];
 
@@ -18,6 +19,8 @@ export interface ProxyUpdate {
 }
 
 export interface ProxyPort {
+  /** The instance, as a printed rejection names it. */
+  readonly address: string;
   /** Subscribes to the instance's updates. Called each time a proxy actor starts. */
   follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void, input: unknown): Unsubscribe;
   /** Sends an event. The port passes a later rejection to `reportRejection`. May throw. */
@@ -86,7 +89,7 @@ export class ProxyActors {
         try {
           this.#port.send(scope.self, event);
         } catch (error) {
-          reportRejection(scope.self, event, error);
+          reportRejection(scope.self, this.#port.address, event, error);
         }
         return snapshot;
     }
@@ -122,10 +125,17 @@ export function eventAsSent(event: EventObject, json: string): EventObject {
   return unpack(JSON.parse(json), 'event') as EventObject;
 }
 
-/** Makes the actor emit `@rejected`, unless it has stopped and so has no listeners. */
-export function reportRejection(self: ActorSelf, event: EventObject, error: unknown): void {
+/** Makes the actor emit `@rejected`, or prints the rejection if nobody listens, as after `stop`. */
+export function reportRejection(
+  self: ActorSelf,
+  address: string,
+  event: EventObject,
+  error: unknown,
+): void {
+  const isHeard = self.getSnapshot().status === 'active' && hasListener(self, '@rejected');
+  if (!isHeard) return printRejection(address, event, error);
   const rejection = { type: '@rejected', event, error };
-  sendIfActive(self, { type: 'xstate.replicated.refused', rejection });
+  self.send({ type: 'xstate.replicated.refused', rejection } as never);
 }
 
 /**

@@ -4,7 +4,8 @@
  * The actor's snapshots are the latest known states of the instance, and match no state until the
  * first one is known. A missing instance has the state that `read` returns. `send` queues an event
  * (`actorSender.ts`) and returns nothing: a rejection is emitted as `{ type: '@rejected', event,
- * error }`. An actor ends only after all its events have been applied or rejected.
+ * error }`, or printed if nobody listens. An actor ends only after all its events have been applied
+ * or rejected.
  *
  * Changes and emitted events arrive in log order and at most once, whether the connection is a
  * server, an in-process cluster or a remote client. A client that loses its server resumes from the
@@ -282,6 +283,7 @@ class InstanceProxy {
 
   get #actors(): ProxyActors {
     return (this.#proxyActors ??= new ProxyActors({
+      address: addressOf(this.#options.hosted.name, this.#options.key),
       follow: (self, onUpdate, input) => this.#follow(self, onUpdate, input),
       send: (self, event) => this.#senderOf(self).send(event),
       drain: (self, last, done) => this.#drain(self, last, done),
@@ -406,7 +408,8 @@ class InstanceProxy {
     const packed = copyPacked(pack(event, 'event'));
     const fields = eventFieldsOf(options);
     if (options?.id === undefined && fields.start === undefined && !fields.omitsState) {
-      const result = await this.#executeEvent(packed, options, { ...activeTrace(), ...fields });
+      const command = this.#eventCommand(packed, { ...activeTrace(), ...fields });
+      const result = await this.#submitWhenSupported<InstanceResult>(command, options);
       const { index, handled } = result;
       return withReply({ index, snapshot: this.#snapshotAfter(result), handled }, result);
     }
@@ -475,37 +478,38 @@ class InstanceProxy {
   #senderOf(self: ActorSelf): ActorSender {
     let queue = this.#senders?.get(self);
     if (queue !== undefined) return queue;
+    const { connection, hosted, key } = this.#options;
+    const address = addressOf(hosted.name, key);
     // The queue ignores the states in responses, as the subscription delivers states in order.
     queue = new ActorSender({
-      address: addressOf(this.#options.hosted.name, this.#options.key),
-      execute: (batch) => this.#executeQueued(batch),
-      onRejected: (event, error) => reportRejection(self, event, error),
+      address,
+      connection,
+      clock: this.#clock,
+      execute: (batch, options) => this.#executeQueued(batch, options),
+      onRejected: (event, error) => reportRejection(self, address, event, error),
     });
     (this.#senders ??= new WeakMap()).set(self, queue);
     return queue;
   }
 
-  #executeQueued(batch: EventBatch): Promise<Partial<SendResult>> {
-    if (batch.start !== undefined) return this.#executeSend(batch, {});
-    return batch.events.length > 1
-      ? this.#submit<SendResult>(this.#sendCommand(batch))
-      : this.#executeEvent(batch.events[0]!, undefined, { trace: batch.trace });
+  #executeQueued(batch: EventBatch, options: CallOptions): Promise<Partial<SendResult>> {
+    const { start, events, trace } = batch;
+    if (start === undefined && events.length > 1)
+      return this.#submit(this.#sendCommand(batch), options);
+    const command =
+      start === undefined ? this.#eventCommand(events[0]!, { trace }) : this.#sendCommand(batch);
+    return this.#submitWhenSupported(command, options, true);
   }
 
-  #executeEvent(
-    event: Packed,
-    options: CallOptions | undefined,
-    fields: Pick<SendCommand, 'trace' | 'strict'>,
-  ): Promise<InstanceResult> {
+  #eventCommand(event: Packed, fields: Pick<SendCommand, 'trace' | 'strict'>): object {
     const { hosted, key, release } = this.#options;
-    const command = {
+    return {
       machine: hosted.name,
       key,
       event: event as never,
       ...senderVersionOf(release, hosted.name, { events: [event] }),
       ...fields,
     };
-    return this.#submitWhenSupported(command, options);
   }
 
   #executeSend(batch: EventBatch, { id, ...options }: ExecuteOptions): Promise<SendResult> {
@@ -525,10 +529,19 @@ class InstanceProxy {
     });
   }
 
-  /** Retries until a timeout while the cluster lacks the feature level that the command needs. */
-  async #submitWhenSupported<R>(command: object, options?: CallOptions): Promise<R> {
+  /**
+   * Retries until a timeout while the cluster lacks the feature level that the command needs. The
+   * long timeout of a queued event does not apply to that wait.
+   */
+  async #submitWhenSupported<R>(
+    command: object,
+    options?: CallOptions,
+    isQueued = false,
+  ): Promise<R> {
     const deadline = options && new Deadline(this.#clock, options);
-    let endMs = options?.timeoutMs && this.#clock.monotonicMs() + options.timeoutMs;
+    let endMs = isQueued
+      ? undefined
+      : options?.timeoutMs && this.#clock.monotonicMs() + options.timeoutMs;
     for (let next = options; ; next = deadline?.nextOptions()) {
       try {
         return this.#noteTime(await this.#send<R>(command, next));
@@ -742,7 +755,8 @@ export interface CompactedEvent {
 
 /**
  * Emitted when an event is rejected. Only the actor that sent the event emits it. If the event came
- * from a timer or an activity, all actors of the instance emit it.
+ * from a timer or an activity, all actors of the instance emit it. The rejection of an actor's own
+ * event is printed if the actor has no listener for it.
  */
 export interface RejectedEvent {
   readonly type: '@rejected';

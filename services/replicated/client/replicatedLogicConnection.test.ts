@@ -63,7 +63,12 @@ describe('an actor', () => {
     expect(requests).toHaveLength(1);
     other.send({ type: 'pay' });
     expect(requests).toHaveLength(2);
-    requests[0]!.answer(new Error('no leader'));
+    const rejected = new Promise((resolve) => actor.on('@rejected', resolve));
+    requests[0]!.answer(new Error('broken'));
+    expect(await rejected).toMatchObject({
+      event: { item: 'apple' },
+      error: { message: 'broken' },
+    });
     await eventually(() => expect(requests.length === 3).toBe(true));
     const items = requests.map(({ events }) => events.map((sent) => Object(sent).item));
     expect(items).toEqual([['apple'], [undefined], ['apple', 'pear']]);

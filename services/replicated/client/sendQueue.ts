@@ -4,6 +4,12 @@
  * the next request.
  */
 
+/**
+ * How long `actor.send` retries an event, in ms. The retries of the web client must end before the
+ * cluster forgets a generated idempotency key, which it keeps for ten minutes.
+ */
+export const retryMsMax = 9 * 60_000;
+
 export interface Queued {
   /** The length of the item's JSON. An item of infinite length gets a request of its own. */
   readonly length: number;
@@ -15,8 +21,8 @@ export interface SendQueueOptions<T> {
   /** The limits of a request: its number of items, and their total length. */
   readonly countMax: number;
   readonly lengthMax: number;
-  /** Sends one request, and resolves with the items that must be sent again. Never rejects. */
-  readonly send: (items: readonly T[]) => Promise<readonly T[]>;
+  /** Sends the items of one request, with any retries. Never rejects. */
+  readonly send: (items: readonly T[]) => Promise<void>;
   readonly onIdle: () => void;
 }
 
@@ -56,10 +62,7 @@ export class SendQueue<T extends Queued> {
   async drain(): Promise<void> {
     if (this.#isSending) return;
     this.#isSending = true;
-    while (this.#requests.length > 0) {
-      const rest = await this.#options.send(this.#requests.shift()!.items);
-      if (rest.length > 0) this.#requests.unshift({ items: [...rest], length: Infinity });
-    }
+    while (this.#requests.length > 0) await this.#options.send(this.#requests.shift()!.items);
     this.#isSending = false;
     this.#options.onIdle();
   }

@@ -55,6 +55,14 @@ export function isUnsupported(error: unknown): boolean {
   return reason === 'unsupported';
 }
 
+/** Whether a request failed because the cluster is overloaded, or has no leader that responds. */
+export function isOutage(error: unknown): boolean {
+  const { code = '', reason } = Object(error) as Partial<RaftError>;
+  return (
+    ['RAFT_TIMEOUT', 'RAFT_OVERLOADED', 'RAFT_NOT_LEADER'].includes(code) || reason === 'overloaded'
+  );
+}
+
 /** If a command has failed, without effect, for lack of feature level 7 or 9, returns why. */
 export function levelProblemOf(error: unknown, command: object): string | undefined {
   if ('start' in command && rejectionTextOf(error, 'noCreateOption') !== undefined) {

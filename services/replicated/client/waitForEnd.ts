@@ -9,6 +9,7 @@ import type {
 } from '../model/state/instanceCommand.js';
 import type { ActorConnection } from './followChanges.js';
 import { isEnd } from './resultCall.js';
+import { isOutage } from './sendRequest.js';
 
 interface EndWait {
   readonly connection: ActorConnection;
@@ -64,13 +65,6 @@ async function watchUntilEnd(
       return end.snapshot && { ...response, version: end.version, snapshot: end.snapshot };
     after = response.version;
   }
-}
-
-function isOutage(error: unknown): boolean {
-  const { code = '', reason } = fieldsOf(error);
-  return (
-    ['RAFT_TIMEOUT', 'RAFT_OVERLOADED', 'RAFT_NOT_LEADER'].includes(code) || reason === 'overloaded'
-  );
 }
 
 /** A custom connection may throw anything. */

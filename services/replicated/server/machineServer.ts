@@ -53,6 +53,9 @@ export interface MachineServer extends ActorConnection, AsyncDisposable {
    * Rejects if it stops on an error. Unless that is handled, it ends the process.
    */
   readonly stopped: Promise<void>;
-  /** Transfers leadership, gives running activities `drainMs` to end, and stops. Idempotent. */
+  /**
+   * Waits up to 3 s for the watchers' queued events. Then gives running activities `drainMs` to
+   * end, transfers leadership, and stops. Idempotent.
+   */
   stop(): Promise<void>;
 }

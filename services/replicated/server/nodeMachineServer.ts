@@ -1,6 +1,8 @@
 /** Runs a `MachineProcess` on Node for `serveMachines`, from its data folder to its shutdown. */
+
 import { promisify } from 'node:util';
 import { bootstrapServer } from '../../../actors/bootstrap.js';
+import { flushSenders } from '../../../actors/client/busySenders.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { groupFolder, inspectFolder, inspectGroups } from '../../host/nodeDataFolder.js';
@@ -72,14 +74,16 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
     process.onFailure((error) => void stopAtOnce().then(() => reject(error)));
     process.onRemoval(() => void stopAtOnce().then(resolve));
   });
-  const stop = (): Promise<void> => {
+  const stopNow = (): Promise<void> => {
     // A server that does not lead, or has no successor, fails the transfer at once.
     stopping ??= new Promise<void>((resolve) =>
       process.drainActivities(() => process.transfer(undefined, () => process.stop(resolve))),
     ).then(onStopped);
     return stopping;
   };
-  return {
+  const stop = (): Promise<void> =>
+    flushSenders([server], connection.clock)?.then(stopNow) ?? stopNow();
+  const server: MachineServer & HasMonitoredSource = {
     clock: connection.clock,
     execute: (command, callOptions) => connection.execute(command, callOptions),
     query: (query, callOptions) => connection.query(query, callOptions),
@@ -92,6 +96,7 @@ function serverOf(process: MachineProcess): MachineServer & HasMonitoredSource {
     stop,
     [Symbol.asyncDispose]: stop,
   };
+  return server;
 }
 
 async function bootstrapGroups(options: ServeMachinesOptions): Promise<void> {

@@ -185,6 +185,7 @@ export class ClerkCommands extends ClerkInboxes {
         orDenial(() => this.#call(key, order, endsWhenSlow, events.length === 1));
       if (result instanceof Delay && events.length === 1) throw result;
       outcomes.push(result instanceof Denial ? result.message : result);
+      if (isDivisible && this.rules >= 10 && outcomes.at(-1) === 'overloaded') break;
     }
     const kept = [...outcomes];
     while (this.rules >= 5 && temporaryReasons.includes(kept.at(-1)!)) kept.pop();

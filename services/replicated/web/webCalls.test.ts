@@ -80,6 +80,17 @@ describe('an event for a missing instance', () => {
     expect([await lines(), web.errors]).toEqual([['b'], [expect.any(TypeError)]]);
   });
 
+  it('is printed in the page if its actor has no listener', async () => {
+    const { cluster, page } = setUp(withoutStart);
+    const print = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => print.mockRestore());
+    createActor(page).start().send(write('a'));
+    await cluster.eventually(() => print.mock.calls.length > 0);
+    expect(print.mock.calls).toEqual([
+      [expect.stringContaining('journal/k has not applied the event "write"')],
+    ]);
+  });
+
   it('is reported once for its machine if nobody awaits it', async () => {
     const { cluster, web, page, lines, sendAsOldPage } = setUp(withoutStart);
     const { actor, emitted } = observe(page);

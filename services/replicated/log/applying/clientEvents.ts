@@ -201,6 +201,7 @@ export class ClientEvents {
         // Store no receipt for a lone event that must wait, so that its sender can resend the id.
         if (steps.mustWait(thrown) && events.length === 1) throw thrown;
         outcomes.push(this.rejectionOf(thrown));
+        if (this.endsBatch(command, thrown)) break;
       }
     }
     // Without an admitted step, a rejection that the id would remember needs the memory itself.
@@ -261,6 +262,11 @@ export class ClientEvents {
 
   protected isStrict(command: InstanceCommand | SendCommand): boolean {
     return command.strict === true;
+  }
+
+  /** A watcher sends an event again after overload, so its later events must not overtake it. */
+  protected endsBatch({ isDivisible }: SendCommand, thrown: unknown): boolean {
+    return isDivisible === true && thrown instanceof Rejection && thrown.reason === 'overloaded';
   }
 
   /** An event may finish accepted work, so the leader judges its id together with its step. */

@@ -338,6 +338,13 @@ describe('a call', () => {
     ).toMatchObject([[{ handled: true }], [{ reason: 'invalid' }]]);
   });
 
+  it('lets no event of a watcher overtake one that is refused for overload', () => {
+    const { sendAll, errors } = setUp();
+    errors.set('stuck', new Backpressure('wait'));
+    const { outcomes } = sendAll(['note', 'stuck', 'note'], { isDivisible: true });
+    expect(outcomes).toMatchObject([{ handled: true }, { reason: 'overloaded' }]);
+  });
+
   it('keeps what it has created under its id, while its events wait', () => {
     const { sendAll, errors, store } = setUp();
     const call = () => sendAll(['note', 'note'], { id: 'i', start: {} });

@@ -6,6 +6,7 @@
  * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
  * skipped for that reason, even if it is a repetition. A message for an instance that has not been
  * started never becomes a dead letter. A group whose ids are full refuses those of all calls.
+ * A watcher's batch continues after an event that is refused for overload.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
  * never stops a child.
@@ -35,6 +36,10 @@ class Level9Delivery extends MessageDelivery {
 
 class Level9Events extends ClientEvents {
   protected override isStrict(): boolean {
+    return false;
+  }
+
+  protected override endsBatch(): boolean {
     return false;
   }
 

@@ -56,8 +56,8 @@ export interface SendCommand extends SenderVersion {
   /** Set if the client has generated `id` for its own retries. It is ignored below level 10. */
   readonly isBrief?: true;
   /**
-   * If set, the servers stop once the entry has used its budget. The result then has fewer outcomes
-   * than there are events, and the sender resends the rest.
+   * If set, the servers stop once the entry has used its budget, or after an event that they refuse
+   * for overload. The result then has fewer outcomes than events, and the sender resends the rest.
    */
   readonly isDivisible?: true;
   readonly trace?: string;

@@ -1,7 +1,9 @@
 /** The client that `connect` returns: a connection that also works without the machines' code. */
+
 import type { AnyStateMachine, OutputFrom, Snapshot, SnapshotFrom } from 'xstate';
 import { copyValue } from '../../../../actors/basics/copyValue.js';
 import { type CallOptions } from '../../../../actors/client/asyncClient.js';
+import { flushSenders } from '../../../../actors/client/busySenders.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import type { Cancel } from '../../../../actors/time/clock.js';
 import { readCatalog } from '../../admin/createActorAdmin.js';
@@ -45,7 +47,10 @@ export interface MachinesClient<Ms extends MachinesByName = MachinesByName>
   count(
     options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
   ): Promise<InstanceCounts>;
-  /** Rejects the pending calls, and closes the sockets. Idempotent. */
+  /**
+   * Waits up to 3 s for the watchers' queued events, and reports those that remain. Then rejects
+   * the pending calls, and closes the sockets. Idempotent.
+   */
   stop(): Promise<void>;
 }
 
@@ -107,7 +112,7 @@ export async function machinesClient(
   };
   const stop = (): Promise<void> => {
     cancelTimer?.();
-    return groups.stop();
+    return flushSenders([client], clock)?.then(() => groups.stop()) ?? groups.stop();
   };
   await readNames(connecting.nextOptions());
   readNamesLater();

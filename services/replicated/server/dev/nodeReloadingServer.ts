@@ -1,12 +1,15 @@
 /** Keeps one development server for each folder, and restarts it with the machines of each call. */
+
 import path from 'node:path';
 import process from 'node:process';
 import { copyValue } from '../../../../actors/basics/copyValue.js';
 import type { CallOptions, WatchOptions } from '../../../../actors/client/asyncClient.js';
+import { flushSenders } from '../../../../actors/client/busySenders.js';
 import { Deadline } from '../../../../actors/client/deadline.js';
 import { RaftError } from '../../../../actors/raftError.js';
 import type { ReadOptions } from '../../../../actors/server.js';
 import { systemClock } from '../../../../actors/time/clock.js';
+import { defaultTimeoutMs } from '../../../../actors/time/retry.js';
 import { EventLogger } from '../../../operations/monitoring/eventLogging.js';
 import type { Replicated } from '../../replicate.js';
 import type { DevServer, DevServerOptions } from './devServer.js';
@@ -44,6 +47,8 @@ class ReloadingServer implements DevServer {
   #store: DevStore | undefined;
   #http: DevHttp | undefined;
   #lastPort = 0;
+  /** The wait of `stop` for queued events. A later reload must not overtake that stop. */
+  #flush: Promise<void> | undefined;
   readonly #commands = new Set<Promise<unknown>>();
 
   constructor(folder: string, folderReleased: Promise<void> = Promise.resolve()) {
@@ -56,14 +61,18 @@ class ReloadingServer implements DevServer {
     return this.#http && `http://127.0.0.1:${this.#http.port}`;
   }
 
-  load(machines: Replicated<any>, options: DevServerOptions): Promise<void> {
+  async load(machines: Replicated<any>, options: DevServerOptions): Promise<void> {
+    if (this.#flush !== undefined) await this.#flush;
     return this.#enqueue(async () => {
       await this.#close();
       await this.#open(machines, options);
     });
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
+    this.#flush ??= flushSenders([this], this.clock);
+    if (this.#flush !== undefined) await this.#flush;
+    this.#flush = undefined;
     return this.#enqueue(async () => {
       await this.#close().finally(() => this.#trapSignals('off'));
     });
@@ -161,7 +170,9 @@ class ReloadingServer implements DevServer {
     const [store, http] = [this.#store, this.#http];
     [this.#store, this.#http] = [undefined, undefined];
     await http?.close();
-    await Promise.allSettled(this.#commands);
+    // The command of a watcher may have a timeout of minutes.
+    const deadline = new Deadline(this.clock, { timeoutMs: defaultTimeoutMs });
+    await deadline.wait(Promise.allSettled(this.#commands)).catch(() => {});
     await store?.server.stop();
   }
 

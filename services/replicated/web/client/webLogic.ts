@@ -153,6 +153,7 @@ export class WebProxy {
   /** Returns the XState actor logic. `clientId` lets React tell different clients' logic apart. */
   logic(clientId: string): object {
     const actors = new ProxyActors({
+      address: idOf(this.#address),
       follow: (_, onUpdate, input) => this.#follow(input, onUpdate),
       send: (self, event) => this.#send(self, event),
       drain: (self, _, done) => this.#drain(self, done),
@@ -255,7 +256,8 @@ export class WebProxy {
     const pending = this.#pending.get(self) ?? { count: 0 };
     this.#pending.set(self, pending);
     this.#parts.queue.send(this.#address, json, (error) => {
-      if (error !== undefined) reportRejection(self, eventAsSent(event, json), error);
+      if (error !== undefined)
+        reportRejection(self, idOf(this.#address), eventAsSent(event, json), error);
       if (--pending.count === 0) pending.onDrained?.();
     });
     pending.count++;

@@ -4,7 +4,7 @@
  */
 import type { CallOptions } from '../../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../../actors/raftError.js';
-import { type Queued, SendQueue } from '../../client/sendQueue.js';
+import { type Queued, retryMsMax, SendQueue } from '../../client/sendQueue.js';
 import type { Packed } from '../../model/packing/pack.js';
 import {
   type Address,
@@ -47,11 +47,8 @@ const batchLengthMax = 16 * 1024;
 
 const queuedMax = 10_000;
 
-/**
- * How long `actor.send` retries, and the longest timeout of any call, in ms. Retries must end
- * before the cluster forgets a generated idempotency key, which it keeps for ten minutes.
- */
-export const timeoutMsMax = 9 * 60_000;
+/** The longest timeout of any call, in ms. */
+export const timeoutMsMax = retryMsMax;
 
 export class WebSender {
   readonly #channel: HttpChannel;
@@ -114,7 +111,6 @@ export class WebSender {
       send: async (items) => {
         if ('proceed' in items[0]!) await items[0].proceed();
         else await this.#sendEvents(address, items as readonly QueuedEvent[]);
-        return [];
       },
       onIdle: () => this.#queues.delete(id),
     });
