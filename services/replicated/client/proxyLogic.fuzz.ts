@@ -46,6 +46,8 @@ const passingFates = ['refused', 'reset', 'silent', 'overloaded', 'overloaded', 
 interface Watcher {
   readonly key: string;
   readonly actor: AnyActor;
+  /** The value and the items that the actor shows while its instance is missing. */
+  readonly whileMissing: readonly unknown[];
   readonly seen: { added: number[]; rejected: number[] };
   readonly expected: Watcher['seen'] & { status: string };
 }
@@ -122,8 +124,8 @@ class ProxyClient {
     return { status: exchange.status!, text: async () => exchange.text };
   };
 
-  #logicOf(key: string): ReplicatedLogic<AnyStateMachine> {
-    const options = this.#dice.oneIn(2) ? { chart: tallyChart } : {};
+  #logicOf(key: string, hasChart = this.#dice.oneIn(2)): ReplicatedLogic<AnyStateMachine> {
+    const options = hasChart ? { chart: tallyChart } : {};
     return (this.#web?.actor('m', key, options) ??
       this.#machines.actor(this.#native, 'm', key)) as never;
   }
@@ -168,7 +170,11 @@ class ProxyClient {
       checkEqual('what an actor has seen', { ...watcher.seen, status }, watcher.expected);
       const items = this.#items.get(watcher.key);
       if (status === 'active')
-        checkEqual("an actor's state", [value, context.items], [items ? 'open' : {}, items]);
+        checkEqual(
+          "an actor's state",
+          [value, context.items],
+          items ? ['open', items] : watcher.whileMissing,
+        );
       else this.#watchers.delete(watcher);
     }
     const isWatching = this.#watchers.size > 0;
@@ -183,10 +189,12 @@ class ProxyClient {
 
   async watch(key: string): Promise<Watcher> {
     const input = key.length === 1 && this.#dice.oneIn(2) ? { items: [-1] } : undefined;
-    const actor: AnyActor = createActor(this.#logicOf(key), { input });
+    const hasChart = this.#dice.oneIn(2);
+    const actor: AnyActor = createActor(this.#logicOf(key, hasChart), { input });
     const watcher: Watcher = {
       key,
       actor,
+      whileMissing: hasChart || !this.#web ? ['open', []] : [{}, undefined],
       seen: { added: [], rejected: [] },
       expected: { added: [], rejected: [], status: 'active' },
     };
