@@ -13,11 +13,13 @@ export interface FailedInstance {
 /**
  * Why a message between instances was dropped:
  *
- * - `final`, `missing`, `unhandled`: it came back for that reason, and its sender did not take it.
- * - `failed`, `threw`: the same, and the receiver's inbox or its dead letters had reached a limit.
- * - `expired`: it was a dead letter of an instance that has ended and was removed.
+ * - `droppable`: it had that option, and nobody took it.
  * - `discarded`: it was a dead letter that an operator has discarded, or whose instance was
- *   forgotten before its end.
+ *   forgotten.
+ * - `final`: it waited in the inbox of an instance that was forgotten, and its sender did not take
+ *   it back. Below feature level 10, its receiver may also have ended.
+ * - `missing`, `unhandled`, `failed`, `threw`, `expired`: only below feature level 10, which keeps
+ *   messages for fewer reasons, up to a limit, and until their receiver is removed.
  * - `lateOutput`: a child had ended before its cancellation arrived, and its parent did not take
  *   the output.
  */
@@ -32,6 +34,7 @@ export const dropReasons = [
   'expired',
   'discarded',
   'lateOutput',
+  'droppable',
 ] as const;
 
 /** Trouble that fails no instance. Only a server that runs the machines emits these events. */
@@ -69,7 +72,7 @@ export type InstanceWarning =
   | { readonly type: 'workWaitsForMemory'; readonly work: string; readonly advice?: string }
   /** A worker lacks activities of the active charts, or in development has outdated code. */
   | { readonly type: 'workerDiffers'; readonly worker: string; readonly reason: string }
-  /** A message on which this instance threw has become a dead letter. */
+  /** A message that this instance did not apply has become a dead letter. */
   | (FailedInstance & { readonly type: 'deadLetterKept'; readonly eventType: string })
   /** `count` messages for this instance were dropped. `eventType` is that of the first. */
   | {

@@ -595,24 +595,6 @@ tests:
       - expr: count(ALERTS{alertname="RaftchartDeadLetters",alertstate="firing"})
         eval_time: 30m
         exp_samples: []
-  - name: RaftchartMessagesDropped fires
-    interval: 1m
-    input_series:
-      - series: raftchart_dropped_messages_total{server="s1",group="main",reason="failed"}
-        values: 5x24 6x5
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="RaftchartMessagesDropped",alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{ labels: "{}", value: 1 }]
-  - name: RaftchartMessagesDropped is quiet
-    interval: 1m
-    input_series:
-      - series: raftchart_dropped_messages_total{server="s1",group="main",reason="failed"}
-        values: 5x24 0 5x4
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="RaftchartMessagesDropped",alertstate="firing"})
-        eval_time: 30m
-        exp_samples: []
   - name: RaftchartEndlessRetries fires
     interval: 1m
     input_series:

@@ -230,18 +230,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Replicated actors of {{ $labels.group }} have thrown at messages"
+          summary: "Replicated actors of {{ $labels.group }} keep messages that they have not applied"
           runbook: docs/2-guides/operations/troubleshooting.md#dead-letters-wait
-      - alert: RaftchartMessagesDropped
-        # A server counts again while it replays its log, which increase() would take for new drops.
-        expr: >-
-          max by (job, namespace, group, reason) (raftchart_dropped_messages_total{reason=~"failed|threw|expired"})
-          > max by (job, namespace, group, reason) (max_over_time(raftchart_dropped_messages_total[1h] offset 15m))
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.group }} drops messages for broken receivers ({{ $labels.reason }})"
-          runbook: docs/2-guides/operations/troubleshooting.md#messages-are-dropped
       - alert: RaftchartEndlessRetries
         expr: max by (job, namespace, group) (raftchart_activity_failures_max) >= 10
         for: 15m

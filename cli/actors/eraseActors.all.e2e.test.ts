@@ -38,6 +38,7 @@ const user = createMachine({
       actions: [assign({ text: ({ event }) => event.text }), reply(({ event }) => event.text)],
     },
     tell: { actions: sendToInstance('user', ({ event }: any) => event.to, { type: 'hello' }) },
+    hello: {},
     fail: {
       actions: assign(({ event }) => {
         throw Object.assign(new Error(event.text), { detail: event.text });

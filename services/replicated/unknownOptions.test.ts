@@ -46,7 +46,7 @@ it.each([
   ['replicate', { finalKeepMs: 1 }, 'did you mean finalKeptMs?'],
   ['replicate', { input: { orders: () => 1 } }, 'did you mean order?'],
   ['replicate', { history: { order: { payload: false } } }, 'did you mean payloads?'],
-  ['sendToInstance', { delay: 1 }, 'its options are returnUnhandled, create'],
+  ['sendToInstance', { delay: 1 }, 'its options are droppable, returnUnhandled, create'],
   ['createWebClient', { header: {} }, 'did you mean headers?'],
   ['createWebHandler', { authorise: () => true }, 'did you mean authorize?'],
   ['start', { cents: 500 }, 'its options are input, id'],

@@ -103,14 +103,11 @@ scenario(
   },
 );
 
-scenario('DeadLetters MessagesDropped', async (site) => {
+scenario('DeadLetters', async (site) => {
   const [server] = await site.startGroup(1, ...withMachines, '--maxmemory', '1mb');
   const send = await server.sender();
   await site.provoke('DeadLetters', (round) => round > 0 || send('a', { type: 'post' }));
-  await site.provoke('MessagesDropped', () => times(150, () => send('a', { type: 'post' })));
-  await eventually(() =>
-    expect(server.process.output()).toMatch(/as a dead letter.*dropped the message fill/su),
-  );
+  await eventually(() => expect(server.process.output()).toMatch(/as a dead letter/u));
 });
 
 scenario('Overloaded', async (site) => {

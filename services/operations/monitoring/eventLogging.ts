@@ -129,6 +129,7 @@ const dropLines: Readonly<Record<DropReason, readonly [level: LogLevel, cause: s
   threw: ['error', 'it threw and can keep no more; retry or discard dead letters'],
   expired: ['error', 'it was removed after its end, with its dead letters'],
   discarded: ['info', 'an operator has removed its dead letters'],
+  droppable: ['info', 'nobody took it, and it has the option droppable'],
   lateOutput: ['info', 'it had ended before its cancellation, and its parent ignored the output'],
 };
 

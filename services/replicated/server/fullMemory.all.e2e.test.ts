@@ -135,7 +135,8 @@ it('instances that grow a little and stay do not hold up a full server', async (
 
 it('a full server refuses events that add to the inboxes of paused instances', async () => {
   const note = { type: 'note', text: 'x'.repeat(dataBytesMax / 4) };
-  const order = createMachine({ on: { tell: { actions: sendToInstance('order', 'o0', note) } } });
+  const actions = sendToInstance('order', 'o0', note);
+  const order = createMachine({ on: { tell: { actions }, note: {} } });
   const machines = replicate({ order });
   const { server } = await localServer(machines, { dataBytesMax });
   const tell = () => machines.actor(server, 'order', 'o1').execute({ type: 'tell' }, patient);

@@ -51,7 +51,7 @@ export const upgradeEvent = { type: 'xstate.replicated.upgrade' };
 /** The event of the steps in which the leader decides whether an inbox takes a message. */
 export const inboxEvent = { type: 'xstate.replicated.inbox' };
 
-/** The events of the steps in which the leader decides whether a rejected message is kept. */
+/** At feature level 9, the leader decides in these steps whether a rejected message is kept. */
 export const keepEvents = {
   failed: { type: 'xstate.replicated.keep' },
   threw: { type: 'xstate.replicated.deadLetter' },

@@ -225,7 +225,10 @@ export class ClerkCommands extends ClerkInboxes {
 
   #repair({ key, operation, where, event, id }: any): string {
     if (operation === 'send' && !this.clerks.get(key)?.inbox) this.fireOwn(key);
-    if (operation === 'forget' && !where && this.usedKeys.delete(key)) return 'done';
+    if (operation === 'forget' && !where && this.usedKeys.delete(key)) {
+      this.dropDeadLetters(key, 'discarded');
+      return 'done';
+    }
     const clerk = this.clerks.get(key);
     const isMatch = !where || (where.state === clerk?.value && !(where.context && this.rules >= 6));
     const isRunning = clerk?.status === 'active' && isLive(clerk);

@@ -59,10 +59,12 @@ export class ClerkInboxes extends ClerkModel {
     if (clerk.task && !clerk.failure) clerk.task.claim = undefined;
   }
 
-  override forget(key: string): void {
+  override forget(key: string, hasExpired = false): void {
     const clerk = this.clerks.get(key);
     super.forget(key);
-    this.dropDeadLetters(key, clerk?.status === 'done' ? 'expired' : 'discarded');
+    if (this.rules < 10)
+      this.dropDeadLetters(key, clerk?.status === 'done' ? 'expired' : 'discarded');
+    else if (!hasExpired) this.dropDeadLetters(key, 'discarded');
   }
 
   deadLettersOf(key: string): Letter[] {
@@ -114,11 +116,12 @@ export class ClerkInboxes extends ClerkModel {
 
   protected override reject(letter: Letter, reason: string, hasThrown = false): void {
     const { heldMs: _, isKept, ...original } = letter;
-    const isIgnored = isKept && reason === 'unhandled';
+    const keepsAll = this.rules >= 10;
+    const isIgnored = keepsAll ? reason !== 'failed' : isKept && reason === 'unhandled';
     const { failure } = this.clerks.get(letter.to) ?? {};
     const declined = { ...original, hasThrown: isIgnored || hasThrown, isDeclined: true, failure };
     const mayBeKept = this.rules >= 9 && (isIgnored || ['failed', 'threw'].includes(reason));
-    if (letter.isDead || (isIgnored && letter.kind !== 'insist'))
+    if (letter.isDead || (!keepsAll && isIgnored && letter.kind !== 'insist'))
       this.deadLetters.push({ ...original, isDead: true });
     else this.bounce(letter, reason, mayBeKept ? declined : undefined);
   }

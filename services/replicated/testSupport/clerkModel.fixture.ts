@@ -263,7 +263,7 @@ export class ClerkModel {
     this.unpark(key, true);
   }
 
-  forget(key: string): void {
+  forget(key: string, _hasExpired = false): void {
     const clerk = this.clerks.get(key) ?? newClerk();
     if (clerk.child) this.sent.push({ ...cancellationOf(clerk), from: key });
     if (clerk.status !== 'done') this.#tellParent(key, clerk.parent, 'INSTANCE_FORGOTTEN');
@@ -363,7 +363,7 @@ export class ClerkModel {
     if (order === undefined) {
       if (clerk.status === 'error' && this.rules > 1)
         this.fail(key, { ...clerk, alarms: [] }, noOrder);
-      else this.forget(key);
+      else this.forget(key, true);
       if (this.rules >= 10 && !this.clerks.has(key)) this.usedKeys.add(key);
       return true;
     }
@@ -378,7 +378,10 @@ export class ClerkModel {
     if (kind === 'visit' && !this.clerks.has(to) && !this.usedKeys.has(to))
       return this.reject(letter, 'missing');
     const result = orDenial(() => this.receive(to, order));
-    if (result === false && (kind === 'insist' || letter.isDead || letter.isKept))
+    if (
+      result === false &&
+      (this.rules >= 10 || kind === 'insist' || letter.isDead || letter.isKept)
+    )
       this.reject(letter, 'unhandled');
     if (result instanceof Delay) throw result;
     if (typeof result === 'boolean') return;

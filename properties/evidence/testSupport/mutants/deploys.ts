@@ -95,7 +95,7 @@ export const deployMutants: readonly Mutant[] = [
     'message-ignores-charts',
     'A group drops a message that only newer charts handle.',
     [messages],
-    ['log/applying/messageDelivery.ts', 'handlers === message.handlers', 'true'],
+    ['log/applying/messageDelivery.ts', 'message.handlers === this.handlersFor(message)', 'true'],
   ),
   mutant(
     'message-ignores-version',
@@ -109,23 +109,6 @@ export const deployMutants: readonly Mutant[] = [
     'A message waits for charts that were rolled back.',
     [progress],
     ['log/applying/messageDelivery.ts', 'if (isDeploying)', 'if (senderCharts !== undefined)'],
-  ),
-  mutant(
-    'message-lost-in-rollback',
-    'A message whose transition was rolled back does not return.',
-    [messages],
-    ['log/applying/messageDelivery.ts', '{ ...message, returnUnhandled: true }', 'message'],
-  ),
-  mutant(
-    'held-message-lost-in-rollback',
-    'A message that waits for a paused instance is dropped after a rollback.',
-    [messages],
-    [
-      'log/applying/messageDelivery.ts',
-      'inbox.add(this.withIdentity(message))',
-      'inbox.add(message)',
-    ],
-    'leader/deploys/workInFlight.all',
   ),
   mutant(
     'unknown-event-uses-id',

@@ -20,14 +20,10 @@ const messageMutants: readonly Mutant[] = [
     ['log/applying/rejectedMessages.ts', 'if (!isTaken) this.#decline', 'this.#decline'],
   ),
   mutant(
-    'overflow-not-counted',
-    'A message beyond the limit of its receiver vanishes uncounted.',
+    'unapplied-message-vanishes',
+    'A message that its receiver has not applied is not kept.',
     [creditLaw],
-    [
-      'log/applying/rejectedMessages.ts',
-      'if (!fits) outgoing.returnToSender(message, reason);',
-      'if (!fits) return true;',
-    ],
+    ['log/applying/rejectedMessages.ts', 'else deadLetters.add(message, error);', ''],
   ),
   mutant(
     'dead-letter-delivered-twice',

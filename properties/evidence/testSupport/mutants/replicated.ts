@@ -366,9 +366,9 @@ const clusterMutants: readonly Mutant[] = [
   ),
   mutant(
     'unhandled-message-dropped',
-    'A message that no transition takes does not return, despite `returnUnhandled`.',
+    'A message that no transition takes does not return.',
     ['Rejected Messages Return', 'Paused Instances Keep Their Messages'],
-    ['log/applying/messageDelivery.ts', 'message.returnUnhandled === true', 'false'],
+    ['log/applying/messageDelivery.ts', 'if (handled) return undefined;', 'return undefined;'],
   ),
   mutant(
     'dry-run-repairs',

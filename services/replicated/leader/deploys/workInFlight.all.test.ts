@@ -276,9 +276,9 @@ describe('a message from another group', () => {
   it.each([
     ['with', 'with', 'without', 'waits'],
     ['second', 'second', 'with', 'waits'],
-    ['with', 'without', 'without', 'returns'],
+    ['with', 'without', 'without', 'is kept'],
     ['with', 'with', 'other', 'is applied'],
-    ['without', 'without', 'without', 'is ignored'],
+    ['without', 'without', 'without', 'is kept'],
   ] as const)('that was sent under %s, and goes from %s to %s, %s', (sent, from, to, expected) => {
     const [sender, receiver] = [groupOf(sent, 'm/k'), groupOf(to, 'm/to')];
     sender.log.send({ type: 'tell' });
@@ -288,6 +288,6 @@ describe('a message from another group', () => {
     else deliver();
     const context = expected === 'waits' ? undefined : { count: Number(expected === 'is applied') };
     expect(receiver.log.state('to')?.context).toEqual(context);
-    expect(receiver.outbox.messages()).toHaveLength(Number(expected === 'returns'));
+    expect(receiver.outbox.deadLetters.count).toBe(Number(expected === 'is kept'));
   });
 });

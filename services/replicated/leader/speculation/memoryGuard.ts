@@ -54,7 +54,7 @@ const messageBytes = 200;
 /** The share of the limit that is lent even if outcomes of activities have used up all room. */
 const lentFractionMin = 1 / 16;
 
-/** The shares of the limit up to which receivers keep the messages that they have rejected. */
+/** At feature level 9, receivers keep rejected messages up to these shares of the limit. */
 const keptFractions = { inboxes: 1 / 8, deadLetters: 1 / 16 } as const;
 
 interface StepSource {
@@ -137,15 +137,18 @@ export class MemoryGuard {
     store.uncommittedBytes += json.length;
   }
 
-  /** Throws if a message for a paused or failed instance must stay in the sender's group. */
+  /** Throws if a message that its receiver would only store must stay in the sender's group. */
   assertInboxFits(address: string, store: InstanceStore): void {
     if (this.#reserveUsed(store) <= 0 || !this.#hasBacklog(store)) return;
-    const condition = store.get(address)?.failure === undefined ? 'paused' : 'failed';
-    this.#host.onWait(`a message for the ${condition} instance ${address}`);
+    const { failure, pause } = store.get(address) ?? {};
+    const condition = failure === undefined ? 'paused' : 'failed';
+    const work =
+      (failure ?? pause) ? `a message for the ${condition} instance` : 'a dead letter for';
+    this.#host.onWait(`${work} ${address}`);
     throw this.#refusal(`${address} cannot grow`);
   }
 
-  /** Only an operator frees rejected messages, so they must leave most of the memory free. */
+  /** Whether a rejected message is kept at feature level 9, which drops it otherwise. */
   mayKeepIn(queues: keyof typeof keptFractions, { outbox }: InstanceStore): boolean {
     if (this.#host.getMemory() === undefined) return true;
     return (

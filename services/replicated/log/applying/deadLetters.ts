@@ -1,13 +1,14 @@
 /**
- * Dead letters: the messages on which a receiver threw, and which their senders did not take back.
+ * Dead letters: the messages that their receivers did not apply, and their senders did not take
+ * back.
  *
- * They belong to an address, because a receiver that throws at its first message is never created.
- * They stay until an operator delivers or discards them, or until their instance is removed. This
- * part also counts every message that is dropped.
+ * They belong to an address, because a receiver may not exist yet, or may have expired. They stay
+ * until an operator delivers or discards them, or forgets their instance. This part also counts
+ * every message that is dropped.
  */
 import type { DropReason } from '../../../../actors/failedActors.js';
 import type { Packed } from '../../model/packing/pack.js';
-import { type Message, messageLimits } from '../../model/state/outbox.js';
+import type { Message } from '../../model/state/outbox.js';
 import type { EntryContext } from './entryContext.js';
 
 export class DeadLetters {
@@ -17,19 +18,16 @@ export class DeadLetters {
     this.#context = context;
   }
 
-  isFullFor(address: string): boolean {
-    const { deadLetters } = this.#context.store.outbox;
-    return (
-      deadLetters.lengthFor(address) >= messageLimits.deadLettersLengthMax ||
-      deadLetters.length >= messageLimits.allDeadLettersLengthMax
-    );
-  }
-
   /** Appends a dead letter. One that was delivered again in vain keeps the time of its arrival. */
   add(message: Message, error: string): void {
     const { store, logTimeMs, observer } = this.#context;
     store.outbox.park({ atMs: logTimeMs, ...message, error, isDeadLetter: true }, logTimeMs);
     observer?.onDeadLetter(message.to, JSON.parse(message.event) as Packed, error);
+  }
+
+  /** Call it when an instance is removed. `isFinal` says whether it had ended. */
+  onRemoval(address: string, cause: 'expired' | 'forgotten', _isFinal: boolean): void {
+    if (cause === 'forgotten') this.drop(address, 'discarded');
   }
 
   drop(address: string, reason: 'expired' | 'discarded'): void {

@@ -72,7 +72,10 @@ function setUp(rules: number = newestSemantics) {
   const { context } = replica;
   const store = Object.assign(context.store, {
     semanticsLevel: rules,
-    charts: chartsWith({ handlers: { note: 'h' } }),
+    charts: chartsWith({
+      skeleton: { config: {}, actors: { work: 'activity' }, events: ['note', '@undelivered'] },
+      handlers: { note: 'h' },
+    }),
   });
   /** By the type of its event, what a step throws instead of running. */
   const errors = new Map<string, unknown>();
@@ -651,7 +654,8 @@ describe('a message', () => {
     ['returns if ignored', { handlers: '', event: '{"type":"gone"}' }, 'own'],
     ['is applied', { handlers: '' }, 'own'],
   ])('%s with %j from a group with the charts "%s"', (outcome, fields, charts) => {
-    const { deliver, store, notes, history } = setUp();
+    // From level 10 on, every ignored message returns or is kept.
+    const { deliver, store, notes, history } = setUp(outcome === 'waits' ? newestSemantics : 9);
     store.charts = chartsWith({
       skeleton: { config: {}, actors: {}, events: ['x'] },
       handlers: { x: 'h' },
@@ -764,6 +768,17 @@ describe('a message', () => {
     ]);
     errors.set(inboxEvent.type, endOfSpeculation);
     expect(() => deliver([{}])).toThrow(endOfSpeculation);
+  });
+
+  it('from another group becomes a dead letter only if the leader finds memory', () => {
+    const { deliver, errors, store } = setUp();
+    store.charts = chartsWith({ skeleton: { config: {}, actors: {}, events: ['note'] } });
+    store.setServed(allShardsBut('m/far'));
+    const ignored = { event: '{"type":"other"}', number: 1 };
+    errors.set(inboxEvent.type, new Backpressure('full'));
+    expect([deliver([ignored]).reason, store.outbox.deadLetters.count]).toEqual(['overloaded', 0]);
+    errors.clear();
+    expect([deliver([ignored]).reason, store.outbox.deadLetters.count]).toEqual([undefined, 1]);
   });
 
   it('that fails its receiver returns, and the watchers of both hear of it', () => {

@@ -38,21 +38,22 @@ export class Inbox {
 
   /** Appends a message that has just arrived. Returns false if the inbox is full. */
   add(message: Message): boolean {
-    const { store, logTimeMs } = this.context;
-    const isFull = store.outbox.inboxes.lengthFor(message.to) >= messageLimits.inboxLengthMax;
+    const { inboxes } = this.context.store.outbox;
+    const isFull = inboxes.lengthFor(message.to) >= messageLimits.inboxLengthMax;
     if (isFull && !isNotice(message)) return false;
-    this.#parkStored(store.get(message.to)!);
-    store.outbox.park({ ...message, atMs: logTimeMs }, logTimeMs);
+    this.#append(message);
     return true;
   }
 
-  /** Whether a failed instance keeps no further message, other than a notice. */
-  isFullForFailed(address: string): boolean {
-    const { inboxes } = this.context.store.outbox;
-    return (
-      inboxes.lengthFor(address) >= messageLimits.failedInboxLengthMax ||
-      inboxes.length >= messageLimits.allInboxesLengthMax
-    );
+  /** Appends a message for a failed instance. It has no limit, which would delay the shard. */
+  keep(message: Message): void {
+    this.#append({ ...message, isKept: true });
+  }
+
+  #append(message: Message): void {
+    const { store, logTimeMs } = this.context;
+    this.#parkStored(store.get(message.to)!);
+    store.outbox.park({ ...message, atMs: logTimeMs }, logTimeMs);
   }
 
   /** Offers the messages to `handle`, oldest first, until it refuses one. Removes the others. */

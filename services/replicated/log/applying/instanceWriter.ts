@@ -76,7 +76,7 @@ export class InstanceWriter {
     store.feeds?.onRemoval(instance, isFinal ? cause : 'forgotten');
     this.#outgoing.declineFailedEvent(instance);
     this.#inbox.discard(instance);
-    this.#deadLetters.drop(address, isFinal ? 'expired' : 'discarded');
+    this.#deadLetters.onRemoval(address, cause, isFinal);
     this.notify({ address, version: store.version, text: undefined, emitted: [] });
   }
 

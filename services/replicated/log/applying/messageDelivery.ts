@@ -28,9 +28,8 @@ import { shortMessageOf } from '../../reads/listing/instanceSummary.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import { publicAddressOf } from '../../step/machineVersions.js';
 import { cancellation, isNotice, type LinkOutcome, stopEvent } from '../../step/messages/links.js';
-import { inboxEvent } from '../../step/stepRunner.js';
 import { applyLinkEnd, deliveryOf, startChild } from './linkDelivery.js';
-import type { Refusal, RejectedMessages } from './rejectedMessages.js';
+import { hasMemoryToHold, type Refusal, type RejectedMessages } from './rejectedMessages.js';
 import type { CoreParts } from './timers.js';
 
 /** The pause between two entries that continue a chain of messages, in ms. */
@@ -303,47 +302,29 @@ export class MessageDelivery {
     return this.parts.inbox.add(this.withIdentity(message));
   }
 
-  /** A message from this group takes the same memory in an inbox as in the outbox. */
-  protected hasMemoryToHold({ from, to: address }: Message): boolean {
-    const { context, steps } = this.parts;
-    const { store, logTimeMs } = context;
-    if (store.isServed(from)) return true;
-    const [seed, { lastNumber }] = [seedOf(logTimeMs, address) >>> 0, store];
-    try {
-      return steps.run(
-        { address, event: inboxEvent, seed, base: undefined, lastNumber },
-        () => true,
-      );
-    } catch (thrown) {
-      if (thrown instanceof CannotApply) throw thrown;
-      return false;
-    }
+  protected hasMemoryToHold(message: Message): boolean {
+    return hasMemoryToHold(this.parts, message);
   }
 
   /** Records the code that a message is meant for, since a deploy may come before its delivery. */
   protected withIdentity(message: Message): Message {
     if (message.isBounce || message.link?.kind === 'outcome') return message;
-    const handlers = this.#handlersFor(message);
+    const handlers = this.handlersFor(message);
     return handlers === undefined ? message : { ...message, handlers };
   }
 
-  /**
-   * Returns undefined while a message must wait for a deploy to reach both groups. If that leaves
-   * the receiver with other transitions than the sender had expected, ignoring it returns it.
-   */
+  /** Returns undefined while a message must wait for a deploy to reach both groups. */
   protected admit(message: Message, senderCharts: string | undefined): Message | undefined {
     const { machinesVersion, charts } = this.parts.context.store;
     if (senderCharts !== undefined && (message.release ?? 1) > machinesVersion) return undefined;
-    if (message.handlers === undefined) return message;
-    const handlers = this.#handlersFor(message);
-    if (handlers === message.handlers) return message;
+    if (message.handlers === undefined || message.handlers === this.handlersFor(message))
+      return message;
     const isDeploying = senderCharts !== undefined && senderCharts !== charts?.packed.active.id;
     if (isDeploying) return undefined;
-    const isUnrecorded = handlers !== undefined && (handlers === '' || message.handlers === '');
-    return isUnrecorded ? message : { ...message, returnUnhandled: true };
+    return message;
   }
 
-  #handlersFor({ to, event, link }: Message): string | undefined {
+  protected handlersFor({ to, event, link }: Message): string | undefined {
     const chart = this.parts.context.store.charts?.machines.get(parseAddress(to).machine);
     if (link?.kind === 'start') return chart?.name;
     return handlersOf(chart, unpackEvent({ event: JSON.parse(event) }).type);
@@ -398,7 +379,7 @@ export class MessageDelivery {
     }
   }
 
-  /** A message that has overtaken its receiver's `start` is kept unless its sender takes it. */
+  /** Returns the refusal of a message that has overtaken its receiver's `start`. */
   protected refusalOfEarly(rejection: Rejection): Refusal {
     return { reason: 'missing', error: errorTextOf(rejection) };
   }
@@ -412,13 +393,10 @@ export class MessageDelivery {
   }
 
   /** Returns why a message counts as rejected although its step has succeeded, if it does. */
-  protected refusalOf(message: Message, { handled, state }: Draft): Refusal | undefined {
+  protected refusalOf(_message: Message, { handled, state }: Draft): Refusal | undefined {
     if (handled) return undefined;
     // An instance whose initial state is final has not seen the event.
-    if (state.status !== 'active') return { reason: 'final' };
-    if (message.isDeadLetter ?? message.isKept)
-      return { reason: 'unhandled', error: 'no transition takes it' };
-    return message.returnUnhandled === true ? { reason: 'unhandled' } : undefined;
+    return { reason: state.status === 'active' ? 'unhandled' : 'final' };
   }
 
   /**

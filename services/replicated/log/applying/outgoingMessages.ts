@@ -23,7 +23,7 @@ import type { EntryContext } from './entryContext.js';
 export const outboxFullReason =
   'too many messages wait for delivery to other instances; try again later';
 
-export type ReturnReason = UndeliveredEvent<'unhandled'>['reason'];
+export type ReturnReason = UndeliveredEvent['reason'];
 export type ReturnFields = Pick<Message, 'senders' | 'returnUnhandled' | 'link' | 'create'>;
 
 type Child = Pick<Instance, 'address' | 'parent'>;
@@ -77,7 +77,7 @@ export class OutgoingMessages {
     const { store } = this.context;
     const messages = events.map((sent) => {
       const encoded = encodeMessage(from, sent, this.context.catalog());
-      const message: Message = this.stopsChild(sent) ? { ...encoded, stops: true } : encoded;
+      const message: Message = { ...encoded, ...this.flagsOf(sent) };
       return this.withRelease(this.withReturnFields(message, sent), store.machinesVersion);
     });
     for (const message of messages) store.work += lengthOf(message);
@@ -88,8 +88,9 @@ export class OutgoingMessages {
     for (const message of messages) this.#messages.push(message);
   }
 
-  protected stopsChild({ link, outlivesParent }: MessageEvent): boolean {
-    return link?.kind === 'cancel' && outlivesParent !== true;
+  protected flagsOf({ link, outlivesParent, droppable }: MessageEvent): Partial<Message> {
+    const stops = link?.kind === 'cancel' && outlivesParent !== true;
+    return { ...(stops && { stops }), ...(droppable === true && { droppable }) };
   }
 
   /** Sends the outcome of an instance that has ended to its parent, if it has one. */

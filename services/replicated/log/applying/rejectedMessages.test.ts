@@ -15,6 +15,7 @@ import { instance } from '../../step/messages/instanceLogic.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { emptyStore } from '../../testSupport/stores.fixture.js';
+import { keptLengthsMax } from '../legacy/level9Messages.js';
 import {
   dropShards,
   exportShards,
@@ -57,7 +58,7 @@ function setUp(level?: number) {
   });
   const actions: any = enqueueActions(({ enqueue, event }: any) => {
     for (const n of event.credits)
-      enqueue(sendToInstance('seller', event.to, { type: 'credit', n }));
+      enqueue(sendToInstance('seller', event.to, { type: 'credit', n }, { droppable: n < 0 }));
   });
   const takeBack: any = assign(({ context, event }: any) => ({
     returned: [...context.returned, event.event.n],
@@ -80,17 +81,18 @@ function setUp(level?: number) {
   const reports: any[] = [];
   const interruption: object = { [interrupterOption]: () => new SimulatedInterrupter() };
   const machines = replicate(
-    { seller, plain: dealWith({}), picky },
+    { seller, plain: dealWith({}), picky, wild: dealWith({ '*': {} }) },
     {
-      create: { seller: true, plain: true, picky: true },
+      create: { seller: true, plain: true, picky: true, wild: true },
       onActionError: (error) => reports.push(error),
       ...interruption,
     },
   );
   let instances!: Instances;
-  const stateMachine = new Proxy(level ? atLevel(level, machines) : machines, {
+  const observed = new Proxy(machines, {
     apply: (target, _, args) => (instances = Reflect.apply(target, undefined, args)),
   });
+  const stateMachine = level ? atLevel(level, observed) : observed;
   const cluster = createTestCluster({ servers: 1, stateMachine });
   onTestFinished(() => cluster.stop());
   const drops: Record<string, number> = {};
@@ -117,9 +119,16 @@ function setLimit(name: keyof typeof messageLimits, value: number) {
   onTestFinished(() => void Object.assign(messageLimits, before));
 }
 
+function setLevel9Limit(queues: keyof typeof keptLengthsMax, scope: string, value: number) {
+  const before = { ...keptLengthsMax[queues] };
+  Object.assign(keptLengthsMax[queues], { [scope]: value });
+  onTestFinished(() => void Object.assign(keptLengthsMax[queues], before));
+}
+
 const senders: [string, string, number[], number[]][] = [
   ['plain', 'pay', [0, 1, 2, 3], []],
   ['plain', 'close', [0, 1, 2, 3], []],
+  ['wild', 'pay', [0, 1, 2, 3], []],
   ['picky', 'pay', [0, 2], [1, 3]],
   ['picky', 'close', [0, 1, 2, 3], []],
 ];
@@ -136,11 +145,22 @@ describe('a failed receiver', () => {
     expect([(await contextOf(name)).returned, reports, drops]).toEqual([back, [], {}]);
   });
 
-  it.each(['failedInboxLengthMax', 'allInboxesLengthMax'] as const)(
-    'drops and counts the messages beyond %s',
+  it('keeps more than the inbox of a paused instance takes', async () => {
+    const { bugs, send, admin, contextOf } = setUp();
+    setLimit('inboxLengthMax', 200);
+    await send('seller', 'report');
+    await send('plain', 'pay', range(5));
+    expect((await admin('describe')).messages).toHaveLength(5);
+    bugs.report = false;
+    await admin('retry');
+    expect((await contextOf('seller')).credits).toEqual(range(5));
+  });
+
+  it.each(['instance', 'group'])(
+    'drops and counts the messages beyond the limit of its %s at feature level 9',
     async (limit) => {
-      const { bugs, send, admin, contextOf, drops } = setUp();
-      setLimit(limit, 200);
+      const { bugs, send, admin, contextOf, drops } = setUp(9);
+      setLevel9Limit('inboxes', limit, 200);
       await send('seller', 'report');
       await send('plain', 'pay', range(5));
       bugs.report = false;
@@ -200,12 +220,19 @@ describe('a failed receiver', () => {
 });
 
 describe('a receiver that throws', () => {
-  async function withDeadLetters(count: number, sender = 'plain', type = 'pay') {
-    const world = setUp();
+  async function withDeadLetters(count: number, sender = 'plain', type = 'pay', level?: number) {
+    const world = setUp(level);
     world.bugs.credit = () => true;
     await world.send('seller', 'hello');
     await world.send(sender, type, range(count));
     world.bugs.credit = () => false;
+    return world;
+  }
+
+  async function withDropsAndDeadLetters() {
+    const world = await withDeadLetters(2);
+    world.bugs.credit = () => true;
+    await world.send('plain', 'pay', [-1, -2, -3]);
     return world;
   }
 
@@ -268,11 +295,11 @@ describe('a receiver that throws', () => {
     ]);
   });
 
-  it.each(['deadLettersLengthMax', 'allDeadLettersLengthMax'] as const)(
-    'drops and counts the messages beyond %s',
+  it.each(['instance', 'group'])(
+    'drops and counts the messages beyond the limit of its %s at feature level 9',
     async (limit) => {
-      setLimit(limit, 500);
-      const { admin, drops } = await withDeadLetters(5);
+      setLevel9Limit('deadLetters', limit, 500);
+      const { admin, drops } = await withDeadLetters(5, 'plain', 'pay', 9);
       expect([(await admin('deadLetters')).count, drops]).toEqual([2, { threw: 3 }]);
     },
   );
@@ -284,18 +311,16 @@ describe('a receiver that throws', () => {
   });
 
   it('has its dead letters after a snapshot, which also has the counts of drops', async () => {
-    setLimit('deadLettersLengthMax', 500);
-    const { machines, server, store } = await withDeadLetters(5);
+    const { machines, server, store } = await withDropsAndDeadLetters();
     const twin = machines('s2') as unknown as Instances;
     twin.restore(server().snapshot());
     const { outbox, droppedMessages } = twin[attachSearch]().store;
-    expect([outbox.deadLetters.count, droppedMessages]).toEqual([2, { threw: 3 }]);
+    expect([outbox.deadLetters.count, droppedMessages]).toEqual([2, { droppable: 3 }]);
     expect(outbox.messages()).toEqual(store().outbox.messages());
   });
 
   it('takes its dead letters along in a move, and leaves the counts of drops', async () => {
-    setLimit('deadLettersLengthMax', 500);
-    const [source, target] = [(await withDeadLetters(5)).store(), emptyStore()];
+    const [source, target] = [(await withDropsAndDeadLetters()).store(), emptyStore()];
     const letters = source.outbox.messages();
     const { piece } = exportShards(source, 0, { shards, from: undefined, bytesMax: 1e9 });
     importShards(target, piece, 0);
@@ -303,7 +328,7 @@ describe('a receiver that throws', () => {
     expect(target.outbox.deadLetters.of('seller/ann')).toEqual(letters);
     expect([source, target].map((it) => [it.outbox.deadLetters.count, it.droppedMessages])).toEqual(
       [
-        [0, { threw: 3 }],
+        [0, { droppable: 3 }],
         [2, undefined],
       ],
     );
@@ -339,13 +364,66 @@ describe('a receiver that throws', () => {
     ]);
   });
 
-  it('leaves no dead letters to the next instance with its key', async () => {
+  it('keeps its dead letters beyond its expiry, until it is forgotten', async () => {
     const { admin, drops, send, cluster } = await withDeadLetters(2);
+    await send('seller', 'end');
+    await cluster.advance(3_700_000);
+    await send('plain', 'pay', [2]);
+    expect((await admin('list', { deadLetters: true })).instances).toMatchObject([
+      { ...ann, deadLetters: 3, isMissing: true },
+    ]);
+    await admin('retry', { ...ann, messages: true });
+    expect([(await admin('deadLetters')).count, drops]).toEqual([3, {}]);
+    await admin('forget');
+    expect([(await admin('deadLetters')).count, drops]).toEqual([0, { discarded: 3 }]);
+  });
+
+  it('loses its dead letters with its expiry at feature level 9', async () => {
+    const { admin, drops, send, cluster } = await withDeadLetters(2, 'plain', 'pay', 9);
     await send('seller', 'end');
     await send('picky', 'pay', range(3));
     await cluster.advance(3_700_000);
     expect([(await admin('deadLetters')).count, drops]).toEqual([0, { expired: 2, final: 2 }]);
   });
+});
+
+describe.each([
+  ['ignores', 'rest', 'no transition takes it'],
+  ['has ended before', 'end', 'its receiver has ended'],
+])('a receiver that %s a message', (_, cause, error) => {
+  it.each(senders)('keeps what %s does not take back after %s', async (name, type, kept, back) => {
+    const { send, admin, contextOf, drops } = setUp();
+    await send('seller', cause);
+    await send(name, type, range(4));
+    expect((await admin('deadLetters')).messages).toMatchObject(
+      kept.map((n) => ({ event: { n }, error })),
+    );
+    expect([(await contextOf(name)).returned, drops]).toEqual([back, {}]);
+  });
+});
+
+it.each(['rest', 'end', 'report'])(
+  'drops and counts a droppable message after %s',
+  async (type) => {
+    const { send, store, drops, reports } = setUp();
+    await send('seller', type);
+    await send('plain', 'pay', [-2]);
+    await send('picky', 'pay', [-2]);
+    await send('picky', 'close', [-2]);
+    expect([store().outbox.messages(), drops, reports]).toEqual([[], { droppable: 3 }, []]);
+  },
+);
+
+it('refuses the calls that send messages once dead letters have filled the memory', async () => {
+  const { send, admin, server, store, drops } = setUp();
+  await send('seller', 'rest');
+  await send('plain', 'pay', range(200));
+  Object.assign(server(), { memory: { usedBytes: 100_000, leastFreeBytes: -1, groupCountMax: 1 } });
+  await expect(send('plain', 'pay', [0])).rejects.toMatchObject({ reason: 'overloaded' });
+  expect([store().outbox.deadLetters.count, drops]).toEqual([200, {}]);
+  await admin('discard', { where: { machine: 'seller' } });
+  await send('plain', 'pay', [0]);
+  expect([store().outbox.deadLetters.count, drops]).toEqual([1, { discarded: 200 }]);
 });
 
 it('keeps a message whose step times out as a dead letter, and the next in the inbox', async () => {
@@ -366,17 +444,20 @@ it('keeps a message whose step times out as a dead letter, and the next in the i
 it.each([
   ['inboxes', 8, 'report', 'failed'],
   ['deadLetters', 16, 'hello', 'threw'],
-] as const)('stops adding to %s at 1/%i of the memory', async (queues, divisor, type, reason) => {
-  const { bugs, send, server, store, drops } = setUp();
-  bugs.credit = () => true;
-  await send('seller', type);
-  await send('plain', 'pay', range(10));
-  const keptBytes = bytesPerCharacter * store().outbox[queues].length;
-  const memory = { usedBytes: 0, leastFreeBytes: divisor * (keptBytes + 1), groupCountMax: 1 };
-  Object.assign(server(), { memory });
-  await send('plain', 'pay', range(3));
-  expect([store().outbox[queues].count, drops]).toEqual([11, { [reason]: 2 }]);
-});
+] as const)(
+  'level 9 stops adding to %s at 1/%i of the memory',
+  async (queues, divisor, type, reason) => {
+    const { bugs, send, server, store, drops } = setUp(9);
+    bugs.credit = () => true;
+    await send('seller', type);
+    await send('plain', 'pay', range(10));
+    const keptBytes = bytesPerCharacter * store().outbox[queues].length;
+    const memory = { usedBytes: 0, leastFreeBytes: divisor * (keptBytes + 1), groupCountMax: 1 };
+    Object.assign(server(), { memory });
+    await send('plain', 'pay', range(3));
+    expect([store().outbox[queues].count, drops]).toEqual([11, { [reason]: 2 }]);
+  },
+);
 
 it.each([{ isDeclined: true }, { original: { to: 'm/a' } }] as const)(
   'moves a message with %j only to a group of feature level 9',

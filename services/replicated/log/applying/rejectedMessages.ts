@@ -1,35 +1,33 @@
 /**
  * Decides the fate of a message that its receiver has not applied.
  *
- * The message returns to its sender as a bounce, the event `@undelivered`. Only the sender's step
- * shows whether a transition takes that event. If none does, and the receiver has failed, threw or
- * has not been started, the message goes back to the receiver, which keeps it in its inbox or as a
- * dead letter.
+ * If the sender's chart names `@undelivered`, the message returns as a bounce, which is that event.
+ * Only the sender's step shows whether a transition takes it. If none does, the message goes back
+ * to the receiver. The message of any other sender stays with the receiver at once.
  *
- * If the sender's chart could never take a bounce, a failed receiver keeps the message at once. A
- * message that comes back after the repair may have been overtaken, so it becomes a dead letter. So
- * does one that the repaired receiver ignores. A receiver at a limit returns the message for good.
+ * A failed receiver keeps a message in its inbox, and any other as a dead letter. A message that
+ * comes back after the repair may have been overtaken, so it becomes a dead letter too.
  *
- * Invariant: a message is in one place at a time, and ends as applied, as taken back by its sender,
- * or as counted among the dropped ones.
+ * Invariant: a message is in one place at a time. It ends as applied or as taken back by its
+ * sender, unless that sender or an operator has asked to drop it, which is counted.
  */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { copyJson, type Packed } from '../../model/packing/pack.js';
 import { describeEvent, parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
-import { mayHandle } from '../../model/state/codeIdentity.js';
+import { namesEvent } from '../../model/state/codeIdentity.js';
 import { addressOf, type Instance, parseAddress } from '../../model/state/instance.js';
 import { createMessage, type Message } from '../../model/state/outbox.js';
 import { type Delivery, type Draft, madeBy } from '../../model/stepResult.js';
 import { seedOf } from '../../sandbox/stepContext.js';
 import type { UndeliveredEvent } from '../../step/messages/sendToInstance.js';
-import { keepEvents } from '../../step/stepRunner.js';
+import { inboxEvent } from '../../step/stepRunner.js';
 import type { ReturnReason } from './outgoingMessages.js';
 import type { CoreParts } from './timers.js';
 
 export interface Refusal {
   readonly reason: ReturnReason;
-  /** Set if the message can become a dead letter, as when its own step threw or timed out. */
+  /** The error of the message's own step, if that threw or timed out. */
   readonly error?: string;
 }
 
@@ -43,6 +41,15 @@ const rejectionReasons = {
   missing: 'missing',
 } as const;
 
+/** The errors of the dead letters whose steps have not thrown. */
+const refusalTexts = {
+  final: 'its receiver has ended',
+  missing: 'its receiver does not exist',
+  unhandled: 'no transition takes it',
+  threw: 'its receiver has thrown',
+  failed: 'its receiver has failed',
+} as const;
+
 const overtakenText = 'it came back from its sender after the repair, so later ones may be applied';
 
 export class RejectedMessages {
@@ -53,19 +60,16 @@ export class RejectedMessages {
   }
 
   /** Returns or keeps a message. Returns false if the message must wait. */
-  settle(message: Message, { reason, error }: Refusal): boolean {
-    const { outgoing, deadLetters } = this.parts;
-    const mayBeKept = reason === 'failed' || error !== undefined;
-    if (message.isDeadLetter) deadLetters.add(message, error ?? `its delivery ended as ${reason}`);
-    else if (!mayBeKept) outgoing.returnToSender(message, reason);
-    else if (reason === 'unhandled' && !message.returnUnhandled) return this.#keep(message, error);
-    else if (error === undefined && !this.#mayBeTakenBack(message)) return this.#keep(message);
-    else {
-      const { to, link, create, returnUnhandled } = message;
-      const failureId = error === undefined ? this.#failureIdOf(to) : undefined;
-      const original = copyJson({ to, link, create, returnUnhandled, error, failureId });
-      outgoing.returnToSender(message, reason, original as Message['original']);
-    }
+  settle(message: Message, refusal: Refusal): boolean {
+    const { reason } = refusal;
+    const entersInbox = reason === 'failed' && !message.isDeadLetter;
+    const error = refusal.error ?? (entersInbox ? undefined : refusalTexts[reason]);
+    if (message.isDeadLetter || !this.mayTake(message.from, '@undelivered'))
+      return this.keep(message, error);
+    const { to, link, create, droppable } = message;
+    const failureId = error === undefined ? this.failureIdOf(to) : undefined;
+    const original = copyJson({ to, link, create, droppable, error, failureId });
+    this.parts.outgoing.returnToSender(message, reason, original as Message['original']);
     return true;
   }
 
@@ -73,10 +77,10 @@ export class RejectedMessages {
   keepDeclined(message: Message): boolean {
     const { to, error, failureId } = message;
     const isStillFailed = this.parts.context.store.get(to)?.failure?.id === failureId;
-    return this.#keep(message, error ?? (isStillFailed ? undefined : overtakenText));
+    return this.keep(message, error ?? (isStillFailed ? undefined : overtakenText));
   }
 
-  #failureIdOf(address: string): number {
+  protected failureIdOf(address: string): number {
     const { context, writer } = this.parts;
     const instance = context.store.get(address)!;
     if (instance.failure!.id !== undefined) return instance.failure!.id;
@@ -84,39 +88,25 @@ export class RejectedMessages {
     return instance.version;
   }
 
-  #mayBeTakenBack({ from }: Message): boolean {
-    const chart = this.parts.context.store.charts?.machines.get(parseAddress(from).machine);
-    return chart === undefined || mayHandle(chart.skeleton, '@undelivered');
+  /** A wildcard does not count as naming the event, because it would lose what the event holds. */
+  protected mayTake(address: string, type: string): boolean {
+    const chart = this.parts.context.store.charts?.machines.get(parseAddress(address).machine);
+    return chart === undefined || namesEvent(chart.skeleton, type);
   }
 
   /**
    * Stores a message with an `error` as a dead letter, and any other in the inbox of its failed
-   * receiver. Returns false if the message must wait.
+   * receiver. Returns false if the message must wait in another group, because memory is full.
    */
-  #keep(message: Message, error?: string): boolean {
-    const { inbox, deadLetters, outgoing } = this.parts;
-    const { to } = message;
-    const reason = error === undefined ? 'failed' : 'threw';
-    const isFull = error === undefined ? inbox.isFullForFailed(to) : deadLetters.isFullFor(to);
-    const fits = !isFull && this.#hasMemory(to, reason);
-    if (fits === undefined) return false;
-    if (!fits) outgoing.returnToSender(message, reason);
-    else if (error === undefined) inbox.add({ ...message, isKept: true });
+  protected keep(message: Message, error?: string): boolean {
+    const { inbox, deadLetters } = this.parts;
+    const isStored = message.atMs !== undefined;
+    if (message.droppable && !message.isDeadLetter)
+      deadLetters.countDropped(message.to, JSON.parse(message.event) as Packed, 'droppable');
+    else if (!isStored && !hasMemoryToHold(this.parts, message)) return false;
+    else if (error === undefined) inbox.keep(message);
     else deadLetters.add(message, error);
     return true;
-  }
-
-  /** Returns the leader's decision, or undefined if this log entry has no room to record one. */
-  #hasMemory(address: string, reason: keyof typeof keepEvents): boolean | undefined {
-    const { context, steps } = this.parts;
-    const [seed, { lastNumber }] = [seedOf(context.logTimeMs, address) >>> 0, context.store];
-    try {
-      const step = { address, event: keepEvents[reason], seed, base: undefined, lastNumber };
-      return steps.run(step, (): boolean => true);
-    } catch (thrown) {
-      if (thrown instanceof CannotApply) throw thrown;
-      return undefined;
-    }
   }
 
   /** Offers a bounce to a sender that has not failed. Returns false if the bounce must wait. */
@@ -125,8 +115,7 @@ export class RejectedMessages {
     const { to: address, senders = [] } = message;
     const bounce = JSON.parse(message.event) as Bounce;
     const declined = this.originalOf(message) && declinedOf(message, bounce.event);
-    // A message that waits for a repair will be applied, so it must not be reported as rejected.
-    const awaitsRepair = declined !== undefined && declined.error === undefined;
+    const isQuiet = declined !== undefined && this.isHarmless(declined);
     const problem = `${addressOf(bounce.machine, bounce.key)} rejected a message: ${bounce.reason}`;
     const rejection = new Rejection(rejectionReasons[bounce.reason], problem);
     const report = (): void => writer.reportRejection(address, bounce.event, rejection);
@@ -137,15 +126,16 @@ export class RejectedMessages {
       const onAdmitted = (draft?: Draft): void => {
         // A sender that throws has failed, and gets the bounce again with its `retry`.
         isTaken = draft?.handled !== false;
-        if (isTaken || !awaitsRepair) report();
+        if (isTaken || !isQuiet) report();
       };
       const delivery = madeBy(message.release, {
         event: bounce,
         ...route,
         ...(declined && { declined }),
       });
-      if (!this.applyBounce(sender, delivery, onAdmitted)) return false;
-    } else if (!awaitsRepair) {
+      if (this.mayTake(address, bounce.type) && !this.applyBounce(sender, delivery, onAdmitted))
+        return false;
+    } else if (!isQuiet) {
       if (sender !== undefined) {
         report();
         this.recordIgnored(address, bounce);
@@ -163,6 +153,11 @@ export class RejectedMessages {
     if (declined !== undefined) return outgoing.push(declined);
     const reason = link?.kind === 'outcome' ? 'lateOutput' : bounce.reason;
     deadLetters.countDropped(addressOf(bounce.machine, bounce.key), bounce.event, reason);
+  }
+
+  /** A message that will be applied after a repair, or may be dropped, is not reported. */
+  protected isHarmless({ error, droppable }: Message): boolean {
+    return error === undefined || droppable === true;
   }
 
   protected originalOf(bounce: Message): Message['original'] {
@@ -191,4 +186,23 @@ function declinedOf(bounce: Message, event: Packed): Message {
   // The copy has no undefined fields, and so equals one that has passed through a snapshot.
   const fields = copyJson({ ...original, senders, release, trace }) as Partial<Message>;
   return { ...createMessage(sender, original!.to, event), ...fields, isDeclined: true };
+}
+
+/**
+ * Returns the leader's decision whether a receiver may store a message. One from this group takes
+ * the same memory there as in the outbox.
+ */
+export function hasMemoryToHold(
+  { context, steps }: CoreParts,
+  { from, to: address }: Message,
+): boolean {
+  const { store, logTimeMs } = context;
+  if (store.isServed(from)) return true;
+  const [seed, { lastNumber }] = [seedOf(logTimeMs, address) >>> 0, store];
+  try {
+    return steps.run({ address, event: inboxEvent, seed, base: undefined, lastNumber }, () => true);
+  } catch (thrown) {
+    if (thrown instanceof CannotApply) throw thrown;
+    return false;
+  }
 }

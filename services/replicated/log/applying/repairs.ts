@@ -81,7 +81,7 @@ export class Repairs {
     const { store } = context;
     const { machines } = context.catalog(command.release ?? 1);
     const { operation, machine, key } = command;
-    // Dead letters can outlive the machine of a receiver that was never created.
+    // Dead letters can outlive the machine of a receiver that does not exist.
     resolveAddress<unknown>(command, operation === 'discard' ? new Map([[machine, {}]]) : machines);
     const address = addressOf(machine, key);
     upgrader.adapt(address);
@@ -89,7 +89,10 @@ export class Repairs {
     if (operation === 'send' && store.get(address)?.pause === undefined)
       timers.fireBeforeEvent(address);
     const freesKey = operation === 'forget' && command.where === undefined;
-    if (freesKey && store.receipts.freeKey(address, context.logTimeMs)) return { outcome: 'done' };
+    if (freesKey && store.receipts.freeKey(address, context.logTimeMs)) {
+      this.parts.deadLetters.drop(address, 'discarded');
+      return { outcome: 'done' };
+    }
     const instance = store.get(address);
     const reason = this.isRepeatedSend(command, address)
       ? undefined

@@ -9,9 +9,10 @@
  * A watcher's batch continues after an event that is refused for overload.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
- * never stops a child.
+ * never stops a child. `level9Messages.ts` has the differences for rejected messages.
  */
-import type { Activity } from '../../model/state/instance.js';
+import type { Activity, Message } from '../../model/state/instance.js';
+import type { Draft } from '../../model/stepResult.js';
 import type { SettleCommand } from '../../model/systemCommand.js';
 import { ClientEvents } from '../applying/clientEvents.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
@@ -19,6 +20,7 @@ import type { Refusal } from '../applying/rejectedMessages.js';
 import { Repairs } from '../applying/repairs.js';
 import { currentSemantics, type Semantics } from '../applying/semantics.js';
 import { Timers } from '../applying/timers.js';
+import { Level9DeadLetters, Level9RejectedMessages } from './level9Messages.js';
 
 class Level9Timers extends Timers {
   protected override markKeyUsed(): void {}
@@ -27,6 +29,24 @@ class Level9Timers extends Timers {
 class Level9Delivery extends MessageDelivery {
   protected override refusalOfEarly(): Refusal {
     return { reason: 'missing' };
+  }
+
+  protected override refusalOf(message: Message, draft: Draft): Refusal | undefined {
+    const refusal = super.refusalOf(message, draft);
+    if (refusal?.reason !== 'unhandled') return refusal;
+    if (message.isDeadLetter ?? message.isKept)
+      return { ...refusal, error: 'no transition takes it' };
+    return message.returnUnhandled === true ? refusal : undefined;
+  }
+
+  /** If a deploy has changed the transitions that the sender expected, ignoring it returns it. */
+  protected override admit(message: Message, charts: string | undefined): Message | undefined {
+    const admitted = super.admit(message, charts);
+    if (admitted?.handlers === undefined) return admitted;
+    const handlers = this.handlersFor(message);
+    if (handlers === message.handlers) return message;
+    const isUnrecorded = handlers !== undefined && (handlers === '' || message.handlers === '');
+    return isUnrecorded ? message : { ...message, returnUnhandled: true };
   }
 
   protected override isStoppedBy(): boolean {
@@ -65,8 +85,8 @@ class Level9Repairs extends Repairs {
 }
 
 class Level9OutgoingMessages extends currentSemantics.OutgoingMessages {
-  protected override stopsChild(): boolean {
-    return false;
+  protected override flagsOf(): object {
+    return {};
   }
 }
 
@@ -82,6 +102,8 @@ class Level9Activities extends currentSemantics.ActivityCommands {
 
 export const level9Semantics: Semantics = {
   ...currentSemantics,
+  DeadLetters: Level9DeadLetters,
+  RejectedMessages: Level9RejectedMessages,
   Timers: Level9Timers,
   ClientEvents: Level9Events,
   MessageDelivery: Level9Delivery,

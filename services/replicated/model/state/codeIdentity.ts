@@ -136,10 +136,8 @@ export function handlersOf(chart: StoredChart | undefined, type: string): string
     .join('');
 }
 
-/** Whether any actor of a machine could take an event, in any state. A reducer could take all. */
-export function mayHandle({ events, actors }: ChartSkeleton, type: string): boolean {
-  if (events?.some((descriptor) => matchesEvent(descriptor, type)) ?? true) return true;
-  return Object.values(actors).some((logic) =>
-    typeof logic === 'object' ? mayHandle(logic, type) : logic === 'reducer',
-  );
+/** Whether any actor of a machine has a transition for exactly this event, in any state. */
+export function namesEvent({ events, actors }: ChartSkeleton, type: string): boolean {
+  if (events?.includes(type) ?? true) return true;
+  return Object.values(actors).some((it) => typeof it === 'object' && namesEvent(it, type));
 }

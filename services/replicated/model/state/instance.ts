@@ -167,7 +167,9 @@ export interface Message {
   readonly isRetried?: true;
   /** The child that sent the original message, and its ancestors. Absent for the root. */
   readonly senders?: readonly number[];
-  /** Set if the message must be returned if no transition takes it. */
+  /** Set if the message is dropped instead of kept. It needs level 10. */
+  readonly droppable?: true;
+  /** Below feature level 10, a message that no transition takes is ignored unless this is set. */
   readonly returnUnhandled?: true;
   /** The version of the machines that has made the event. Absent below feature level 7. */
   readonly release?: number;
@@ -178,11 +180,11 @@ export interface Message {
   /** Set on a bounce whose message goes back to its receiver unless the sender takes it. */
   readonly original?: Pick<
     Message,
-    'to' | 'link' | 'create' | 'returnUnhandled' | 'error' | 'failureId'
+    'to' | 'link' | 'create' | 'droppable' | 'returnUnhandled' | 'error' | 'failureId'
   >;
   /** Set once the sender has had a bounce of this message, and has not taken it. */
   readonly isDeclined?: true;
-  /** What the receiver threw at this message. It then arrives as a dead letter. */
+  /** Why the receiver has not applied this message. It then arrives as a dead letter. */
   readonly error?: string;
   /** The failure of the receiver because of which the message was offered to its sender. */
   readonly failureId?: number;

@@ -484,7 +484,7 @@ export class InstanceStore {
 
   /** The memory of the messages that wait in the outbox, or for paused or failed instances. */
   get backlogBytes(): number {
-    return bytesPerCharacter * (this.outbox.length + this.outbox.inboxes.length) + this.inboxBytes;
+    return bytesPerCharacter * (this.outbox.length + this.outbox.parkedLength) + this.inboxBytes;
   }
 
   get #objectBytes(): number {

@@ -49,14 +49,8 @@ export const messageLimits = {
   outboxLengthForRepliesMax: 128 * 1024 * 1024,
   /** The length of the messages that a full outbox still accepts for each receiving shard. */
   reservedLengthPerShard: 256 * 1024,
-  /** The length from which an inbox takes only notices. Other messages wait in their channels. */
+  /** The length from which a paused instance takes only notices. Others wait in their channels. */
   inboxLengthMax: 64 * 1024 * 1024,
-  /** The lengths from which a failed instance, and all inboxes together, keep no more messages. */
-  failedInboxLengthMax: 16 * 1024 * 1024,
-  allInboxesLengthMax: 128 * 1024 * 1024,
-  /** The lengths from which an instance, and a whole group, keep no more dead letters. */
-  deadLettersLengthMax: 4 * 1024 * 1024,
-  allDeadLettersLengthMax: 32 * 1024 * 1024,
   /** Maximum length of the error that a dead letter records. */
   errorLengthMax: 200,
   /** The number of a call's own messages that are delivered however long they take. */

@@ -83,7 +83,7 @@ describe('a rejected message', () => {
     expect(returnedIn(log)).toEqual({ root: ['throw threw'] });
   });
 
-  it('includes one that no transition takes, if the sender asks for that', () => {
+  it('includes an ignored one below feature level 10 only if the sender asks for that', () => {
     const log = new InstancesLog(root).adoptNewestSemantics();
     log.send({ type: 'ask' });
     expect(returnedIn(log)).toEqual({ root: ['wanted unhandled'] });

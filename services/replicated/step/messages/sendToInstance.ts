@@ -16,7 +16,7 @@ import type { Message } from '../../model/state/instance.js';
 export { messageType };
 
 /** With a `link`, `machine` is the name under which the receiver is stored. */
-export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
+export interface MessageEvent extends Pick<Message, 'link' | 'create' | 'droppable'> {
   readonly type: typeof messageType;
   readonly machine: string;
   readonly key: string;
@@ -29,17 +29,16 @@ export interface MessageEvent extends Pick<Message, 'link' | 'create'> {
 }
 
 export interface MessageOptions {
-  /** Also returns the message if no transition takes it. */
+  /** Marks a notice that is dropped, and not kept, if nobody takes it. */
+  readonly droppable?: boolean | undefined;
+  /** Below feature level 10, a message that no transition takes returns only with this option. */
   readonly returnUnhandled?: boolean | undefined;
-  /** If false, the message returns instead of creating its receiver. */
+  /** If false, the message does not create its receiver, which then counts as `missing`. */
   readonly create?: boolean | undefined;
 }
 
-/**
- * The event that a sender receives if the receiver rejected its message. A sender that sets
- * `returnUnhandled` receives an `UndeliveredEvent<'unhandled'>`.
- */
-export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = never> {
+/** The event that a sender receives if the receiver has not applied its message. */
+export interface UndeliveredEvent {
   readonly type: '@undelivered';
   /** The machine name of the instance that rejected the message. */
   readonly machine: string;
@@ -49,20 +48,25 @@ export interface UndeliveredEvent<OtherReason extends 'unhandled' | 'missing' = 
    * Why the receiver rejected the message: it is in a `final` state, it has `failed`, its
    * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
    */
-  readonly reason: 'final' | 'failed' | 'threw' | 'missing' | OtherReason;
+  readonly reason: 'final' | 'failed' | 'threw' | 'unhandled' | 'missing';
   /** If `event` is `@cancelled`, the output with which the child instance had already finished. */
   readonly output?: unknown;
 }
 
 export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
 
-const knownOptions: KnownOptions<MessageOptions> = { returnUnhandled: true, create: true };
+const knownOptions: KnownOptions<MessageOptions> = {
+  droppable: true,
+  returnUnhandled: true,
+  create: true,
+};
 
 /**
  * Creates an action that sends `event` to the instance of `machine` with this key, and creates that
  * instance unless it is a workflow. The message is delivered exactly once, and in order with the
- * other messages between the same two instances. If the receiver rejects it, the sender receives an
- * {@link UndeliveredEvent}. Each argument may be a function of `{ context, event }`.
+ * other messages between the same two instances. If the receiver does not apply it, a sender whose
+ * chart names `@undelivered` receives an {@link UndeliveredEvent}. Otherwise the message is kept
+ * for an operator. Each argument may be a function of `{ context, event }`.
  *
  * Outside a cluster, the action emits `{ type: 'xstate.replicated.message', machine, key, event }`.
  *
@@ -96,9 +100,11 @@ export function sendToInstance<
   options: MessageOptions = {},
 ): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
   warnOfUnknownOptions('sendToInstance', options, knownOptions);
-  const { returnUnhandled, create } = options;
+  const { droppable, returnUnhandled, create } = options;
   if (create !== undefined && typeof create !== 'boolean')
     throw new TypeError('sendToInstance: create must be true or false');
+  if (droppable !== undefined && typeof droppable !== 'boolean')
+    throw new TypeError('sendToInstance: droppable must be true or false');
   return emit(
     computedEvent({
       type: messageType,
@@ -106,6 +112,7 @@ export function sendToInstance<
       key,
       event,
       ...(returnUnhandled === true && { returnUnhandled }),
+      ...(droppable === true && { droppable }),
       ...(create === false && { create }),
     }),
   ) as never;

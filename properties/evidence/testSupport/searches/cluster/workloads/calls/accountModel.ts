@@ -43,9 +43,8 @@ export function createAccount(isFixed: () => boolean): AnyStateMachine {
       const { text = 'broken', serial } = event;
       throw Object.assign(new Error(text), { name: 'Refused', serial });
     });
-  const tell = enqueueActions(({ enqueue, event: { to, messages, returnUnhandled } }: any) => {
-    for (const message of messages)
-      enqueue(sendToInstance('account', to, message, { returnUnhandled }));
+  const tell = enqueueActions(({ enqueue, event: { to, messages } }: any) => {
+    for (const message of messages) enqueue(sendToInstance('account', to, message));
   });
   const stray = sendToInstance('account', 'stray', { type: 'set' });
   return createMachine({
@@ -78,7 +77,6 @@ interface Message {
   readonly from: string;
   readonly to: string;
   readonly event: AccountEvent;
-  readonly returnUnhandled?: boolean;
 }
 
 export interface Account {
@@ -218,13 +216,13 @@ export class AccountModel {
   }
 
   #deliver(message: Message): void {
-    const { to, event, returnUnhandled } = message;
+    const { to, event } = message;
     const account = this.accounts.get(to);
     if (event.type === 'trip') this.#trip(account!, 'timer');
     else if (account?.inbox !== undefined) account.inbox.push(message);
     else if (event.type !== '@undelivered' || account?.status === 'active') {
       const verdict = this.#step(to, event, 'message');
-      if (verdict === 'ignored' ? returnUnhandled : verdict !== 'handled')
+      if (verdict !== 'handled')
         this.#bounce(message, verdict === 'ignored' ? 'unhandled' : verdict);
     } else if (account?.status === 'error') account.parked.push(message);
     else {
@@ -246,7 +244,7 @@ export class AccountModel {
   }
 
   #step(key: string, event: AccountEvent, cause: string, isStrict = false): Verdict {
-    const { type, to, messages = [], returnUnhandled } = event;
+    const { type, to, messages = [] } = event;
     if (type === 'throw' && !this.accounts.has(key)) return 'threw';
     if (type === 'unknown' && isStrict && !this.accounts.has(key)) return 'unhandled';
     this.start(key);
@@ -258,7 +256,7 @@ export class AccountModel {
     if (type === 'flip') account.state = account.state === 'open.low' ? 'open.high' : 'open.low';
     if (type === 'close') Object.assign(account, { state: 'closed', status: 'done' });
     if (type === 'break') this.#inFlight.push({ from: key, to: key, event: { type: 'trip' } });
-    for (const it of messages) this.#inFlight.push({ from: key, to, event: it, returnUnhandled });
+    for (const it of messages) this.#inFlight.push({ from: key, to, event: it });
     this.#record(key, cause, event, { throw: event['text'] ?? 'broken', unknown: 'ignored' }[type]);
     if (type === 'unknown') return isStrict ? 'unhandled' : 'ignored';
     return type === 'throw' ? 'threw' : 'handled';

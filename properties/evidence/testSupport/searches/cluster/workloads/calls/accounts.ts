@@ -272,7 +272,6 @@ class AccountTest {
           type: dice.pick(['tell', 'delegate']),
           to: round.to ?? preferring((it) => model.canRepair('resume', it)),
           messages: dice.list(1, 3, () => this.#drawEvent()),
-          returnUnhandled: dice.oneIn(2),
         });
       case 'bulk':
         await this.#repairAll('forget', { ...round, dryRun: true });

@@ -14,7 +14,7 @@ import type { Dice } from '../../../../runs/dice.js';
 import { Violated } from '../../../../runs/programChecks.js';
 import type { HostCluster } from '../../hostCluster.js';
 import type { Workload, World } from '../../world.js';
-import { CreditRun, creditLaw, creditMachines, drawKeepLimits } from './credits.js';
+import { CreditRun, creditLaw, creditMachines } from './credits.js';
 
 export const linkLaws = {
   /** A parent gets one outcome for each child that it has not stopped, and it is that child's. */
@@ -179,10 +179,8 @@ function linkMachines(
 
 export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Workload {
   const { hasCredits } = { hasCredits: isAlone || !dice.oneIn(3), ...given };
-  const hasLowLimits = isAlone && !dice.oneIn(4);
-  const credits = new CreditRun(hasLowLimits);
+  const credits = new CreditRun();
   const others = hasCredits ? creditMachines(() => credits.isBroken) : {};
-  const limits = hasCredits && hasLowLimits ? drawKeepLimits(dice) : {};
   const cleansUp = !dice.oneIn(3);
   let run: LinkRun | undefined;
   const code = (edition: number) =>
@@ -191,7 +189,6 @@ export function childWorkload(dice: Dice, isAlone: boolean, given?: object): Wor
   if (!hasCredits) return { code, programs: { [linkLaws.outcomes]: play } };
   return {
     code,
-    limits,
     onStart: (process) => credits.observe(process),
     programs: { [linkLaws.outcomes]: play, [creditLaw]: (world) => credits.play(world, code(0)) },
   };

@@ -1,8 +1,8 @@
 /**
- * The second program of the workload `children`. Payers send numbered credits to payees that throw
- * and fail for a while, and an operator repairs both sides.
+ * The second program of the workload `children`. Payers send numbered credits to payees that end,
+ * or throw, ignore and fail for a while, and an operator repairs both sides.
  *
- * Invariant: each credit is applied, taken back by its payer, kept, or counted as dropped, exactly
+ * Invariant: each credit is applied, taken back by its payer, kept, or dropped on request, exactly
  * once. It is checked while the code is broken, and again after the repair.
  */
 
@@ -22,8 +22,6 @@ import type { InstanceStore } from '../../../../../../../services/replicated/mod
 import { shardOfAddress } from '../../../../../../../services/replicated/model/state/shardMapping.js';
 import type { Replicated } from '../../../../../../../services/replicated/replicate.js';
 import { sendToInstance } from '../../../../../../../services/replicated/step/messages/sendToInstance.js';
-import type { LimitOverrides } from '../../../../actorProbes/limitOverrides.js';
-import type { Dice } from '../../../../runs/dice.js';
 import { check, checkEqual } from '../../../../runs/programChecks.js';
 import { sumOf } from '../../../components/draws.js';
 import type { Process } from '../../hostCluster.js';
@@ -38,7 +36,7 @@ export const creditSituations: readonly string[] = [
   'deadLetter',
   'declined',
   'moved while kept',
-  ...['failed', 'threw', 'final', 'discarded'].map((reason) => `dropped as ${reason}`),
+  ...['droppable', 'discarded'].map((reason) => `dropped as ${reason}`),
 ].map((it) => `a credit: ${it}`);
 
 /** The operator forgets only this payee. It throws at every credit, so no record is lost. */
@@ -50,7 +48,8 @@ interface Credit {
   readonly from: string;
   readonly to: string;
   /** What the broken code does. A payee that `fails` has applied the credit first. */
-  readonly effect: 'none' | 'throws' | 'fails';
+  readonly effect: 'none' | 'throws' | 'ignores' | 'fails';
+  readonly droppable: boolean;
   /** Whether the payer takes the credit back if it bounces. */
   readonly isWanted: boolean;
 }
@@ -63,7 +62,7 @@ interface Drop {
   readonly count: number;
 }
 
-/** A `payer` has no handler of `@undelivered`, and a `pickyPayer` has one with a guard. */
+/** A `payer` has only a wildcard, and a `pickyPayer` has a guarded handler of `@undelivered`. */
 export function creditMachines(isBroken: () => boolean): Record<string, AnyStateMachine> {
   const noting = (creditOf: (event: any) => Credit): unknown =>
     assign(({ context, event }: any) => ({ noted: [...context.noted, creditOf(event).number] }));
@@ -78,7 +77,14 @@ export function creditMachines(isBroken: () => boolean): Record<string, AnyState
   });
   const actions = enqueueActions(({ enqueue, event }: any) => {
     for (const credit of event.credits)
-      enqueue(sendToInstance('payee', credit.to, { type: 'credit', ...credit }));
+      enqueue(
+        sendToInstance(
+          'payee',
+          credit.to,
+          { type: 'credit', ...credit },
+          { droppable: credit.droppable },
+        ),
+      );
   });
   const chartWith = (on: object): AnyStateMachine =>
     createMachine({
@@ -92,18 +98,14 @@ export function creditMachines(isBroken: () => boolean): Record<string, AnyState
     guard: ({ event }: any) => event.event.isWanted,
     actions: noting(({ event }) => event),
   };
+  const isSeen = ({ event }: any): boolean => !(event.effect === 'ignores' && isBroken());
   return {
-    payee: chartWith({ credit: { actions: [examine, noting((it) => it)] }, end: '.ended' }),
-    payer: chartWith(paying),
+    payee: chartWith({
+      credit: { guard: isSeen, actions: [examine, noting((it) => it)] },
+      end: '.ended',
+    }),
+    payer: chartWith({ ...paying, '*': {} }),
     pickyPayer: chartWith({ ...paying, '@undelivered': takeBack }),
-  };
-}
-
-/** Draws limits that a few kept messages reach. */
-export function drawKeepLimits(dice: Dice): LimitOverrides {
-  return {
-    [dice.pick(['failedInboxLengthMax', 'allInboxesLengthMax'])]: dice.between(1, 600),
-    [dice.pick(['deadLettersLengthMax', 'allDeadLettersLengthMax'])]: dice.between(1, 1_200),
   };
 }
 
@@ -114,7 +116,6 @@ const dropCountOf = ({ droppedMessages = {} }: InstanceStore): number =>
 
 export class CreditRun {
   isBroken = true;
-  readonly #hasLowLimits: boolean;
   readonly #credits: Credit[] = [];
   /** What each server has reported. `total` is its group's count after the drop. */
   readonly #reports: (Drop & Record<'process' | 'server' | 'total', number>)[] = [];
@@ -128,10 +129,6 @@ export class CreditRun {
   #admin!: ActorAdmin;
   #code!: Replicated<any>;
   #lastNumber = 0;
-
-  constructor(hasLowLimits: boolean) {
-    this.#hasLowLimits = hasLowLimits;
-  }
 
   /** Records the drops on all servers, because a leader's warning can be lost with that leader. */
   observe({ number: process, servers }: Process): void {
@@ -177,7 +174,8 @@ export class CreditRun {
       number: ++this.#lastNumber,
       from,
       to: dice.pick(payeeKeys),
-      effect: dice.pick(['none', 'none', 'none', 'throws', 'throws', 'fails'] as const),
+      effect: dice.pick(['none', 'none', 'none', 'throws', 'ignores', 'fails'] as const),
+      droppable: dice.oneIn(5),
       isWanted: machine === 'pickyPayer' && !ends && dice.oneIn(2),
     }));
     if (await this.#send(from, { type: ends ? 'payAndEnd' : 'pay', credits }))
@@ -218,13 +216,10 @@ export class CreditRun {
       return admin.discard(parseAddress(payee));
     };
     const forget = (): unknown => {
-      for (const reason of ['discarded', 'expired', 'final'])
-        this.#excuses.add(`${hopeless} ${reason}`);
+      for (const reason of ['discarded', 'final']) this.#excuses.add(`${hopeless} ${reason}`);
       return admin.forget(parseAddress(hopeless));
     };
     const end = async (): Promise<void> => {
-      this.#excuses.add(`${payee} final`);
-      if (this.#world.hasFaults) this.#excuses.add(`${payee} expired`);
       const notes = await this.#send(payee, { type: 'end' });
       if (notes !== undefined) this.#lastNotes.set(payee, notes);
     };
@@ -327,14 +322,16 @@ export class CreditRun {
       const gone = this.#credits.filter((it) => it.to === key && !fates.has(it.number));
       const count = sumOf(drops, (it) => (it.receiver === `payee/${key}` ? it.count : 0));
       check(gone.length === count, `${count} credits count as dropped, but these are gone:`, gone);
+      const asked = drops.filter(
+        (it) => it.receiver === `payee/${key}` && it.reason === 'droppable',
+      );
+      const droppable = gone.filter((it) => it.droppable);
+      check(asked.length <= droppable.length, 'a credit was dropped without the option:', gone);
       check(!gone.some((it) => it.isWanted), 'a payer has not got back one of', gone);
     }
-    // A fault may shrink the memory, and with it the share of the kept messages.
-    const mayBeFull = this.#hasLowLimits || this.#world.hasFaults;
     for (const { receiver, reason } of drops) {
-      const isAtLimit = mayBeFull && (reason === 'failed' || reason === 'threw');
       const drop = `${receiver} ${reason}`;
-      check(isAtLimit || this.#excuses.has(drop), 'a drop has no cause:', drop);
+      check(reason === 'droppable' || this.#excuses.has(drop), 'a drop has no cause:', drop);
       this.#world.reach(`a credit: dropped as ${reason}`);
     }
     this.#checkOrder();
