@@ -173,7 +173,11 @@ export {
   type RetryOptions,
 } from './services/replicated/step/activity.js';
 export type { Migrate, OldChild, OldInstance } from './services/replicated/step/machineVersions.js';
-export { instance } from './services/replicated/step/messages/instanceLogic.js';
+export {
+  type InstanceOptions,
+  instance,
+  type LateOutputEvent,
+} from './services/replicated/step/messages/instanceLogic.js';
 export { reply, type WithReply } from './services/replicated/step/messages/reply.js';
 export {
   type MessageOptions,

@@ -21,7 +21,7 @@ export interface FailedInstance {
  * - `missing`, `unhandled`, `failed`, `threw`, `expired`: only below feature level 10, which keeps
  *   messages for fewer reasons, up to a limit, and until their receiver is removed.
  * - `lateOutput`: a child had ended before its cancellation arrived, and its parent did not take
- *   the output.
+ *   the output, which was `undefined`. Below feature level 10, it may be any output.
  */
 export type DropReason = (typeof dropReasons)[number];
 

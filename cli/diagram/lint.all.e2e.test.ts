@@ -185,24 +185,6 @@ describe('a hang between two files', () => {
   });
 });
 
-it('an advisory rule warns, and does not fail even a strict run', async () => {
-  const source = `import { instance, sendToInstance } from 'raftchart';
-    import { createMachine } from 'xstate';
-    export const order = createMachine({
-      entry: sendToInstance('stock', 'lamp', { type: 'take' }),
-      on: { '@undelivered': '.soldOut' },
-      initial: 'paying',
-      states: {
-        paying: { invoke: { src: instance('payment'), onError: 'cancelled' } },
-        cancelled: {},
-        soldOut: { type: 'final' },
-      },
-    });`;
-  const run = projectWith({ 'order.js': source }).run('lint', 'order.js', '--strict');
-  expect(await run.ended, run.stderr).toBe(0);
-  expect(run.output()).toMatch(/order.js:5: warning: .*\(mixed-undelivered\)/u);
-});
-
 it('finds a machine that a module creates after a blocked call', async () => {
   const project = projectWith({
     'app.mjs': `import { createMachine } from 'xstate';

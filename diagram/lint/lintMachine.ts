@@ -4,8 +4,7 @@
  * Parts: `flowRules.ts` and `triggerRules.ts` check the chart that XState would run, and
  * `configRules.ts` finds what XState ignores. `implementationRules.ts` reads actions, guards and
  * actors, and `receiverRules.ts` follows their events. `hangRules.ts` finds states that wait for
- * an actor forever. `undeliveredRule.ts` is for replicated machines. All report through
- * `lintContext.ts`.
+ * an actor forever. All report through `lintContext.ts`.
  *
  * A rule stays silent about a value that could not be computed.
  */
@@ -16,7 +15,6 @@ import { checkHangs } from './hangRules.js';
 import { checkImplementations } from './implementationRules.js';
 import { type Finding, LintContext, type WrittenMachine } from './lintContext.js';
 import { checkReceivers } from './receiverRules.js';
-import { checkUndelivered } from './undeliveredRule.js';
 
 /** By default, the machine counts as written for XState 5, with every value known. */
 export function lintMachine(
@@ -35,14 +33,7 @@ export function lintMachine(
     machineBehind: () => undefined,
     ...written,
   });
-  for (const check of [
-    checkConfig,
-    checkFlow,
-    checkImplementations,
-    checkReceivers,
-    checkHangs,
-    checkUndelivered,
-  ])
+  for (const check of [checkConfig, checkFlow, checkImplementations, checkReceivers, checkHangs])
     check(context);
   return context.findings;
 }

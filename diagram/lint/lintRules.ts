@@ -30,7 +30,6 @@ export const advisoryRules = {
   'ignored-child-event': 'the invoking state cannot receive an event of its child',
   'stuck-state': 'the result or error of an actor leaves its state without a way out',
   'stuck-child': 'a child may never end, and its parent waits only for onDone',
-  'mixed-undelivered': 'one handler takes returned messages and late outputs',
 } as const;
 
 export const lintRules = { ...failingRules, ...warningRules, ...advisoryRules };

@@ -14,6 +14,7 @@ export type ChildKey<Input> =
 export interface LinkDefinition {
   readonly machine: string;
   readonly key: ChildKey<any> | undefined;
+  readonly droppable?: true;
 }
 
 /** The field is enumerable, because the commands that load charts copy inline logic. */

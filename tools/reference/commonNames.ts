@@ -57,7 +57,7 @@ export const commonNames: Readonly<Record<string, EntryTopics>> = {
         'ReplicateOptions HistoryOptions ExecuteOptions EventOptions ResultOptions ListOptions',
         'Replicated ReplicatedLogic',
       ),
-      topic('instance', '', ''),
+      topic('instance', 'InstanceOptions', 'LateOutputEvent'),
       topic(
         'activity',
         'ActivityOptions RetryOptions RateOptions',

@@ -87,7 +87,7 @@ async function loadMachines(bank: Bank, isMailDown: () => boolean): Promise<Repl
           ({ context }: any) => ({ type: 'paid', cents: context.cents }),
         ),
       },
-      cancelled: { on: { '@undelivered': 'refunding' }, after: { [2 * dayMs]: 'closed' } },
+      cancelled: { on: { '@lateOutput': 'refunding' }, after: { [2 * dayMs]: 'closed' } },
       refunding: {
         invoke: { src: 'refund', input: ({ event }: any) => event.output, onDone: 'refunded' },
       },

@@ -137,8 +137,8 @@ export class ClerkInboxes extends ClerkModel {
       if (kind === 'cancel') clerk.parent = { ...end!, isCancelled: true };
       super.deliverNotice(letter);
     } else if (isAwaited) {
-      // The chart notes the tag of the returned event, and `@cancelled` has none.
-      const order = { type: 'note', tag: 'final undefined' };
+      // Below level 10, the chart notes the tag of the returned `@cancelled`, which has none.
+      const order = { type: 'note', tag: this.rules < 10 ? 'final undefined' : 'late' };
       this.#offerBounce({ ...letter, order, reason: 'lateOutput' });
     } else if (kind === 'outcome') this.record(to, 'message');
   }

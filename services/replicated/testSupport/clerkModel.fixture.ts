@@ -67,6 +67,7 @@ export function clerkChart(hasLinks: boolean, suffix: string, use = burn): AnySt
     work: '.working',
     end: '.ended',
     '@undelivered': { actions: noting(({ reason, event }) => `${reason} ${event.tag}`) },
+    '@lateOutput': { actions: noting(() => 'late') },
     '@cancelled': { actions: noting(() => 'cancelled') },
     ...(hasLinks && { hire: '.hiring' }),
   };

@@ -114,7 +114,7 @@ const done = (id: string, output: unknown) => ({ type: `xstate.done.actor.${id}`
 it.each<[string, object]>([
   ['order', { events: [done('0.(machine).shipping', 'Ann')] }],
   ['shipment', { events: [{ type: 'sign', name: 'Ann' }] }],
-  ['sale', { events: [done('0.(machine).paying', 'c1'), { type: '@undelivered', output: 'c1' }] }],
+  ['sale', { events: [done('0.(machine).paying', 'c1'), { type: '@lateOutput', output: 'c1' }] }],
   ['payment', { events: [{ type: 'pay', charge: 'c1' }] }],
   ['show', { input: { seats: 2 } }],
   ['copy', { events: [{ type: 'copied', rows: 5 }], abstract: ({ value }: any) => value }],
@@ -253,6 +253,6 @@ it.each(Object.entries(searches))('assertActorLaws passes: %s', async (names, se
     ...search,
   });
   // So few runs may not exhaust the retries of an activity, or cross a cancellation.
-  const isRare = /xstate\.error\.|stuck|@undelivered|refunding/u;
+  const isRare = /xstate\.error\.|stuck|@lateOutput|refunding/u;
   expect(unreached.transitions.filter((name) => !isRare.test(name))).toEqual([]);
 });

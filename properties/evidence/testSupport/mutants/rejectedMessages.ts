@@ -11,7 +11,7 @@ const messageMutants: readonly Mutant[] = [
     'declined-bounce-vanishes',
     'A bounce counts as taken back although no transition takes it.',
     [creditLaw],
-    ['log/applying/rejectedMessages.ts', 'draft?.handled !== false', 'true'],
+    ['log/applying/rejectedMessages.ts', 'draft?.handled !== false;', 'true;'],
   ),
   mutant(
     'returned-message-also-kept',

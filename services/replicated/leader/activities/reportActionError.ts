@@ -11,6 +11,6 @@ export function reportActionError(error: unknown, address: string): void {
   const { console } = globalThis as unknown as Platform;
   const { message, undelivered } = Object(error) as Error & { undelivered?: UndeliveredEvent };
   if (undelivered?.type !== '@undelivered') console.error(`An action of ${address} threw:`, error);
-  // It is no error that a child has ended before its cancellation arrived.
+  // Below feature level 10, a late output returns with the cancellation, which is no error.
   else if (undelivered.event.type !== cancellation.type) console.error(message);
 }

@@ -20,9 +20,10 @@ export function startChild(
 ): boolean {
   const { store, logTimeMs } = context;
   const { from, to: address, event, link, release = store.machinesVersion } = message;
-  const senders = message.senders && { senders: message.senders };
-  const child = { address, parent: { address: from, id: link!.id, ...senders } };
-  const onRetry = { from, to: address, event, link: link!, release, ...senders };
+  const { senders, droppable } = message;
+  const fields = { ...(senders && { senders }), ...(droppable && { droppable }) };
+  const child = { address, parent: { address: from, id: link!.id, ...fields } };
+  const onRetry = { from, to: address, event, link: link!, release, ...fields };
   try {
     // The timer that removes an earlier instance may be due.
     if (store.get(address)?.pause === undefined) timers.fireBeforeEvent(address);

@@ -444,7 +444,7 @@ export class MessageDelivery {
 
   /**
    * Handles the outcome of a child that its parent has stopped. If the child has finished without
-   * receiving `@cancelled`, that event returns with the output. Others enter only the history.
+   * receiving `@cancelled`, its output is a late output. Others enter only the history.
    */
   protected deliverLateOutcome(message: Message, parent: Instance | undefined): boolean {
     const { context, writer } = this.parts;
@@ -456,8 +456,7 @@ export class MessageDelivery {
       return true;
     }
     const child = publicAddressOf(context.catalog(), parseBuiltInEvent(type)!.about);
-    const bounce = { type: '@undelivered', ...child, reason: 'final', event: cancellation, output };
-    return this.#rejected.deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
+    return this.#rejected.deliverLateOutput(message, parent, { ...child, output });
   }
 }
 

@@ -178,8 +178,9 @@ export class OutgoingMessages {
   }
 
   /** Returns what a parent needs for an output that arrives after it has stopped the child. */
-  protected lateOutputFields({ isCancelled, senders }: ParentLink): Partial<Message> {
-    return isCancelled ? {} : { isAwaited: true, ...(senders && { senders }) };
+  protected lateOutputFields({ isCancelled, senders, droppable }: ParentLink): Partial<Message> {
+    if (isCancelled) return {};
+    return { isAwaited: true, ...(senders && { senders }), ...(droppable && { droppable }) };
   }
 
   /** Adds the fields that say when and to which actor a message is returned, and its trace. */

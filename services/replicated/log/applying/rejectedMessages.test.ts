@@ -11,7 +11,7 @@ import { attachSearch } from '../../leader/searchHooks.js';
 import { bytesPerCharacter } from '../../model/state/instanceBytes.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { interrupterOption, replicate } from '../../replicate.js';
-import { instance } from '../../step/messages/instanceLogic.js';
+import { type InstanceOptions, instance } from '../../step/messages/instanceLogic.js';
 import { sendToInstance } from '../../step/messages/sendToInstance.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { emptyStore } from '../../testSupport/stores.fixture.js';
@@ -497,4 +497,58 @@ it("prints nothing for a cancellation that crosses its child's end", async () =>
   await cluster.settled(machines.actor(cluster, 'parent', 'p').start());
   await cluster.advance(1_000);
   expect([reasons, print.mock.calls]).toEqual([['lateOutput'], []]);
+});
+
+describe('a late output', () => {
+  /** The parent leaves the invoking state just as its child ends with the output `c1`. */
+  async function cross(on: object, options?: InstanceOptions) {
+    const entry = sendToInstance('parent', 'p', { type: 'leave' });
+    const states = { end: { type: 'final', entry } } as const;
+    const child = createMachine({ initial: 'end', states, output: 'c1' } as never);
+    const waiting = { invoke: { src: instance('child', 'c', options) }, on: { leave: 'left' } };
+    const parent = createMachine({
+      initial: 'waiting',
+      states: { waiting, left: { on }, ready: { on: { '@lateOutput': 'told' } }, told: {} },
+      on: { prepare: '.ready' },
+    } as never);
+    const machines = replicate({ parent, child });
+    const cluster = createTestCluster({ servers: 1, stateMachine: machines });
+    onTestFinished(() => cluster.stop());
+    const logic: any = machines.actor(cluster, 'parent', 'p');
+    await cluster.settled(logic.start());
+    await cluster.advance(1_000);
+    const target = { machine: 'parent', key: 'p' };
+    const kept = async () =>
+      (await cluster.settled(actorAdmin(cluster).deadLetters(target))).messages;
+    const value = async () => (await cluster.settled<any>(logic.read())).value;
+    return { cluster, logic, kept, value };
+  }
+
+  it('is kept until the parent can take it, and is no `@undelivered`', async () => {
+    const { cluster, logic, kept, value } = await cross({ '@undelivered': 'told' });
+    const event = { type: '@lateOutput', machine: 'child', key: 'c', output: 'c1' };
+    expect([await value(), await kept()]).toMatchObject(['left', [{ event }]]);
+    await cluster.settled(logic.execute({ type: 'prepare' }));
+    await cluster.settled(logic.retry({ messages: true }));
+    expect([await value(), await kept()]).toEqual(['told', []]);
+  });
+
+  it.each([
+    [{ '@lateOutput': 'told' }, 'told'],
+    [{}, 'left'],
+  ])('that is droppable is offered to %j, and not kept', async (on, expected) => {
+    const { kept, value } = await cross(on, { droppable: true });
+    expect([await value(), await kept()]).toEqual([expected, []]);
+  });
+
+  it('is kept if the parent throws at it, and ignores it after the repair', async () => {
+    let isBroken = true;
+    const guard = () => isBroken && JSON.parse('');
+    const { cluster, logic, kept } = await cross({ '@lateOutput': { guard } });
+    expect(await kept()).toEqual([]);
+    isBroken = false;
+    await cluster.settled(logic.retry());
+    await cluster.advance(1_000);
+    expect(await kept()).toMatchObject([{ event: { output: 'c1' } }]);
+  });
 });

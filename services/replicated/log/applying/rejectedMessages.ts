@@ -8,11 +8,13 @@
  * A failed receiver keeps a message in its inbox, and any other as a dead letter. A message that
  * comes back after the repair may have been overtaken, so it becomes a dead letter too.
  *
+ * A child's late output is offered to its parent as `@lateOutput`, and is kept in the same way.
+ *
  * Invariant: a message is in one place at a time. It ends as applied or as taken back by its
  * sender, unless that sender or an operator has asked to drop it, which is counted.
  */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
-import { copyJson, type Packed } from '../../model/packing/pack.js';
+import { copyJson, type Packed, pack } from '../../model/packing/pack.js';
 import { describeEvent, parseState } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import { namesEvent } from '../../model/state/codeIdentity.js';
@@ -29,6 +31,13 @@ export interface Refusal {
   readonly reason: ReturnReason;
   /** The error of the message's own step, if that threw or timed out. */
   readonly error?: string;
+}
+
+export interface LateOutput {
+  /** The public name and the key of the child. */
+  readonly machine: string;
+  readonly key: string;
+  readonly output: Packed | undefined;
 }
 
 type Bounce = Record<keyof UndeliveredEvent, string> & { readonly reason: ReturnReason };
@@ -112,7 +121,7 @@ export class RejectedMessages {
   /** Offers a bounce to a sender that has not failed. Returns false if the bounce must wait. */
   deliverBounce(message: Message, sender: Instance | undefined): boolean {
     const { context, writer } = this.parts;
-    const { to: address, senders = [] } = message;
+    const { to: address } = message;
     const bounce = JSON.parse(message.event) as Bounce;
     const declined = this.originalOf(message) && declinedOf(message, bounce.event);
     const isQuiet = declined !== undefined && this.isHarmless(declined);
@@ -121,8 +130,6 @@ export class RejectedMessages {
     const report = (): void => writer.reportRejection(address, bounce.event, rejection);
     let isTaken = false;
     if (sender !== undefined && parseState(sender.text).status === 'active') {
-      const [to, ...ancestors] = senders;
-      const route = to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
       const onAdmitted = (draft?: Draft): void => {
         // A sender that throws has failed, and gets the bounce again with its `retry`.
         isTaken = draft?.handled !== false;
@@ -130,7 +137,7 @@ export class RejectedMessages {
       };
       const delivery = madeBy(message.release, {
         event: bounce,
-        ...route,
+        ...routeOf(message),
         ...(declined && { declined }),
       });
       if (this.mayTake(address, bounce.type) && !this.applyBounce(sender, delivery, onAdmitted))
@@ -145,6 +152,32 @@ export class RejectedMessages {
       context.observer?.onUndelivered(address, Object.assign(error, fields));
     }
     if (!isTaken) this.#decline(message, bounce, declined);
+    return true;
+  }
+
+  /** Offers a late output to a parent that has not failed. Returns false if it must wait. */
+  deliverLateOutput(message: Message, parent: Instance | undefined, late: LateOutput): boolean {
+    const { deadLetters } = this.parts;
+    const { from, to, droppable, release, trace } = message;
+    const event = copyJson({ type: '@lateOutput', ...late }) as Packed;
+    const fields = copyJson({ create: false, release, trace }) as Partial<Message>;
+    const letter = { ...createMessage(from, to, event), ...fields };
+    const isActive = parent !== undefined && parseState(parent.text).status === 'active';
+    const error = isActive ? refusalTexts.unhandled : refusalTexts[parent ? 'final' : 'missing'];
+    const isUndefined = JSON.stringify(late.output) === JSON.stringify(pack(undefined, 'output'));
+    const isWorthKeeping = !isUndefined && !droppable;
+    let isTaken = false;
+    if (isActive && this.mayTake(to, '@lateOutput')) {
+      // If the parent throws, this waits in its failure. Only a served shard may send it later.
+      const declined = { ...letter, from: to, error, isDeclined: true } as const;
+      const delivery = { event, ...routeOf(message), ...(isWorthKeeping && { declined }) };
+      const onAdmitted = (draft?: Draft): void => void (isTaken = draft?.handled !== false);
+      if (!this.applyBounce(parent, madeBy(release, delivery), onAdmitted)) return false;
+    } else if (parent !== undefined) this.recordIgnored(to, event);
+    if (isTaken) return true;
+    if (isWorthKeeping) deadLetters.add(letter, error);
+    else if (droppable) deadLetters.countDropped(to, event, 'droppable');
+    else deadLetters.countDropped(addressOf(late.machine, late.key), event, 'lateOutput');
     return true;
   }
 
@@ -178,6 +211,12 @@ export class RejectedMessages {
     const source = { number: context.store.version, cause: 'message', onAdmitted } as const;
     return steps.applyInternalEvent(sender, delivery, source);
   }
+}
+
+/** Returns the actor that has sent a message or started a child, and then its ancestors. */
+function routeOf({ senders = [] }: Message): Pick<Delivery, 'to' | 'fallbacks'> {
+  const [to, ...ancestors] = senders;
+  return to === undefined ? {} : { to, fallbacks: [...ancestors, 0] };
 }
 
 /** Returns the message that goes back to the receiver if the sender does not take its bounce. */

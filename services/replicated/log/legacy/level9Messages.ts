@@ -3,18 +3,20 @@
  *
  * A receiver keeps a message only if it has failed or thrown, and only up to a limit. A message
  * that no transition takes is ignored, unless it has `returnUnhandled` or was kept. A wildcard
- * takes `@undelivered`, and dead letters are removed with their instance.
+ * takes `@undelivered`, and dead letters are removed with their instance. A late output is the
+ * bounce of its child's cancellation, and is never kept.
  */
 import { CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { matchesEvent } from '../../../../machines/xstate/stateNodes.js';
 import { copyJson } from '../../model/packing/pack.js';
-import { parseAddress } from '../../model/state/instance.js';
+import { type Instance, parseAddress } from '../../model/state/instance.js';
 import type { Message } from '../../model/state/outbox.js';
 import type { ChartSkeleton } from '../../model/state/storedCharts.js';
 import { seedOf } from '../../sandbox/stepContext.js';
+import { cancellation } from '../../step/messages/links.js';
 import { keepEvents } from '../../step/stepRunner.js';
 import { DeadLetters } from '../applying/deadLetters.js';
-import { type Refusal, RejectedMessages } from '../applying/rejectedMessages.js';
+import { type LateOutput, type Refusal, RejectedMessages } from '../applying/rejectedMessages.js';
 
 /** The lengths from which one instance, and a whole group, keep no more messages. */
 export const keptLengthsMax = {
@@ -43,6 +45,15 @@ export class Level9RejectedMessages extends RejectedMessages {
       outgoing.returnToSender(message, reason, original as Message['original']);
     }
     return true;
+  }
+
+  override deliverLateOutput(
+    message: Message,
+    parent: Instance | undefined,
+    { output, ...child }: LateOutput,
+  ): boolean {
+    const bounce = { type: '@undelivered', ...child, reason: 'final', event: cancellation, output };
+    return this.deliverBounce({ ...message, event: JSON.stringify(bounce) }, parent);
   }
 
   protected override mayTake(): boolean {

@@ -27,6 +27,13 @@ class Level9Timers extends Timers {
 }
 
 class Level9Delivery extends MessageDelivery {
+  /** A group of a later level may have sent the flag, which the child must not store. */
+  override deliver(message: Message, heldSinceMs?: number): boolean {
+    if (message.link?.kind !== 'start') return super.deliver(message, heldSinceMs);
+    const { droppable: _, ...start } = message;
+    return super.deliver(start, heldSinceMs);
+  }
+
   protected override refusalOfEarly(): Refusal {
     return { reason: 'missing' };
   }

@@ -167,7 +167,7 @@ export interface Message {
   readonly isRetried?: true;
   /** The child that sent the original message, and its ancestors. Absent for the root. */
   readonly senders?: readonly number[];
-  /** Set if the message is dropped instead of kept. It needs level 10. */
+  /** Set if the message, or a started child's late output, is not kept. It needs level 10. */
   readonly droppable?: true;
   /** Below feature level 10, a message that no transition takes is ignored unless this is set. */
   readonly returnUnhandled?: true;
@@ -208,7 +208,7 @@ export interface Pause {
   readonly isCatchingUp?: true;
 }
 
-export interface ParentLink extends Link, Pick<Message, 'senders'> {
+export interface ParentLink extends Link, Pick<Message, 'senders' | 'droppable'> {
   /** Set once the child has received `@cancelled`. */
   readonly isCancelled?: true;
 }

@@ -642,7 +642,7 @@ export class ActorSystem implements SystemHost {
   #startChild(member: ActorRecord): void {
     if (member.link !== undefined) return;
     const { name, storedNames } = this.#options;
-    const { machine, key } = linkDefinitionOf(member.logic!.original)!;
+    const { machine, key, droppable } = linkDefinitionOf(member.logic!.original)!;
     const { input } = member.actor.getSnapshot() as { readonly input: unknown };
     const invocation = {
       parentAddress: addressOf(name, this.#key),
@@ -652,7 +652,7 @@ export class ActorSystem implements SystemHost {
     try {
       member.link = createLink({ machine: storedNames?.get(machine) ?? machine, key }, invocation);
       const start = messageToChild(member.link, 'start', { type: 'xstate.init', input });
-      this.#emit(member.parent!.number, start);
+      this.#emit(member.parent!.number, { ...start, ...(droppable && { droppable }) });
     } catch (error) {
       this.#stepError ??= asError(error);
     }

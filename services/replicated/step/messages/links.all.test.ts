@@ -27,9 +27,7 @@ const note: any = assign(({ context, event }: any) => ({
   seen: [
     ...context.seen,
     event.error ??
-      (event.reason && event.output
-        ? [event.reason, event.output]
-        : (event.reason ?? event.output)),
+      (event.type === '@lateOutput' ? ['late', event.output] : (event.reason ?? event.output)),
   ],
 }));
 
@@ -71,6 +69,7 @@ async function start(invoke: object = {}, level?: number) {
       initial: 'idle',
       on: {
         '@undelivered': { actions: note },
+        '@lateOutput': { actions: note },
         end: '.over',
         ping: { actions: sendToInstance('child', 'c', { type: 'finish' }, { create: false }) },
         spawn: { actions: spawnChild(instance('child'), { id: 'same' }) },
@@ -181,7 +180,7 @@ describe('a child instance', () => {
     const cause = name && { cause: { name, message: 'broken', code: 'BROKEN' } };
     const error = { name: 'Error', message: `child/c ${problem}`, machine: 'child', key: 'c' };
     // The repaired child finishes, although its parent has gone on.
-    const late = name === 'child' ? [['final', output]] : [];
+    const late = name === 'child' ? [['late', output]] : [];
     expect(await seen()).toEqual([{ ...error, code, ...cause }, ...late]);
   });
 
@@ -216,32 +215,26 @@ describe('a child instance', () => {
 });
 
 describe('an output that a parent has stopped waiting for', () => {
-  const returned = {
-    type: '@undelivered',
-    machine: 'child',
-    key: 'c',
-    event: { type: '@cancelled' },
-    reason: 'final',
-  };
+  const returned = { type: '@lateOutput', machine: 'child', key: 'c' };
 
   it.each([
     ['the child has ended', ['c finish']],
     ['the child has been removed', ['c finish', 'forget c']],
-  ])('returns with the cancellation if %s', async (_, steps) => {
+  ])('arrives if %s', async (_, steps) => {
     const { run, seen, show, history } = await start();
     await run('p go', 'pause p', 'd tell', ...steps, 'resume p');
-    expect([(await show('p')).value, await seen()]).toEqual(['idle', [['final', output]]]);
+    expect([(await show('p')).value, await seen()]).toEqual(['idle', [['late', output]]]);
     expect(await history('p')).toMatchObject([{ event: { type: 'leave' } }, { event: returned }]);
   });
 
-  it('returns if the child ends before it gets to the cancellation in its inbox', async () => {
+  it('arrives if the child ends before it gets to the cancellation in its inbox', async () => {
     const { run, seen, broken } = await start({ onError: undefined });
     await run('p go', 'pause p', 'd tell');
     broken.add('child');
     await run('c finish', 'resume p');
     broken.clear();
     await run('retry c');
-    expect(await seen()).toEqual([['final', output]]);
+    expect(await seen()).toEqual([['late', output]]);
   });
 
   it('reaches the nested machine that has invoked the child', async () => {
@@ -249,7 +242,7 @@ describe('an output that a parent has stopped waiting for', () => {
       initial: 'waiting',
       states: {
         waiting: { invoke: { src: instance('child', 'c') }, after: { 250: 'left' } },
-        left: { on: { '@undelivered': 'told' } },
+        left: { on: { '@lateOutput': 'told' } },
         told: {},
       },
     });
@@ -258,13 +251,23 @@ describe('an output that a parent has stopped waiting for', () => {
     expect([(await show('p')).children[0]!.value, await seen()]).toEqual(['told', []]);
   });
 
-  it('is in the history of a parent that has ended, and reaches onActionError', async () => {
-    const { run, history, errors } = await start();
+  it('is in the history of a parent that has ended, and is kept', async () => {
+    const { run, history, show } = await start();
     await run('p go', 'pause p', 'd close', 'c finish', 'resume p');
     expect((await history('p'))[1]).toMatchObject({ event: returned, isIgnored: true });
-    expect(errors).toMatchObject([
-      { code: 'MESSAGE_UNDELIVERED', undelivered: { ...returned, output } },
-    ]);
+    expect(await show('p')).toMatchObject({ deadLetters: 1 });
+  });
+
+  it('returns with the cancellation at feature level 9', async () => {
+    const { run, history } = await start({}, 9);
+    await run('p go', 'pause p', 'd tell', 'c finish', 'resume p');
+    const event = {
+      ...returned,
+      type: '@undelivered',
+      event: { type: '@cancelled' },
+      reason: 'final',
+    };
+    expect((await history('p'))[1]).toMatchObject({ event });
   });
 
   it('is only in the history if the child has received the cancellation', async () => {

@@ -20,8 +20,7 @@
  * spawned child whose parent has reached its end runs on, such as a mail of the parent's last step.
  *
  * A cancellation can cross the child's output. The parent then finds no running actor for that
- * output, and receives it as the bounce of the cancellation. The child itself could not send that
- * bounce, because it may have been removed by the time that the cancellation arrives.
+ * output, and receives it as `@lateOutput`. If no transition takes that, it becomes a dead letter.
  *
  * Any other outcome that the parent does not await is an ignored event in its history. One `retry`
  * of a parent counts for all children that have failed so far, and repeats a failed start with its

@@ -49,8 +49,6 @@ export interface UndeliveredEvent {
    * machine `threw` on the event, it left the event `unhandled`, or it is `missing`.
    */
   readonly reason: 'final' | 'failed' | 'threw' | 'unhandled' | 'missing';
-  /** If `event` is `@cancelled`, the output with which the child instance had already finished. */
-  readonly output?: unknown;
 }
 
 export type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);

@@ -21,7 +21,7 @@ export const linkLaws = {
   outcomes: 'Children Report Once',
   /** A child is told or stopped if, and only if, its parent has stopped it or is gone. */
   cancellations: 'Stopped Children Are Told',
-  /** The output of a child that has missed its cancellation reaches the parent, once. */
+  /** The output of a child that has missed its cancellation is taken or kept, once. */
   lateOutputs: 'Late Outputs Return',
   /** An output that waits in an inbox is not overtaken by a later deadline. */
   order: 'Inboxes Keep the Order of Time',
@@ -149,18 +149,17 @@ function linkMachines(
             ),
           ],
         },
-        '@undelivered': [
-          {
-            guard: ({ event }: any) => event.event.type === 'ping' && event.reason === 'missing',
-            actions: assign({ unreturned: ({ context }) => context.unreturned - 1 }),
-          },
-          {
-            guard: ({ event }: any) => event.event.type === '@cancelled',
-            actions: assign({
-              late: ({ context, event }: any) => [...context.late, event.output.id],
-            }),
-          },
-        ],
+        '@undelivered': {
+          guard: ({ event }: any) => event.event.type === 'ping' && event.reason === 'missing',
+          actions: assign({ unreturned: ({ context }) => context.unreturned - 1 }),
+        },
+        // The outputs of the other jobs must become dead letters.
+        '@lateOutput': {
+          guard: ({ event }: any) => /[02468]$/u.test(event.output.id),
+          actions: assign({
+            late: ({ context, event }: any) => [...context.late, event.output.id],
+          }),
+        },
       },
     },
     { actors },
@@ -333,9 +332,13 @@ class LinkRun {
 
   /** A parent that is forgotten takes its record with it. */
   #findLostOutput(): string | undefined {
-    for (const { name, state } of this.#instancesOf('parent')) {
+    for (const { address, name, state } of this.#instancesOf('parent')) {
       if (this.#forgottenParents.has(name.key)) continue;
-      const { jobs, late } = state.context;
+      const { jobs } = state.context;
+      const kept = this.#cluster.groups
+        .map((group) => this.#cluster.storeOf(group))
+        .flatMap((store) => (store.isServed(address) ? store.outbox.deadLetters.of(address) : []));
+      const late = [...state.context.late, ...kept.map((it) => JSON.parse(it.event).output?.id)];
       for (const id of Object.keys(jobs)) {
         const child = this.#childOf(id);
         const count = late.filter((it: string) => it === id).length;
