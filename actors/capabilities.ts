@@ -125,6 +125,8 @@ export const capabilities = {
   activitiesInDoubt: 10,
   /** A cancelled child instance stops, unless its chart names `@cancelled`. */
   stoppedChildren: 10,
+  /** An instance counts its invocations, so it repeats their keys after a restore. */
+  countedInvocations: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -1,12 +1,13 @@
 /** Chooses how steps are evaluated, by the version of the semantics that a log uses. */
 import { supports } from '../../../actors/capabilities.js';
 import { currentSteps, type StepSemantics } from '../step/evaluation/stepSemantics.js';
-import { legacySteps, level7Steps, level8Steps } from './legacy/legacySteps.js';
+import { legacySteps, level7Steps, level8Steps, level9Steps } from './legacy/legacySteps.js';
 
 const legacyByLevel: StepSemantics[] = [];
 
 export function stepSemanticsOf(semanticsLevel: number): StepSemantics {
-  if (supports(semanticsLevel, 'enteredStates')) return currentSteps;
+  if (supports(semanticsLevel, 'countedInvocations')) return currentSteps;
+  if (supports(semanticsLevel, 'enteredStates')) return level9Steps;
   if (supports(semanticsLevel, 'invocationKeys')) return level8Steps;
   if (supports(semanticsLevel, 'loggedResults')) return level7Steps;
   return (legacyByLevel[semanticsLevel] ??= legacySteps(semanticsLevel));

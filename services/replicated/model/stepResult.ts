@@ -37,6 +37,7 @@ export interface StepBase {
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
   readonly recordsWork?: boolean;
+  readonly countsInvocations?: boolean;
 }
 
 export interface StepResult {
@@ -98,7 +99,7 @@ export function timerDelayMs(delay: number): number {
   throw new Rejection('tooLarge', `a delay of ${delay} ms exceeds the limit of ${delayMsMax}`);
 }
 
-export type StartedActivity = Pick<Activity, 'id' | 'source' | 'input' | 'actor'>;
+export type StartedActivity = Pick<Activity, 'id' | 'source' | 'input' | 'actor' | 'uid'>;
 
 /**
  * A plain function action, bound to its arguments, for the leader to run after the step. It calls

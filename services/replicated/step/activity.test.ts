@@ -42,7 +42,7 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (place) => {
     const charge = activity(async (call) => calls.push(call), { workerOnly });
     await run(invoking(invoking(charge)), { storedAs: { order: 'purchase' } });
     const [call] = calls as [InstanceCall];
-    expect([call.machine, call.key, call.id.length]).toEqual(['order', 'eu/7', 35]);
+    expect([call.machine, call.key, call.id.length]).toEqual(['order', 'eu/7', 33]);
     expect(Object.keys(call).sort()).toEqual(['attempt', 'id', 'input', 'signal', 'token']);
   });
 

@@ -46,7 +46,7 @@ export class MachineCode {
     if (delivery !== undefined) return stepDraft(release, base, delivery, options);
     const { machine, key } = parseAddress(address);
     if (!step.isImplicit || !this.observesInput(machine))
-      return beginDraft(release, address, input, options);
+      return beginDraft(release, address, input, options, step.origin);
     return beginWithKey(
       key,
       (value) => beginDraft(release, address, { value }, options),

@@ -327,7 +327,7 @@ class Migration {
   packRoot(migrated: OldInstance): PackedState {
     const { status, output, error, history } = migrated;
     const { value, context, ...childIds } = this.#packMachine(0, this.#state, migrated);
-    const { actors, lastActor } = this.#state;
+    const { actors, lastActor, invocations } = this.#state;
     return {
       status,
       value,
@@ -338,6 +338,7 @@ class Migration {
       ...childIds,
       ...(actors === undefined ? {} : { actors: [...this.#actors.values()] }),
       ...(lastActor === undefined ? {} : { lastActor }),
+      ...(invocations === undefined ? {} : { invocations }),
     };
   }
 

@@ -31,6 +31,8 @@ export interface MachineStep extends Step {
   readonly input: { readonly value: unknown; readonly from: number } | undefined;
   /** Set if an event or a message creates the instance, which its machine may forbid. */
   readonly isImplicit?: boolean;
+  /** If a parent creates the instance: the id of their link. */
+  readonly origin?: string | undefined;
 }
 
 export type BackgroundWork = 'timers' | 'messages';

@@ -66,7 +66,7 @@ export class InstanceSteps {
   start(address: string, input: MachineStep['input'], seed: number, parent?: Link): void {
     const writer = this.#writer;
     try {
-      const initial = this.#begin(address, input, seed);
+      const initial = this.#begin(address, input, seed, false, parent?.id);
       writer.store(parent === undefined ? initial : { ...initial, parent });
       writer.trace(address, 'start', initEvent, initial);
     } catch (thrown) {
@@ -224,7 +224,13 @@ export class InstanceSteps {
     };
   }
 
-  #begin(address: string, input: MachineStep['input'], seed: number, isImplicit = false): Draft {
+  #begin(
+    address: string,
+    input: MachineStep['input'],
+    seed: number,
+    isImplicit: boolean,
+    origin?: string,
+  ): Draft {
     const { instanceCount, machinesVersion, lastNumber, receipts } = this.context.store;
     if (receipts.isKeyUsed(address)) throw usedKeyRejection(address);
     if (instanceCount >= limits.instancesMax)
@@ -239,6 +245,7 @@ export class InstanceSteps {
       delivery: undefined,
       input,
       isImplicit,
+      origin,
     };
     try {
       return this.run(step, this.context.code.compute);

@@ -5,6 +5,7 @@ import { supports } from '../../../../actors/capabilities.js';
 import { copyJson, pack, unpack } from '../../model/packing/pack.js';
 import { actorSystemSemantics } from '../../model/semanticsVersions.js';
 import { largeStateLengthMin, withLargeMark } from '../../model/state/instance.js';
+import { rankedKeyOf } from '../../model/state/invocationKey.js';
 import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import type { StepContext } from '../../sandbox/stepContext.js';
@@ -29,9 +30,16 @@ import {
 } from './nondeterminismGuards.js';
 import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
 
+/** The steps at feature level 9, where the key of an invocation depends on its log time. */
+export const level9Steps: StepSemantics = {
+  ...currentSteps,
+  countsInvocations: false,
+  identify: (address, number, atMs) => ({ number, uid: rankedKeyOf(address, number, atMs) }),
+};
+
 /** The steps at feature level 8, where a deploy runs no entry actions. */
 export const level8Steps: UpgradeSemantics = {
-  ...currentSteps,
+  ...level9Steps,
   entersStates: false,
   loggedMatcher: level8Matcher,
 };

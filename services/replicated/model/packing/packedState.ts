@@ -43,7 +43,15 @@ export interface PackedState extends PackedMachineState {
   readonly actors?: readonly PackedActor[];
   /** The highest actor number assigned so far. The root has the number 0. */
   readonly lastActor?: number;
+  /** Absent below feature level 10, after the end, and if the machine has nothing to invoke. */
+  readonly invocations?: Invocations;
 }
+
+/** What the keys of an instance's invocations derive from; see `state/invocationKey.ts`. */
+export type Invocations = readonly [
+  origin: string,
+  ...counts: (readonly [source: string, count: number])[],
+];
 
 /** The other end of a link between a parent and a child instance; see `messages/links.ts`. */
 export interface Link {

@@ -77,6 +77,8 @@ export interface Activity {
   readonly trace?: string;
   /** The idempotency key (`invocationKey.ts`). Below feature level 8, the first claim adds it. */
   readonly uid?: string;
+  /** The age of the invocation, which a move or a repair keeps. It needs feature level 10. */
+  readonly rank?: string;
   /** Absent until the first claim. */
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */

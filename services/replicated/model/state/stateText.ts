@@ -11,10 +11,10 @@ const heads = new Map<string, StateHead>();
 const headsMax = 1_024;
 /** A longer state is parsed only when one of its fields is read. */
 const parsedLengthMax = 1_024;
-const stateFields =
-  'status value context output error history order childIds finishedWork actors lastActor'.split(
-    ' ',
-  );
+const stateFields = [
+  ...'status value context output error history order childIds finishedWork'.split(' '),
+  ...'actors lastActor invocations'.split(' '),
+];
 
 /** Returns the status and the value of a state. Equal states share the object: never change it. */
 export function headOf(text: string): StateHead {

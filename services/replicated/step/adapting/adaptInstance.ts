@@ -239,7 +239,8 @@ class InstanceUpgrade {
     const state = this.#actors.size === 0 ? root : { ...root, actors: [...this.#actors.values()] };
     const options = { ...this.#options, lastNumber: this.#lastNumber };
     const base = { ...this.#base, timers, activities };
-    const stepBase = { key: this.#key, state, timers, activities };
+    const { countsInvocations } = options.semantics;
+    const stepBase = { key: this.#key, state, timers, activities, countsInvocations };
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const step = (time: TransitionTime) => {
       const run = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);

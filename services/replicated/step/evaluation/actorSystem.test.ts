@@ -402,7 +402,8 @@ describe('a limit holds exactly', () => {
     })),
     sendTo(({ context }: any) => context.first, go),
   ];
-  const emptyLength = instanceOf({ context: { text: '' } }).stored.text.length;
+  const emptyLength = instanceOf({ context: { text: '' } }, { work: activity(async () => {}) })
+    .stored.text.length;
 
   it.each<[LimitOverrides, number, (count: number) => unknown]>([
     [{ actorsMax: 2 }, 2, (n) => times(n, (id) => spawnChild('idle', { id }))],

@@ -50,6 +50,7 @@ import { copyPacked, type Packed, pack, unpack } from '../../model/packing/pack.
 import { plainDataExtension, withActors } from '../../model/packing/packExtensions.js';
 import {
   type FinishedWork,
+  type Invocations,
   type Link,
   type PackedActor,
   type PackedMachineState,
@@ -62,6 +63,7 @@ import {
 } from '../../model/packing/packedState.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Activity, addressOf, emptyList } from '../../model/state/instance.js';
+import { countInvocation, originOf } from '../../model/state/invocationKey.js';
 import {
   type ActivityEvent,
   activityEventTypes,
@@ -73,7 +75,7 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from '../../model/stepResult.js';
-import { now, reportTransitions } from '../../sandbox/stepContext.js';
+import { now, reportTransitions, running } from '../../sandbox/stepContext.js';
 import {
   cancellationOf,
   createLink,
@@ -119,6 +121,13 @@ export interface SystemOptions {
   readonly root: HostedChart;
   /** If set to `'leader'`, side effects are allowed, and the leader runs them. */
   readonly effects: 'leader' | undefined;
+  /** Whether the machine has any activity or child instance. */
+  readonly mayInvoke: boolean;
+}
+
+export interface Creation extends Pick<StepBase, 'countsInvocations'> {
+  /** The origin of a child instance; see `invocationKey.ts`. */
+  readonly origin?: string | undefined;
 }
 
 interface ActorRecord {
@@ -156,6 +165,8 @@ export class ActorSystem implements SystemHost {
   #phase: 'restoring' | 'stepping' | 'over' = 'stepping';
   #lastActorNumber = -1;
   #newActorNumber = 0;
+  /** Undefined if the instance does not count its invocations. */
+  #invocations: Invocations | undefined;
   #sendCount = 0;
   #sendDepth = 0;
   #deliveredEvent: EventObject | undefined;
@@ -187,7 +198,8 @@ export class ActorSystem implements SystemHost {
     this.#references = { extension, referenceTo };
   }
 
-  begin(input: unknown): StepResult {
+  begin(input: unknown, { countsInvocations, origin }: Creation = {}): StepResult {
+    if (countsInvocations) this.#beginCounting(origin === undefined ? undefined : [origin]);
     const root = this.#system.createRoot(this.#options.root.machine, this.#key, input);
     root.subscribe(errorObserver);
     root.start();
@@ -357,6 +369,7 @@ export class ActorSystem implements SystemHost {
     const { state, activities } = withActivityActors(base);
     const { actors = [], lastActor = 0 } = state;
     this.#lastActorNumber = lastActor;
+    if (base.countsInvocations) this.#beginCounting(state.invocations);
     const { root: logic } = this.#options;
     const root = this.#createIdleRoot();
     for (const packed of actors) this.#restoreChild(packed);
@@ -370,6 +383,24 @@ export class ActorSystem implements SystemHost {
     for (const packed of actors) this.#restoreSnapshot(packed, inputs!.get(packed.number));
     this.#phase = 'stepping';
     return activities === base.activities ? base : { ...base, activities };
+  }
+
+  /** An instance that has no origin yet gets it from this step. */
+  #beginCounting(known: Invocations | undefined): void {
+    if (!this.#options.mayInvoke) return;
+    const { at, seed } = running.step!.context;
+    this.#invocations = known ?? [originOf(this.#address, at, seed)];
+  }
+
+  /** Counts an invocation, and returns its digest. */
+  #count(source: string, input: Packed | undefined): string {
+    const counted = countInvocation(this.#invocations!, this.#address, source, input);
+    this.#invocations = counted.invocations;
+    return counted.digest;
+  }
+
+  get #address(): string {
+    return addressOf(this.#options.name, this.#key);
   }
 
   #createIdleRoot(): ActorRecord {
@@ -641,15 +672,22 @@ export class ActorSystem implements SystemHost {
   /** Starts the instance that an actor stands for, unless it has been started. */
   #startChild(member: ActorRecord): void {
     if (member.link !== undefined) return;
-    const { name, storedNames } = this.#options;
+    const { storedNames } = this.#options;
     const { machine, key, droppable } = linkDefinitionOf(member.logic!.original)!;
     const { input } = member.actor.getSnapshot() as { readonly input: unknown };
-    const invocation = {
-      parentAddress: addressOf(name, this.#key),
-      actorNumber: member.number,
-      input,
-    };
     try {
+      const digest =
+        this.#invocations &&
+        this.#count(
+          activitySource(pathOf(member)),
+          pack(input, `the input of ${member.actor.id}`, plainDataExtension),
+        );
+      const invocation = {
+        parentAddress: this.#address,
+        actorNumber: member.number,
+        input,
+        digest,
+      };
       member.link = createLink({ machine: storedNames?.get(machine) ?? machine, key }, invocation);
       const start = messageToChild(member.link, 'start', { type: 'xstate.init', input });
       this.#emit(member.parent!.number, { ...start, ...(droppable && { droppable }) });
@@ -706,8 +744,11 @@ export class ActorSystem implements SystemHost {
     // An event for an activity may contain actor references, to which the activity can send later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
     const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
-    return {
-      state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
+    const state: Writable<PackedState> = isChanged
+      ? this.#packState(root, base?.timers ?? [])
+      : base.state;
+    const result = {
+      state,
       isChanged,
       handled: this.#isHandled,
       replyJson: this.#hasCaller ? encodeReply(this.#reply?.value) : undefined,
@@ -720,6 +761,10 @@ export class ActorSystem implements SystemHost {
       effects: this.#effects.length === 0 ? emptyList : this.#effects,
       activityEvents,
     };
+    // The counts are complete only now, with those of the started activities.
+    if (isChanged && status === 'active' && this.#invocations)
+      state.invocations = this.#invocations;
+    return result;
   }
 
   /**
@@ -783,7 +828,11 @@ export class ActorSystem implements SystemHost {
         input === undefined
           ? {}
           : { input: pack(input, `the input of ${id}`, this.#references.extension) };
-      started.push({ id, source: activitySource(pathOf(member)), ...packed, actor: number });
+      const source = activitySource(pathOf(member));
+      const activity: Writable<StartedActivity> = { id, source, ...packed, actor: number };
+      if (this.#invocations !== undefined)
+        activity.uid = `${this.#invocations[0]}-${this.#count(source, activity.input)}`;
+      started.push(activity);
     }
     return started;
   }

@@ -59,6 +59,17 @@ export function childLogic(parent: HostedLogic | undefined, src: string): Hosted
   return logic === undefined ? undefined : hostLogic(logic);
 }
 
+/** Whether some logic, or any logic below it, is an activity or stands for a child instance. */
+export function mayInvoke({ original }: HostedLogic): boolean {
+  // A set also visits the items that the loop adds, and visits a recursive machine only once.
+  const logics = new Set<AnyActorLogic>([original]);
+  for (const logic of logics) {
+    if (isMachine(logic)) for (const child of childLogicsOf(logic).values()) logics.add(child);
+    else if (logicKindOf(logic) !== 'reducer') return true;
+  }
+  return false;
+}
+
 /** Encodes the `src` names on the path from the root actor to an activity as one string. */
 export function activitySource(path: readonly string[]): string {
   return path.length === 1 ? path[0]! : JSON.stringify(path);

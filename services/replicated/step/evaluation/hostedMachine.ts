@@ -13,8 +13,8 @@ import { type PackedState, resolveSnapshot } from '../../model/packing/packedSta
 import type { Delivery, StepBase, StepResult } from '../../model/stepResult.js';
 import { enterSandbox, withLoopStates } from '../../sandbox/sandbox.js';
 import { adoptEarlyDate, type StepContext } from '../../sandbox/stepContext.js';
-import { ActorSystem, type SystemOptions } from './actorSystem.js';
-import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
+import { ActorSystem, type Creation, type SystemOptions } from './actorSystem.js';
+import { type HostedChart, hostLogic, logicAtSource, mayInvoke } from './hostedLogic.js';
 
 export interface HostedMachineOptions extends Pick<SystemOptions, 'storedNames'> {
   readonly name: string;
@@ -37,16 +37,30 @@ export class HostedMachine {
     this.chart = hostLogic(machine) as HostedChart;
     this.inputFor = input;
     this.traps = traps;
-    this.#systemOptions = { name, root: this.chart, effects, storedNames };
+    this.#systemOptions = {
+      name,
+      root: this.chart,
+      effects,
+      storedNames,
+      mayInvoke: mayInvoke(this.chart),
+    };
   }
 
   /** Without `input`, the `input` option supplies it. Errors from the machine propagate. */
-  begin(key: string, context: StepContext, input?: { readonly value: unknown }): StepResult {
+  begin(
+    key: string,
+    context: StepContext,
+    input?: { readonly value: unknown },
+    creation?: Creation,
+  ): StepResult {
     const salt = `${this.name}/begin ${key}`;
     const leave = enterSandbox(context, salt, undefined, `${this.name}/${key}`);
     try {
       adoptEarlyDate();
-      return this.createSystem(key).begin(input === undefined ? this.inputFor(key) : input.value);
+      return this.createSystem(key).begin(
+        input === undefined ? this.inputFor(key) : input.value,
+        creation,
+      );
     } catch (error) {
       throw withLoopStates(error);
     } finally {

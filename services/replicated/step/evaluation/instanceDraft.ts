@@ -35,16 +35,21 @@ export interface DraftOptions {
   readonly assertSupported?: (result: StepResult) => void;
 }
 
-/** Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. */
+/**
+ * Computes the initial state. Without `input`, the `input` option of `replicate` supplies it. Only
+ * a child instance is given its `origin`.
+ */
 export function beginDraft(
   release: MachineRelease,
   address: string,
   input: { readonly value: unknown } | undefined,
   options: DraftOptions,
+  origin?: string,
 ): ComputedDraft {
   const { machine, key } = parseAddress(address);
+  const { countsInvocations } = options.semantics;
   const runner = options.semantics.runnerOf(release.machines.get(machine)!);
-  const result = runner.begin(key, options.stepContext, input);
+  const result = runner.begin(key, options.stepContext, input, { countsInvocations, origin });
   const base = { address, text: '', timers: [], activities: [], release: release.version };
   return applyStep(base, result, release, options);
 }
@@ -68,7 +73,8 @@ export function stepDraft(
   const runner = (hosted && semantics.runnerOf(hosted))!;
   const from = (state: PackedState): StepBase => {
     if (state.status !== 'active') throw inactiveInstanceError(base);
-    return { key, state, timers, activities, recordsWork: semantics.recordsWork };
+    const { recordsWork, countsInvocations } = semantics;
+    return { key, state, timers, activities, recordsWork, countsInvocations };
   };
   const isCached = text.length >= semantics.cachedLengthMin && base.release === release.version;
   let result: EncodedResult;

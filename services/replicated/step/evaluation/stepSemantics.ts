@@ -16,7 +16,7 @@ import {
   type Timer,
   withLargeMark,
 } from '../../model/state/instance.js';
-import { invocationKeyOf } from '../../model/state/invocationKey.js';
+import { rankAt } from '../../model/state/invocationKey.js';
 import type { Delivery } from '../../model/stepResult.js';
 import { enterSandbox } from '../../sandbox/sandbox.js';
 import { migrateState } from '../machineVersions.js';
@@ -24,7 +24,7 @@ import type { HostedMachine } from './hostedMachine.js';
 
 export type MachineRunner = Pick<HostedMachine, 'begin' | 'deliver'>;
 
-type ActivityIdentity = Pick<Activity, 'number' | 'uid'>;
+type ActivityIdentity = Pick<Activity, 'number' | 'uid' | 'rank'>;
 
 export interface StepSemantics {
   readonly runnerOf: (machine: HostedMachine) => MachineRunner;
@@ -35,6 +35,8 @@ export interface StepSemantics {
   readonly migrateForStep: typeof migrateState;
   /** Whether a state keeps the record of `finishedWork.ts`. */
   readonly recordsWork: boolean;
+  /** Whether the keys of activities and links come from the counts of `invocationKey.ts`. */
+  readonly countsInvocations: boolean;
   /** Whether a deploy runs the entry actions of the states that it makes active. */
   readonly entersStates: boolean;
   /** The length from which a state is cached between steps. */
@@ -46,7 +48,7 @@ export interface StepSemantics {
   /** Converts a state's JSON to its stored text. */
   readonly mark: (json: string) => string;
   readonly digestOf: (payload: Parameters<typeof payloadDigestOf>[0]) => object | undefined;
-  /** Returns the fields that identify a new activity. */
+  /** Returns the fields that identify a new activity, besides those that its step has set. */
   readonly identify: (address: string, number: number, logTimeMs: number) => ActivityIdentity;
   readonly addTimer: (timers: readonly Timer[], timer: Timer) => readonly Timer[];
 }
@@ -57,6 +59,7 @@ export const currentSteps: StepSemantics = {
   migrate: migrateState,
   migrateForStep: migrateState,
   recordsWork: true,
+  countsInvocations: true,
   entersStates: true,
   cachedLengthMin: largeStateLengthMin,
   copy: copyPacked,
@@ -69,6 +72,6 @@ export const currentSteps: StepSemantics = {
   },
   mark: (json) => withLargeMark(json, markedLengthMin),
   digestOf: payloadDigestOf,
-  identify: (address, number, atMs) => ({ number, uid: invocationKeyOf(address, number, atMs) }),
+  identify: (_, number, atMs) => ({ number, rank: rankAt(atMs, number) }),
   addTimer: (timers, timer) => timers.concat(timer),
 };

@@ -3,7 +3,8 @@
  *
  * A link has an id that no other invocation shares. The parent keeps it in the actor that stands
  * for the child, and the child in its field `parent`. Each message carries the id, so none reaches
- * a later instance with the same key.
+ * a later instance with the same key. A parent that is restored from a backup makes the same id
+ * again (`state/invocationKey.ts`).
  *
  * | message   | to     | sent when                                                    |
  * | --------- | ------ | ------------------------------------------------------------ |
@@ -62,6 +63,8 @@ interface Invocation {
   readonly parentAddress: string;
   readonly actorNumber: number;
   readonly input: unknown;
+  /** The digest of `invocationKey.ts`. Absent below feature level 10. */
+  readonly digest?: string | undefined;
 }
 
 /** A generated key begins with the parent's key, unless that is longer than this. */
@@ -71,7 +74,8 @@ const inheritedKeyLengthMax = 200;
 export function createLink({ machine, key: given }: LinkDefinition, invocation: Invocation): Link {
   const { parentAddress, actorNumber, input } = invocation;
   const { at, seed } = running.step!.context;
-  const id = formatDigest(digestOf(parentAddress, ` ${at} ${seed} ${actorNumber}`));
+  const id =
+    invocation.digest ?? formatDigest(digestOf(parentAddress, ` ${at} ${seed} ${actorNumber}`));
   const parentKey = parseAddress(parentAddress).key;
   const generated = parentKey.length > inheritedKeyLengthMax ? id : `${parentKey}-${id}`;
   const key: unknown =

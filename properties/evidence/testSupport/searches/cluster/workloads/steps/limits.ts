@@ -51,7 +51,8 @@ const uses = {
   stateLengthMax: [
     700,
     (enqueue, n) => {
-      const empty = { status: 'active', value: 'open', context: { text: '', count: 1 } };
+      const [context, invocations] = [{ text: '', count: 1 }, ['o'.repeat(16)]];
+      const empty = { status: 'active', value: 'open', context, invocations };
       enqueue.assign({ text: 'x'.repeat(n - JSON.stringify(empty).length) });
     },
   ],
