@@ -127,6 +127,8 @@ export const capabilities = {
   stoppedChildren: 10,
   /** An instance counts its invocations, so it repeats their keys after a restore. */
   countedInvocations: 10,
+  /** The fencing tokens of activities and recipes keep up with the log time. */
+  timedTokens: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -272,7 +272,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   tick(logTimeMs: number, index = this.#lastIndex): void {
-    this.#beginCall(undefined, index).tick(logTimeMs);
+    this.#beginCall(undefined, index).tick(logTimeMs, index);
     if (this.#leaderTasks) this.#diagnostics.checkTimers(this.#context.store, logTimeMs);
     this.#endCall();
   }

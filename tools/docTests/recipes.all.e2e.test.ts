@@ -15,17 +15,19 @@ function linesOf(program: string): readonly string[] {
   return stdout.trimEnd().split('\n');
 }
 
+const tokenIn = (line: string): number => Number(/\d+$/u.exec(line)![0]);
+
 describe('the recipes', () => {
   it('fence a lock: the resource rejects a stalled holder', () => {
     const lines = linesOf('fencedLock.js');
-    // On a busy machine, Ann's short lease can end before its reply arrives, and she gets another.
-    const ann = Number(/\d+$/u.exec(lines[0]!)![0]);
+    const [ann, bob] = [tokenIn(lines[0]!), tokenIn(lines[1]!)];
+    expect(bob).toBeGreaterThan(ann);
     expect(lines).toEqual([
       `printer: page 1 of ann, with token ${ann}`,
-      `printer: page 1 of bob, with token ${ann + 1}`,
+      `printer: page 1 of bob, with token ${bob}`,
       'bob still has the lock',
-      `printer: rejected "page 2 of ann", token ${ann} is older than ${ann + 1}`,
-      `printer: page 2 of bob, with token ${ann + 1}`,
+      `printer: rejected "page 2 of ann", token ${ann} is older than ${bob}`,
+      `printer: page 2 of bob, with token ${bob}`,
     ]);
   });
 
@@ -33,8 +35,7 @@ describe('the recipes', () => {
     const lines = linesOf('electedCron.js');
     const leaders = lines.filter((line) => line.includes(' leads, with token '));
     expect(leaders).toHaveLength(2);
-    expect(leaders[0]).toMatch(/ token 1$/u);
-    expect(leaders[1]).toMatch(/ token 2$/u);
+    expect(tokenIn(leaders[1]!)).toBeGreaterThan(tokenIn(leaders[0]!));
     const reports = lines.flatMap((line) => {
       const [, writer, tick, token] =
         /^(\w+) writes the report of (\S+), with token (\d+)$/u.exec(line) ?? [];

@@ -14,7 +14,13 @@ import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
 import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { slow } from '../../../properties/evidence/testSupport/sampling.js';
 import { shardOfAddress } from '../../replicated/model/state/shardMapping.js';
+import { acquire } from '../../replicated/recipes/acquire.js';
+import { cron } from '../../replicated/recipes/cron.js';
+import { queue } from '../../replicated/recipes/queue.js';
+import { queueOf } from '../../replicated/recipes/queueClient.js';
+import { lock } from '../../replicated/recipes/semaphore.js';
 import { replicate } from '../../replicated/replicate.js';
+import { activity } from '../../replicated/step/activity.js';
 import { fromShardReducer } from '../../sharding/shards/fromShardReducer.js';
 import { shardsAt } from '../../sharding/shards/moveShards.js';
 import { jsonShardCodec } from '../../sharding/shards/shardCodec.js';
@@ -175,6 +181,72 @@ describe('the backup of one group', () => {
     expect(openCount).toBe(1);
     await chunks.return();
     await eventually(() => expect(openCount).toBe(0));
+  });
+});
+
+describe('restored instances', () => {
+  const work = activity(async ({ id, token }) => ({ id, token }));
+  const onDone = { target: 'idle', actions: assign(({ event }: any) => event.output) };
+  const states = {
+    idle: { on: { run: 'running', end: 'ended' } },
+    running: { invoke: { src: work, onDone } },
+    ended: { type: 'final' },
+  };
+  const job = createMachine({ context: {}, initial: 'idle', states } as any);
+  const machines = replicate({ job, lock, queue, cron });
+
+  async function runJob(server: AnyServer): Promise<{ id: string; token: number }> {
+    const logic = machines.actor(server, 'job', 'a');
+    await logic.execute({ type: 'run' });
+    await eventually(async () => expect((await logic.read()).value).toBe('idle'));
+    return (await logic.read()).context as never;
+  }
+
+  /** Takes a fencing token from an activity, and one from each recipe. */
+  async function tokensOf(server: AnyServer): Promise<readonly number[]> {
+    const grant = await acquire(machines.actor(server, 'lock', 'a'));
+    await grant.release();
+    const items = queueOf(machines.actor(server, 'queue', 'a'));
+    await items.push('item');
+    const item = await items.take();
+    await item.acknowledge();
+    const schedule = machines.actor(server, 'cron', 'a');
+    const claim = { claim: 'c', runner: 'r', leaseMs: timeoutMs, mayRepeat: false };
+    await schedule.start();
+    const tickMs = (await schedule.read()).context.lastMs + 1;
+    await eventually(() => expect(clock.wallMs()).toBeGreaterThan(tickMs));
+    const { snapshot } = await schedule.execute({ type: 'claim', tickMs, atMs: tickMs, ...claim });
+    const { lastToken } = snapshot.context;
+    await schedule.execute({ type: 'done', claim: 'c', token: lastToken });
+    return [(await runJob(server)).token, grant.token, item.token, lastToken];
+  }
+
+  async function startJob(holdLevel?: number): Promise<AnyServer> {
+    const server = await start(machines, memoryStore({ defer }), holdLevel);
+    await machines.actor(server, 'job', 'a').start();
+    return server;
+  }
+
+  it('repeat the id of an activity that came after the backup', slow, async () => {
+    const original = await startJob();
+    const bytes = await bytesOf(original);
+    const [first, second] = [await runJob(original), await runJob(original)];
+    expect((await runJob(await start(machines, await restored(bytes)))).id).toBe(first.id);
+    expect(second.id).not.toBe(first.id);
+  });
+
+  it('get higher fencing tokens than the original has issued', slow, async () => {
+    const original = await startJob();
+    const bytes = await bytesOf(original);
+    await tokensOf(original);
+    const lost = await tokensOf(original);
+    const next = await tokensOf(await start(machines, await restored(bytes)));
+    expect(next.map((token, n) => token > lost[n]!)).toEqual([true, true, true, true]);
+  });
+
+  it('count their fencing tokens from 1 at feature level 9', slow, async () => {
+    const [ofActivity, ...ofRecipes] = await tokensOf(await startJob(9));
+    expect([ofActivity! < 1_000, ofRecipes]).toEqual([true, [1, 1, 1]]);
   });
 });
 

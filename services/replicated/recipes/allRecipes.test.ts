@@ -31,7 +31,7 @@ describe('on one cluster', () => {
     expect(await tryAcquire(printer)).toBeUndefined();
     await ann.release();
     await using bob = await next;
-    expect(bob.token).toBe(ann.token + 1);
+    expect(bob.token).toBeGreaterThan(ann.token);
     await waitFor(watching, (snapshot) => holdersOf(snapshot)[0]?.holder === 'bob');
     watching.stop();
 
@@ -56,7 +56,7 @@ describe('on one cluster', () => {
       await runCron(job, run, { schedule: every(50), signal });
       return term.token;
     });
-    expect(token).toBe(1);
+    expect(token).toBeGreaterThan(0);
     expect(ticks.every((tick) => tick % 50 === 0)).toBe(true);
     expect(new Set(ticks).size).toBe(3);
   });

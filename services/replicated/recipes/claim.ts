@@ -7,7 +7,7 @@
  */
 
 import { minOf } from '../../../machines/basics/arrays.js';
-import { now } from '../sandbox/stepContext.js';
+import { now, running } from '../sandbox/stepContext.js';
 
 /** A client's lease on a resource, such as a lock. It expires unless the client renews it. */
 export interface Claim {
@@ -38,6 +38,11 @@ export function createClaim({ claim, leaseMs }: { claim: string; leaseMs: number
 /** Moves a claim's expiry to the expiry of `renewal`, unless that would shorten the lease. */
 export function extendClaim<T extends Claim>(current: T, renewal: Claim): T {
   return { ...current, untilMs: Math.max(current.untilMs, renewal.untilMs) };
+}
+
+/** Returns a fencing token above `lastToken`, and above those that a restore has undone. */
+export function tokenAfter(lastToken: number): number {
+  return Math.max(lastToken + 1, running.step?.context.tokenFloor ?? 0);
 }
 
 export function validateName(field: string, name: string): string {

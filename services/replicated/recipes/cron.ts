@@ -12,7 +12,14 @@
  */
 import { assign, setup } from 'xstate';
 import { now } from '../sandbox/stepContext.js';
-import { type Claim, createClaim, extendClaim, msUntilFirstExpiry, validateName } from './claim.js';
+import {
+  type Claim,
+  createClaim,
+  extendClaim,
+  msUntilFirstExpiry,
+  tokenAfter,
+  validateName,
+} from './claim.js';
 
 /** The execution of a cron job that is in progress, with the lease of the client that runs it. */
 export interface CronRun extends Claim {
@@ -128,7 +135,7 @@ function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronCo
   if (!(Number.isSafeInteger(tickMs) && Number.isSafeInteger(atMs) && tickMs <= atMs)) {
     throw new RangeError(`tickMs, atMs: expected integer times in order, got ${tickMs}, ${atMs}`);
   }
-  const token = context.lastToken + 1;
+  const token = tokenAfter(context.lastToken);
   const lapses = tickMs === context.owedMs ? (context.lapses ?? 0) : 0;
   return {
     // Use the earlier of the client's time and the log's time, so that a fast clock on the client

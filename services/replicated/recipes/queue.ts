@@ -6,7 +6,14 @@
  * later items, with a higher token.
  */
 import { assign, setup } from 'xstate';
-import { type Claim, createClaim, extendClaim, isExpired, msUntilFirstExpiry } from './claim.js';
+import {
+  type Claim,
+  createClaim,
+  extendClaim,
+  isExpired,
+  msUntilFirstExpiry,
+  tokenAfter,
+} from './claim.js';
 
 /** An item that is ready for delivery. */
 export interface QueueItem {
@@ -123,7 +130,7 @@ function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueC
   }
   const [first, ...remainingItems] = ready;
   if (first === undefined) return context;
-  const token = lastToken + 1;
+  const token = tokenAfter(lastToken);
   return {
     lastToken: token,
     ready: remainingItems,

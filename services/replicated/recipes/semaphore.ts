@@ -13,6 +13,7 @@ import {
   extendClaim,
   isExpired,
   msUntilFirstExpiry,
+  tokenAfter,
   validateName,
 } from './claim.js';
 
@@ -179,11 +180,12 @@ function dropExpired(context: SemaphoreContext): SemaphoreContext {
 
 function grantFreePermits(context: SemaphoreContext, permits: number): SemaphoreContext {
   const freePermitCount = Math.max(0, permits - context.holders.length);
+  const firstToken = tokenAfter(context.lastToken);
   const newHolders = context.waiters
     .slice(0, freePermitCount)
-    .map((client, index) => ({ ...client, token: context.lastToken + 1 + index }));
+    .map((client, index) => ({ ...client, token: firstToken + index }));
   return {
-    lastToken: context.lastToken + newHolders.length,
+    lastToken: newHolders.at(-1)?.token ?? context.lastToken,
     holders: [...context.holders, ...newHolders],
     waiters: context.waiters.slice(newHolders.length),
   };

@@ -12,6 +12,8 @@ export interface StepContext {
   /** Log time, in ms since the Unix epoch. */
   readonly at: number;
   readonly seed: number;
+  /** The lowest fencing token that a recipe may issue. It is 0 below feature level 10. */
+  readonly tokenFloor?: number;
   /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
   /**

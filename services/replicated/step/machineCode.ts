@@ -1,5 +1,7 @@
 /** This server's code for the version of the machines that its log uses. */
 
+import { supports } from '../../../actors/capabilities.js';
+import { floorAt } from '../model/logTimeFloor.js';
 import type { Packed } from '../model/packing/pack.js';
 import { parseState } from '../model/packing/packedState.js';
 import {
@@ -74,8 +76,9 @@ export class MachineCode {
   }
 
   stepContext(seed: number): StepContext {
-    const { logTimeMs: at, isSimulated, onTransitions } = this.host;
-    return { at, seed, isSimulated, runsOnce: this.runsOnce, onTransitions };
+    const { logTimeMs: at, isSimulated, onTransitions, store } = this.host;
+    const tokenFloor = supports(store.semanticsLevel, 'timedTokens') ? floorAt(at) : 0;
+    return { at, seed, tokenFloor, isSimulated, runsOnce: this.runsOnce, onTransitions };
   }
 
   draftOptions(seed: number, lastNumber: number): DraftOptions {

@@ -557,7 +557,7 @@ const clusterMutants: readonly Mutant[] = [
     'lock-token-repeats',
     'A lock gives the same token again.',
     ['Fenced Grants (lock)', 'Fenced Grants (pool)', 'One Holder at a Time'],
-    ['recipes/semaphore.ts', 'context.lastToken + newHolders.length', 'context.lastToken'],
+    ['recipes/semaphore.ts', 'newHolders.at(-1)?.token ?? context.lastToken', 'context.lastToken'],
   ),
   mutant(
     'lease-without-margin',

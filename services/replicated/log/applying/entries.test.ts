@@ -113,7 +113,7 @@ function setUp(rules: number = newestSemantics) {
     entry,
     apply,
     parts: entries.parts,
-    tick: (at: number) => entries.tick((entry.at = at)),
+    tick: (at: number) => entries.tick((entry.at = at), entry.index),
     send: (event: string | object, fields: object = {}) =>
       apply({ event: eventOf(event), ...fields }),
     sendAll: (events: (string | object)[], fields: object = {}) =>

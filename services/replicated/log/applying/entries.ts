@@ -10,6 +10,7 @@
 import { type AppliedEntry, CannotApply } from '../../../../actors/applying/stateMachine.js';
 import { type Capability, supports } from '../../../../actors/capabilities.js';
 import { limits } from '../../model/limits.js';
+import { floorAt } from '../../model/logTimeFloor.js';
 import { withBareTags, withBuffers } from '../../model/packing/tagPaths.js';
 import { Rejection } from '../../model/rejection.js';
 import { encodeRejection } from '../../model/rejectionCodec.js';
@@ -49,6 +50,7 @@ export class Entries {
     this.begin();
     try {
       const command = this.parse(request);
+      if (command === undefined || !isDecision(command)) this.#raiseTokens(at, index);
       if (command === undefined)
         return events.replyOf(events.send(request as InstanceCommand, index, at), index);
       if (command.kind === 'send') return events.withBatchHint(events.sendAll(command, index, at));
@@ -68,10 +70,11 @@ export class Entries {
   }
 
   /** Applies an entry that has no command. */
-  tick(logTimeMs: number): void {
+  tick(logTimeMs: number, index: number): void {
     const { context, timers, upgrader } = this.parts;
     context.workSinceTick = 0;
     this.begin();
+    this.#raiseTokens(logTimeMs, index);
     timers.fireDue(logTimeMs, limits.firedPerTickMax);
     upgrader.sweep();
     this.#finish();
@@ -115,6 +118,13 @@ export class Entries {
       throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
     store.semanticsLevel = Math.max(rules, store.semanticsLevel);
+  }
+
+  /** Keeps the token of a claim in this entry at or above the floor of its time. */
+  #raiseTokens(logTimeMs: number, index: number): void {
+    const { store } = this.parts.context;
+    if (supports(store.semanticsLevel, 'timedTokens'))
+      store.tokenOffset = Math.max(store.tokenOffset, floorAt(logTimeMs) - index);
   }
 
   #finish(): void {

@@ -68,9 +68,9 @@ export class LegacyEntries extends Entries {
     }
   }
 
-  override tick(logTimeMs: number): void {
+  override tick(logTimeMs: number, index: number): void {
     try {
-      super.tick(logTimeMs);
+      super.tick(logTimeMs, index);
     } finally {
       setEncoding(currentEncoding);
     }

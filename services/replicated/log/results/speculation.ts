@@ -100,7 +100,7 @@ export class Speculation {
         for (const command of calls.commands) {
           this.command = command;
           try {
-            if (command === undefined) view.chooseSemantics().tick(entry.stampMs);
+            if (command === undefined) view.chooseSemantics().tick(entry.stampMs, entry.index);
             else view.chooseSemantics().apply(command, applied);
           } catch (error) {
             // Any other error is the command's outcome, and is thrown again when it is applied.

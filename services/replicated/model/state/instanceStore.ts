@@ -340,7 +340,7 @@ export class InstanceStore {
   upgradedFrom: number;
   /**
    * Added to the log index of an activity's claim to give its fencing token. The offset keeps
-   * tokens increasing when a shard migrates to a group with a shorter log.
+   * tokens increasing when a shard migrates to a group with a shorter log, and after a restore.
    */
   tokenOffset: number;
   /** The version of the machines that the log uses; 0 before the log's first command. */
