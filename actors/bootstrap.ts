@@ -163,7 +163,12 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
   return `${joinedIds.slice(0, fingerprintLengthMax)}... (${checksum})`;
 }
 
-const restoredSuffix = / \(restored as \w+\)$/u;
+const restoredSuffix = / \(restored as (\w+)\)$/u;
+
+/** Returns the tag of {@link restoredFingerprint}, or undefined if the cluster was not restored. */
+export function restoreTagOf(fingerprint: string): string | undefined {
+  return restoredSuffix.exec(fingerprint)?.[1];
+}
 
 /** Returns the fingerprint of a cluster restored from a backup. `tag` identifies the restore. */
 export function restoredFingerprint(servers: readonly ServerId[], tag: string): string {

@@ -129,6 +129,8 @@ export const capabilities = {
   countedInvocations: 10,
   /** The fencing tokens of activities and recipes keep up with the log time. */
   timedTokens: 10,
+  /** The command `restored`, after which watchers of the original cluster continue. */
+  restoredVersions: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

@@ -57,6 +57,7 @@ import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
 import type { SnapshotContent } from './applying/snapshotContent.js';
 import { warnOfUnknownOptions } from './basics/warnings.js';
+import { restoreTagOf } from './bootstrap.js';
 import { ownRelease } from './capabilities.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
@@ -219,6 +220,7 @@ export class ServerActor {
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
       pollVersions: (done) => this.pollVersions(done),
+      restoreTag: () => restoreTagOf(this.#startup.fingerprint),
       propose: (proposal, settle) => this.#proposeWithGroupCommit(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>

@@ -8,6 +8,8 @@ export interface LeaderContext<C> {
   readonly term: number;
   /** @internal Whether the leader of the previous term handed its leadership to this server. */
   readonly isTransferred?: boolean | undefined;
+  /** @internal Identifies the restore that has created this cluster from a backup, if any. */
+  readonly restoreTag?: string | undefined;
   /** The server's clock. */
   readonly clock: Clock;
   /** Returns the lowest feature level among the servers, or 0 until all handshakes complete. */
@@ -33,6 +35,7 @@ export function mapProposals<C, E>(
   return {
     term: context.term,
     isTransferred: context.isTransferred,
+    restoreTag: context.restoreTag,
     clock: context.clock,
     ...(context.level && { level: () => context.level!() }),
     ...(context.pollVersions && { pollVersions: (done) => context.pollVersions!(done) }),

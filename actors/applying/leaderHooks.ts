@@ -11,6 +11,7 @@ export interface LeaderHooksOptions {
   readonly clock: Clock;
   readonly lowestFeatureLevel: () => number;
   readonly pollVersions: NonNullable<LeaderContext<unknown>['pollVersions']>;
+  readonly restoreTag?: () => string | undefined;
   /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
 }
@@ -41,6 +42,7 @@ export class LeaderHooks {
     this.#cleanup = stateMachine.lead({
       term,
       isTransferred: term === this.transferTerm,
+      restoreTag: this.#options.restoreTag?.(),
       clock,
       level: lowestFeatureLevel,
       pollVersions,

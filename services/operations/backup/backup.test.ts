@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { assign, createMachine } from 'xstate';
+import { assign, createActor, createMachine } from 'xstate';
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import { ownFeatureLevel } from '../../../actors/capabilities.js';
@@ -242,6 +242,64 @@ describe('restored instances', () => {
     const lost = await tokensOf(original);
     const next = await tokensOf(await start(machines, await restored(bytes)));
     expect(next.map((token, n) => token > lost[n]!)).toEqual([true, true, true, true]);
+  });
+
+  /** Returns a connection, and a function that moves it and its open watches to another server. */
+  function movableConnection(first: AnyServer) {
+    let server = first;
+    const resends = new Set<() => void>();
+    const connection = {
+      execute: (command: never, options?: object) => server.execute(command, options),
+      query: (query: never, options?: object) => server.query(query, options),
+      watch: (query: never, options?: object) =>
+        new Promise((resolve, reject) => {
+          const send = (): void =>
+            void server
+              .watch(query, options)
+              .then(resolve, reject)
+              .finally(() => resends.delete(send));
+          resends.add(send);
+          send();
+        }),
+    };
+    const moveTo = (next: AnyServer): void => {
+      server = next;
+      for (const send of resends) send();
+    };
+    return { connection, moveTo, resends };
+  }
+
+  it.each(['at once', 'late'])('serve the watchers that arrive %s', slow, async (when) => {
+    const original = await startJob();
+    const bytes = await bytesOf(original);
+    for (let count = 0; count < 3; count++) await runJob(original);
+    const { connection, moveTo, resends } = movableConnection(original);
+    await machines.actor(original, 'job', 'lost').start();
+    const watcher = createActor(machines.actor(connection, 'job', 'a')).start();
+    onTestFinished(() => void watcher.stop());
+    const result = machines.actor(connection, 'job', 'a').result();
+    const lost = machines
+      .actor(connection, 'job', 'lost')
+      .result()
+      .catch(({ reason }) => reason);
+    await eventually(() => expect(watcher.getSnapshot().context).toHaveProperty('id'));
+    await eventually(() => expect(resends.size).toBe(3));
+
+    const store = await restored(bytes);
+    let copy = await start(machines, store);
+    if (when === 'late') {
+      // The copy has more changes than the original by then, and has restarted from a snapshot.
+      for (let key = 0; key < 30; key++) await machines.actor(copy, 'job', `${key}`).start();
+      await copy.takeSnapshot();
+      await copy.stop();
+      copy = await start(machines, store);
+    }
+    moveTo(copy);
+    await eventually(() => expect(watcher.getSnapshot().context).toEqual({}));
+    expect(await lost).toBe('missing');
+    await machines.actor(copy, 'job', 'a').execute({ type: 'end' });
+    expect((await result).value).toBe('ended');
+    await eventually(() => expect(watcher.getSnapshot().value).toBe('ended'));
   });
 
   it('count their fencing tokens from 1 at feature level 9', slow, async () => {

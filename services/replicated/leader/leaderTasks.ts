@@ -20,9 +20,9 @@ import type { WorkerFeed } from './activities/workerFeed.js';
 import type { Deployment } from './deploys/deployment.js';
 import { describeOutdated } from './deploys/outdatedWorkers.js';
 import type { Diagnostics } from './diagnostics.js';
+import { DueCommand, feedsCommand, restoredCommand } from './dueCommand.js';
 import { EarlyRemoval } from './earlyRemoval.js';
 import { FeedRetention } from './feedRetention.js';
-import { FeedSwitch } from './feedSwitch.js';
 import { type GroupOf, OutboxSender, type RouteCommand } from './outboxSender.js';
 import type { SearchHooks } from './searchHooks.js';
 import type { MemoryGuard } from './speculation/memoryGuard.js';
@@ -61,7 +61,7 @@ export class LeaderTasks {
   readonly #outboxSender: OutboxSender;
   readonly #idExpiry: IdExpiry;
   readonly #earlyRemoval: EarlyRemoval;
-  readonly #feedSwitch: FeedSwitch;
+  readonly #dueCommand: DueCommand;
   /** The active code with which each worker was last compared. */
   readonly #comparedWorkers = new Map<string, string>();
   readonly #stopAdopting: () => void;
@@ -128,7 +128,10 @@ export class LeaderTasks {
       isBeyondReserve: () => options.memoryGuard.isBeyondReserve,
       onRemoval: (count) => diagnostics.onWarning({ type: 'finishedRemovedEarly', count }),
     });
-    this.#feedSwitch = new FeedSwitch(leaderContext, views);
+    this.#dueCommand = new DueCommand(
+      leaderContext,
+      () => feedsCommand(views) ?? restoredCommand(views, leaderContext.restoreTag),
+    );
     this.feedRetention = new FeedRetention(leaderContext, getStore, () => {
       if ((options.getMemory()?.leastFreeBytes ?? 0) >= 0) return 'free';
       return options.memoryGuard.isBeyondReserve ? 'exhausted' : 'full';
@@ -146,7 +149,7 @@ export class LeaderTasks {
     this.#outboxSender.reconcile();
     this.#idExpiry.reconcile();
     this.#earlyRemoval.reconcile();
-    this.#feedSwitch.reconcile();
+    this.#dueCommand.reconcile();
     this.feedRetention.reconcile();
     this.#options.memoryGuard.reconcile();
     this.#options.diagnostics.checkOutbox(store, logTimeMs);
@@ -208,7 +211,7 @@ export class LeaderTasks {
     this.#outboxSender.stop();
     this.#idExpiry.stop();
     this.#earlyRemoval.stop();
-    this.#feedSwitch.stop();
+    this.#dueCommand.stop();
     this.feedRetention.stop();
   }
 

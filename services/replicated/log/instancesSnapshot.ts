@@ -113,7 +113,7 @@ class ChunkBuilder {
 }
 
 function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance> {
-  const { table, version, lastNumber, droppedMessages } = store;
+  const { table, version, lastNumber, droppedMessages, lastRestore } = store;
   const { size } = table;
   const { release, rules } = store;
   const formatVersion = formatVersionOf(rules);
@@ -121,7 +121,8 @@ function* snapshotLines(store: FrozenInstanceStore): Generator<string | Instance
   const charts = store.charts?.packed;
   const header = { format, formatVersion, version, lastNumber, ...versions, size, charts };
   const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
-  yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters), droppedMessages })}\n`;
+  const optional = { ...Object.fromEntries(counters), droppedMessages, lastRestore };
+  yield `${JSON.stringify({ ...header, ...optional })}\n`;
   yield* table.instances();
   for (const line of store.receipts) yield `${line}\n`;
   for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;

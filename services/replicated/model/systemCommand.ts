@@ -85,6 +85,8 @@ export type SystemCommand =
   | CatchUpCommand
   /** Has no effect. A move sends it first, because a group below feature level 9 rejects it. */
   | { readonly kind: 'keepsMessages' }
+  /** Raises the version above those that a restore has undone. It needs feature level 10. */
+  | { readonly kind: 'restored'; readonly tag: string }
   /** Sets the machines that have a feed of changes. It needs level 9. */
   | { readonly kind: 'feeds'; readonly settings: FeedSettings }
   | FeedProgressCommand
@@ -371,6 +373,7 @@ const parsers: {
   purge: (command) =>
     command.resultsUntil === undefined || isCount(command.resultsUntil) ? command : undefined,
   expireIds: (command) => (isCount(command.keptMs) && isCount(command.count) ? command : undefined),
+  restored: (command) => (typeof command.tag === 'string' ? command : undefined),
   removeFinished: (command) =>
     Array.isArray(command.addresses) &&
     command.addresses.length <= commandLimits.removalsMax &&

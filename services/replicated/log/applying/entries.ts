@@ -202,6 +202,8 @@ export class Entries {
         return store.receipts.expire(command, entry.at, store.serves);
       case 'removeFinished':
         return timers.removeFinished(command.addresses);
+      case 'restored':
+        return this.#continueAfterRestore(command.tag, entry.at);
       case 'erase': {
         const address = addressOf(command.machine, command.key);
         if (store.get(address)) return { exists: true };
@@ -223,6 +225,18 @@ export class Entries {
       default:
         return repairs.applyCall(command, entry.index);
     }
+  }
+
+  /** Skips the versions that the original cluster may have issued, and wakes all watchers. */
+  #continueAfterRestore(tag: string, logTimeMs: number): void {
+    const { context } = this.parts;
+    const { store } = context;
+    if (store.lastRestore?.tag === tag) return;
+    const version = Math.max(store.version + 1, floorAt(logTimeMs));
+    store.raiseCounters({ version, lastNumber: 0 });
+    store.lastRestore = { tag, version };
+    if (!store.isSpeculative)
+      context.watchers.notifyAll(version, (address) => ({ ...context.updateOf(address), version }));
   }
 
   /** The command names either the semantics or a version of the machines. */
@@ -250,6 +264,7 @@ function capabilityOf(command: SystemCommand): Capability {
   if (name === 'expireRates') return 'rateLimits';
   if (name === 'redeliver' || name === 'discard' || name === 'keepsMessages') return 'keptMessages';
   if (name === 'removeFinished') return 'safeCalls';
+  if (name === 'restored') return 'restoredVersions';
   if (name === 'feeds') return 'feeds';
   if (name === 'feedProgress' || name === 'trimFeed') return 'feedReaders';
   return name === 'catchUp' ? 'inboxes' : 'basics';

@@ -274,6 +274,13 @@ export interface StoreCounters {
   /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
   readonly droppedMessages?: DropCounts | undefined;
+  readonly lastRestore?: Restore | undefined;
+}
+
+/** A restore from a backup. A watcher at a lower `version` may have seen changes that are lost. */
+export interface Restore {
+  readonly tag: string;
+  readonly version: number;
 }
 
 export type DropCounts = Readonly<Partial<Record<DropReason, number>>>;
@@ -351,6 +358,7 @@ export class InstanceStore {
   charts: StoredCharts | undefined;
   /** How many messages this group has dropped. Undefined until it drops one at feature level 9. */
   droppedMessages: DropCounts | undefined;
+  lastRestore: Restore | undefined;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();
   /** The work of the current log entry; see `limits.workPerEntryMax`. Snapshots omit it. */
@@ -381,6 +389,7 @@ export class InstanceStore {
     this.semanticsLevel = rules;
     this.charts = counters.charts;
     this.droppedMessages = counters.droppedMessages;
+    this.lastRestore = counters.lastRestore;
   }
 
   /** It is created on demand, because each speculation creates a store that needs none. */
@@ -619,6 +628,7 @@ export class InstanceStore {
       tokenOffset: this.tokenOffset,
       lastMessage: this.outbox.lastNumber,
       droppedMessages: this.droppedMessages,
+      lastRestore: this.lastRestore,
     };
   }
 

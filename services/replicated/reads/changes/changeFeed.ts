@@ -132,9 +132,11 @@ export class ChangeFeed {
     after: number | undefined,
     base?: string,
   ): InstanceChanges | undefined {
-    const { version, isPlaceholder } = this.#source.store;
+    const { version, isPlaceholder, lastRestore } = this.#source.store;
     if (isPlaceholder) return { version: after ?? 0, changes: [] };
-    if (after === undefined) return this.#currentState(address, base);
+    // A version from before a restore may belong to a state that the backup lacks.
+    if (after === undefined || after < (lastRestore?.version ?? 0))
+      return this.#currentState(address, base);
     // The watcher's version may be ahead of ours, if it came from a server that has applied more
     // entries.
     if (after >= version) return { version: after, changes: [] };
