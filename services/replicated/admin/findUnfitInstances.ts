@@ -39,7 +39,7 @@ import {
   type Releases,
 } from '../step/machineVersions.js';
 import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
-import { canEnd } from '../step/workflows.js';
+import { canEnd, type StateTree } from '../step/workflows.js';
 import { Consequences, type DeployConsequence } from './consequences.js';
 
 /** An instance that new machines could not take over. */
@@ -200,8 +200,9 @@ function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[]
   return [...charts.machines]
     .filter(([name, it]) => {
       const cause = release.explicitMachines?.get(name);
-      if (cause === undefined || cause === 'option' || canEnd(it.skeleton.config)) return false;
-      return canEnd(release.machines.get(name)!.chart.machine.root);
+      if (cause === undefined || cause === 'option') return false;
+      const { root } = release.machines.get(name)!.chart.machine;
+      return canEnd(root) && !canEnd(it.skeleton.config as StateTree);
     })
     .map(([name]) => publicNameOf(release, name));
 }

@@ -9,7 +9,7 @@ import { Rejection } from '../model/rejection.js';
 export type ExplicitCause = 'option' | 'canEnd' | 'needsInput';
 
 /** A state of a chart, or of its stored skeleton. */
-interface StateTree {
+export interface StateTree {
   readonly type: string;
   readonly states?: Readonly<Record<string, StateTree>>;
 }

@@ -103,7 +103,8 @@ export class ShopCallers {
     if (first.index !== index || first.hasEffect !== hasEffect)
       throw new Violated(defaultsLaws.effects, `${ref} has another result on day ${day}`);
     if (snapshot !== undefined) this.#show('a result', snapshot, effectCount);
-    if (success === undefined) return call.wasEarly ? reach(situations.accepted) : undefined;
+    if (success === undefined && call.wasEarly) reach(situations.accepted);
+    if (success === undefined) return undefined;
     reach(snapshot === undefined ? situations.removed : situations.repeated);
     if (day - success.day === 7) reach(situations.week);
     return undefined;
