@@ -94,7 +94,6 @@ describe('stuck-state', () => {
   it.each<[remedy: string, state: object]>([
     ['give onError a target', logging],
     ['give onDone a target', invoking({ onDone: [guarded('isOk'), { actions: 'log' }] })],
-    ['add an onError without a guard', invoking({ onError: guarded('isFatal') })],
     ['add an onDone without a guard', invoking({ onDone: guarded('isOk') })],
     ['add reenter: true to onError', invoking({ onError: 'state' })],
     ['add onDone', invoking({ onDone: undefined, onError: 'end' })],
@@ -117,6 +116,7 @@ describe('stuck-state', () => {
     ],
     ['a retry', invoking({ onError: { target: 'state', reenter: true } })],
     ['two guards', invoking({ onDone: [guarded('isOk'), guarded('isBad')] })],
+    ['an error that fails the machine', invoking({ onError: guarded('isDeclined') })],
     ['other work', { ...logging, on: { edit: { actions: 'store' } } }],
     ['an actor that never leaves it', invoking({ onDone: { actions: 'store' } })],
   ])('accepts a state with %s', (_, state, root) => {

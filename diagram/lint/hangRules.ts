@@ -136,8 +136,8 @@ function checkOutcomes(
       report('takes a transition without a target', `give ${key} a target`, staying);
     else if (staying !== undefined)
       report('leads back to the state', `add reenter: true to ${key}`, staying);
-    // Several guards usually cover every case between them.
-    else if (first?.guard !== undefined && second === undefined)
+    // Several guards usually cover every case. An error that no guard takes fails the machine.
+    else if (trigger === 'done' && first?.guard !== undefined && second === undefined)
       report(
         `has no transition if [${first.guard}] is false`,
         `add an ${key} without a guard`,
