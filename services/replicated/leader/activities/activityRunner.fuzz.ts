@@ -113,6 +113,7 @@ function jobMachines(
   return replicate({ m }, {
     version,
     before,
+    create: { m: true },
     [interrupterOption]: () => new SimulatedInterrupter(),
   } as object);
 }

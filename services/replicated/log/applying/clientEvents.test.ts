@@ -40,7 +40,8 @@ describe('a start and an event with the same id', () => {
     expect(await request()).toEqual(first);
     expect((await call('read')).context.paid).toBe(1);
     await call('forget');
-    expect([await request(), await call('exists')]).toEqual([first, false]);
+    await expect(request()).rejects.toMatchObject({ reason: 'idReused' });
+    expect(await call('exists')).toBe(false);
   });
 });
 

@@ -36,6 +36,8 @@ import { upgradeDraft } from './adaptInstance.js';
 import { oncePerShape } from './fittingShapes.js';
 import { chartSetOf, previousReleaseOf } from './skeleton.js';
 
+const create = { m: true };
+
 interface Deploy {
   readonly edit: keyof typeof chartEdits;
   readonly old: ChartPlan;
@@ -294,7 +296,7 @@ function tryEdit(
   const hasOldCode = migrates && dice.oneIn(2);
   const deploy = { edit, old, next, migrates, hasOldCode, nowMs: clock.wallMs() };
   const options = { version: 2, migrate: migrationOf(deploy), ...(hasOldCode && { before }) };
-  const second = replicate({ m: machineFrom(next) }, migrates ? options : {});
+  const second = replicate({ m: machineFrom(next) }, { create, ...(migrates && options) });
   const [{ releases }, instances] = [definitionOf(second), [...store.table.instances()]];
   const unfit = instances.filter((it) => !checkAdaptation(deploy, store, it, releases));
   for (const instance of unfit) {
@@ -317,7 +319,7 @@ function checkSwitchedTimers(deploy: Deploy, oldStore: InstanceStore, group: Ins
 
 export async function playSingleEdits(dice: Dice): Promise<void> {
   const old = drawChart(dice);
-  const first = replicate({ m: machineFrom(old) });
+  const first = replicate({ m: machineFrom(old) }, { create });
   const group = new InstantGroup(first);
   const { clock, store, connection } = group;
   populate(dice, group, old);

@@ -77,7 +77,8 @@ function codeOf(
     });
   }
   const migratePayloads = Object.keys(m).length > 0 ? { m } : {};
-  return replicate({ m: carrier }, { version, migratePayloads, ...(before && { before }) });
+  const options = { version, migratePayloads, create: { m: true }, ...(before && { before }) };
+  return replicate({ m: carrier }, options);
 }
 
 /** Makes a payload with the active code. The result delivers it, and returns what has arrived. */

@@ -283,6 +283,8 @@ class DeskBuilder {
     };
     return activity(withText(run), {
       interruptionsMax: Number.POSITIVE_INFINITY,
+      // The desk takes an error also after an interruption, when it is in doubt.
+      retry: { attempts: 1 },
       workerOnly: isWorkerOnly,
     });
   }
