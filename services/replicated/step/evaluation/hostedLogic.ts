@@ -62,8 +62,9 @@ export function childLogic(parent: HostedLogic | undefined, src: string): Hosted
 /** Whether some logic, or any logic below it, is an activity or stands for a child instance. */
 export function mayInvoke({ original }: HostedLogic): boolean {
   // A set also visits the items that the loop adds, and visits a recursive machine only once.
-  const logics = new Set<AnyActorLogic>([original]);
+  const logics = new Set<AnyActorLogic | undefined>([original]);
   for (const logic of logics) {
+    if (logic === undefined) continue;
     if (isMachine(logic)) for (const child of childLogicsOf(logic).values()) logics.add(child);
     else if (logicKindOf(logic) !== 'reducer') return true;
   }
