@@ -36,7 +36,7 @@ async function statusDocument() {
 
 describe('operating a cluster', () => {
   it('shows how far each follower is behind', async () => {
-    const follower = /^127\.0\.0\.1:\d+ +s\d +follower .* +\d+ +\d+ +ok +\d+ +0% +[\d.]+ +9$/gmu;
+    const follower = /^127\.0\.0\.1:\d+ +s\d +follower .* +\d+ +\d+ +ok +\d+ +0% +[\d.]+ +10$/gmu;
     await eventually(async () => {
       const { exitCode, stdout } = await runOnCluster('status');
       expect(exitCode).toBe(0);

@@ -66,7 +66,7 @@ describe('raftchart serve', () => {
     const status = await runOnServer('status');
     expect(status.exitCode).toBe(0);
     expect(status.stdout).toMatch(
-      /s1 +leader +\d+ +s1 +\d+ +\d+ +- +- +- +ok +1 +0% +[\d.]+ +9\n/u,
+      /s1 +leader +\d+ +s1 +\d+ +\d+ +- +- +- +ok +1 +0% +[\d.]+ +10\n/u,
     );
     first.signal('SIGINT');
     expect(await first.ended).toBe(0);
