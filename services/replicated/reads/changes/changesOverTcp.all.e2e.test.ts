@@ -106,7 +106,8 @@ describe('an actor at a client', () => {
     );
     const all = Array.from({ length: sent }, (_, n) => n + 1);
     for (const { actor, seen, heard: received } of watching) {
-      expect(seen).toEqual(all);
+      // A watcher that has subscribed before the first event begins with the initial state.
+      expect(seen[0] === 0 ? seen.slice(1) : seen).toEqual(all);
       expect(received.slice(-all.length + 1)).toEqual(
         all.slice(1).map((n) => ({ type: 'added', n })),
       );
