@@ -63,6 +63,6 @@ export function flushSenders(
 }
 
 export function abandonSenders(connection: object): void {
-  for (const sender of [...(registries.get(connection)?.senders ?? [])])
+  for (const sender of registries.get(connection)?.senders ?? [])
     sender.abandon(new RaftError('RAFT_STOPPED', 'notDone', 'the connection was stopped'));
 }
