@@ -190,7 +190,9 @@ export function tenantWorkload(dice: Dice): Workload {
       await world.sleep(dice.pick([100, 150, 200, 1_200]));
       running.delete(attempt);
     };
-    const options = { concurrency: { key, limit, total }, interruptionsMax: Infinity };
+    // With `retry`, the error of a key reaches the job also after an interruption.
+    const retry = { attempts: 1 };
+    const options = { concurrency: { key, limit, total }, interruptionsMax: Infinity, retry };
     return machinesOf('job', activity(work, options), version);
   };
   const run = async (given: World): Promise<void> => {

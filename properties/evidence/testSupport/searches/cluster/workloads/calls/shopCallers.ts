@@ -155,8 +155,9 @@ export class ShopCallers {
     for (const { by, value, refs } of this.#shown) {
       const states = this.machine === 'order' ? orderStates[refs?.length] : ['open'];
       const isPrefix = refs?.every((ref: string, n: number) => ref === entries[n]?.ref);
-      // No watcher may show a wallet before its first deposit, but a read does.
-      if (isPrefix && states?.includes(value) && (refs.length > 0 || by === 'a read')) continue;
+      // A read or a watcher shows a wallet before its first deposit, but no order before its start.
+      const mayBeEmpty = by === 'a read' || this.machine !== 'order';
+      if (isPrefix && states?.includes(value) && (refs.length > 0 || mayBeEmpty)) continue;
       const state = JSON.stringify({ value, refs });
       throw new Violated(defaultsLaws.states, `${by} has shown ${state}, and ${booked}`);
     }
