@@ -15,7 +15,10 @@ export const journal = setup({
   },
   actors: {
     vault: createMachine({ context: { pin: 'secret of a child' } }),
-    failing: activity(() => Promise.reject(new Error('secret of an activity'))),
+    // With `retry`, the error fails the instance at once, also after an interruption.
+    failing: activity(() => Promise.reject(new Error('secret of an activity')), {
+      retry: { attempts: 1 },
+    }),
   },
 }).createMachine({
   context: ({ input }) => ({ owner: input.owner ?? '', lines: [], pin: 'secret pin' }),
