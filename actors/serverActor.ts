@@ -220,7 +220,7 @@ export class ServerActor {
       clock,
       lowestFeatureLevel: () => this.lowestFeatureLevel(),
       pollVersions: (done) => this.pollVersions(done),
-      restoreTag: () => restoreTagOf(this.#startup.fingerprint),
+      restoreTag: () => restoreTagOf(this.fingerprint),
       propose: (proposal, settle) => this.#proposeWithGroupCommit(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
@@ -816,6 +816,11 @@ export class ServerActor {
 
   lowestFeatureLevel(): number {
     return this.featureLevels.lowest;
+  }
+
+  /** The cluster's fingerprint. A server that has joined reads it from its configuration. */
+  get fingerprint(): string {
+    return this.#context?.configuration.founding || this.#startup.fingerprint;
   }
 
   #peerIds(): readonly ServerId[] {

@@ -33,6 +33,7 @@ import { decoder } from '../wire/utf8.js';
 import { BackupRequests } from './backupRequests.js';
 import { LeadershipPolls } from './leadershipPolls.js';
 import { forwardedResultBytesMax, type QueryEvaluator, type Respond } from './queryEvaluator.js';
+import { SessionIds } from './sessionIds.js';
 import { StalenessMonitor } from './stalenessMonitor.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
@@ -66,6 +67,7 @@ export class RequestHandler {
   readonly #leadership: LeadershipPolls;
   readonly #backups: BackupRequests;
   readonly #admission: AdmissionQueue;
+  readonly #sessionIds: SessionIds;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -77,6 +79,7 @@ export class RequestHandler {
     this.#leadership = new LeadershipPolls(actor, clock);
     this.#backups = new BackupRequests(actor, clock);
     this.#admission = new AdmissionQueue(actor, clock, this.#run.bind(this));
+    this.#sessionIds = new SessionIds(() => actor.fingerprint);
   }
 
   onLeaderChange(): void {
@@ -101,13 +104,20 @@ export class RequestHandler {
     else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
     else {
-      const admitted = this.#admission.submit(request, timeoutMs ?? Infinity, respond);
+      const done = kind === 'openSession' ? this.#withSessionId(respond) : respond;
+      const admitted = this.#admission.submit(request, timeoutMs ?? Infinity, done);
       if (admitted === undefined) return;
       const { pause, groupCommit } = this.#options.actor;
       if (kind !== 'command' || pause.isHolding || groupCommit.isHolding)
         this.#run(request, admitted);
       else this.#propose(kind, request, admitted);
     }
+  }
+
+  /** A client takes the response's index for its session id. Admission needs the true index. */
+  #withSessionId(respond: Respond): Respond {
+    return (it) =>
+      respond(it.type === 'done' ? { ...it, index: this.#sessionIds.toClient(it.index) } : it);
   }
 
   /** Runs an admitted request, which may have waited for a group commit and then a write pause. */
@@ -221,7 +231,8 @@ export class RequestHandler {
   }
 
   #propose(requestedKind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
-    const { sessionId, sequence, firstUnacknowledged, bytes } = request;
+    const { sequence, firstUnacknowledged, bytes } = request;
+    const sessionId = this.#sessionIds.toLog(request.sessionId);
     // Pick the entry kind here, not in the client: only the state machine knows whether earlier
     // releases would apply the command differently (`isNewer`).
     const { stateMachine } = this.#options.actor;

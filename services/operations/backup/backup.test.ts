@@ -184,6 +184,38 @@ describe('the backup of one group', () => {
   });
 });
 
+describe('a client that survives a restore', () => {
+  it.each([ownFeatureLevel, 9])(
+    'shares no session with a new one at level %i',
+    slow,
+    async (level) => {
+      let server = await start(texts, memoryStore({ defer }), level);
+      const connect = () => {
+        const request: RequestPort['request'] = (...args) =>
+          internalsOf(server).port.request(...args);
+        const client = createClient({ port: { request, close: defer } });
+        onTestFinished(() => client.stop());
+        return client;
+      };
+      // The second round restores a cluster that has itself been restored.
+      for (const round of [0, 1]) {
+        await server.execute('-');
+        const bytes = await bytesOf(server);
+        const connectAll = () => Array.from({ length: 4 }, connect);
+        const survivors = connectAll();
+        await Promise.all(survivors.map((client) => client.execute('lost')));
+        server = await start(texts, await restored(bytes), level);
+        const newcomers = connectAll();
+        for (let count = 0; count < 2; count++)
+          await Promise.all(newcomers.map((client) => client.execute('n')));
+        const lengths: unknown[] = [];
+        for (const client of [...survivors, ...newcomers]) lengths.push(await client.execute('x'));
+        expect(lengths).toEqual(lengths.map((_, n) => 17 * round + 10 + n));
+      }
+    },
+  );
+});
+
 describe('restored instances', () => {
   const work = activity(async ({ id, token }) => ({ id, token }));
   const onDone = { target: 'idle', actions: assign(({ event }: any) => event.output) };
