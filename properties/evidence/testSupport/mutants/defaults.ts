@@ -1,8 +1,10 @@
 /** Mutants of the defaults: early, late or repeated calls that are lost or take effect twice. */
 
 import { defaultsLaws } from '../searches/cluster/workloads/calls/shopCallers.js';
+import { restoreLaws } from '../searches/embeddedServers/restoreSearch.js';
 import type { Mutant } from './mutant.js';
 import { mutant } from './replicated.js';
+import { replaceIn } from './sourceReplacement.js';
 
 const { effects, workflows, rejections, states, ids } = defaultsLaws;
 const retentionLaw = 'Ids Last for Their Retention';
@@ -72,7 +74,29 @@ const retentionMutants: readonly Mutant[] = [
   ),
 ];
 
+const restoreMutants: readonly Mutant[] = [
+  {
+    id: 'restore-reuses-sessions',
+    bug: "A restored cluster gives a new client the session id of one of the original's clients.",
+    breaks: [restoreLaws.clients],
+    text: replaceIn('actors/routing/sessionIds.ts', 'tag === undefined ? 0 :', 'true ? 0 :'),
+  },
+  mutant(
+    'restore-changes-activity-ids',
+    'The id of an activity depends on the time of its step, so repeated work gets a new id.',
+    [restoreLaws.ids],
+    ['model/state/invocationKey.ts', 'digestOf(name, ', 'digestOf(name + Date.now(), '],
+  ),
+  mutant(
+    'restore-lowers-tokens',
+    'The fencing tokens of activities do not follow the log time.',
+    [restoreLaws.tokens],
+    ['log/applying/entries.ts', 'floorAt(logTimeMs) - index', '0'],
+  ),
+];
+
 export const defaultsMutants: readonly Mutant[] = [
   ...shopMutants.map((it) => ({ ...it, searchSpace: 'cluster/defaults' })),
   ...retentionMutants.map((it) => ({ ...it, searchSpace: 'cluster/ids' })),
+  ...restoreMutants.map((it) => ({ ...it, searchSpace: 'sessions/restores' })),
 ];

@@ -4,6 +4,7 @@ import { allSearches, type ScheduleSearch } from './allSearches.js';
 import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
 import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
 import { playTls } from './embeddedServers/nodeTlsSearch.js';
+import { playRestores, restoreSituations } from './embeddedServers/restoreSearch.js';
 import { playDevServer } from './nodeHosts/nodeDevSearch.js';
 import { playHosts } from './nodeHosts/nodeHostSearch.js';
 import { playSessions } from './raft/sessionSearch.js';
@@ -30,6 +31,13 @@ it('clients with a session report true outcomes, however their port fails', asyn
 
 it('the remedies of the runbook work', async () => {
   for (let seed = 0; seed < 30; seed++) expect(await playRunbook(seed), `${seed}`).toBeUndefined();
+});
+
+it('a restore continues the cluster, in all situations of its workload', async () => {
+  const reached = new Set<string>();
+  for (let seed = 0; seed < 20; seed++)
+    expect(await playRestores(seed, (it) => reached.add(it)), `${seed}`).toBeUndefined();
+  expect(restoreSituations.filter((it) => !reached.has(it))).toEqual([]);
 });
 
 it('the programs of the search shards keep their invariants', async () => {

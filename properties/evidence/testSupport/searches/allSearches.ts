@@ -36,6 +36,7 @@ import { playMemoryCluster } from './embeddedServers/memoryClusterSearch.js';
 import { playRunbook } from './embeddedServers/nodeRunbookSearch.js';
 import { playStaleServer } from './embeddedServers/nodeStaleSearch.js';
 import { playTls } from './embeddedServers/nodeTlsSearch.js';
+import { playRestores } from './embeddedServers/restoreSearch.js';
 import { playServers } from './embeddedServers/serverSearch.js';
 import { withAdministration } from './kv/adminSchedules.js';
 import { denseKvSchedules, playDenseKv } from './kv/kvSearch.js';
@@ -211,7 +212,7 @@ const sessionWorkloads = [
 const lagInterval = 13;
 
 /** One seed in `hostInterval` takes the next of these, which are also long. */
-const hostWorkloads = [[playHosts], [playDevServer], [playTls], [playMemoryCluster]];
+const hostWorkloads = [[playHosts], [playDevServer], [playTls], [playMemoryCluster, playRestores]];
 const hostInterval = 9;
 
 const chooseSessionPrograms: ProgramChoice = (seed) => {

@@ -6,6 +6,7 @@
 import { createMachine } from 'xstate';
 import {
   type MachinesByName,
+  type Replicated,
   replicate,
 } from '../../../../../../../services/replicated/replicate.js';
 import {
@@ -16,6 +17,14 @@ import { check, checkEqual } from '../../../../runs/programChecks.js';
 import { spawnWorker, until, type Workload, type World } from '../../world.js';
 
 export const doubtLaw = 'Doubt Is Not Failure';
+
+const situations = {
+  failed: 'an activity: in doubt',
+  paid: 'an order was paid after its charge had been in doubt',
+  declined: 'an order was declined',
+} as const;
+
+export const doubtSituations: readonly string[] = Object.values(situations);
 
 const mishaps = [
   'resetsBefore',
@@ -39,11 +48,11 @@ function connectionError(code: string): Error {
   return new TypeError('fetch failed', { cause: { code } });
 }
 
-class DoubtTest {
+export class DoubtTest {
   world!: World;
   readonly #orders = new Map<string, Order>();
 
-  machines() {
+  machines(): Replicated<MachinesByName> {
     const src = activity((call) => this.#charge(call));
     const charging = { invoke: { src, onDone: 'paid', onError: 'declined' } };
     const states = { charging, paid: {}, declined: {} };
@@ -66,36 +75,46 @@ class DoubtTest {
   async play(world: World): Promise<void> {
     this.world = world;
     const worker = world.dice.oneIn(2) && (await spawnWorker(world, this.machines(), {}));
-    await Promise.all(world.dice.list(4, 8, (n) => this.#buy(`o${n}`)));
+    await Promise.all(
+      world.dice.list(4, 8, (n) => this.buy(`o${n}`).then(() => this.settle(`o${n}`))),
+    );
     if (worker) await worker.stop();
   }
 
-  async #buy(key: string): Promise<void> {
+  async buy(key: string): Promise<void> {
     const { world } = this;
     const { dice } = world;
     const script = dice.list(0, 4, () => dice.pick(mishaps));
     const isCovered = !dice.oneIn(4);
     const order: Order = { isCovered, script, chargeIds: new Set(), wasInDoubt: false };
     this.#orders.set(key, order);
-    const logic = this.machines().actor(world.connection, 'purchase', key);
     await world.sleep(dice.pick([0, 400, 1_500]));
-    await logic.start();
+    await this.machines().actor(world.connection, 'purchase', key).start();
+  }
+
+  /** Waits for an order's end, repairs it if it fails, and compares it with the bank's ledger. */
+  async settle(key: string, wait = until): Promise<void> {
+    const [{ world }, order] = [this, this.#orders.get(key)!];
+    const { dice } = world;
+    const logic = this.machines().actor(world.connection, 'purchase', key);
     let snapshot = await logic.read();
     const hasSettled = async (): Promise<boolean> => {
       snapshot = await logic.read();
       return snapshot.value !== 'charging' || snapshot.status === 'error';
     };
-    for (await until(world, hasSettled, 'an order settles'); snapshot.status === 'error'; ) {
+    for (await wait(world, hasSettled, 'an order settles'); snapshot.status === 'error'; ) {
       checkEqual('the code of a failed order', Object(snapshot.error).code, 'ACTIVITY_IN_DOUBT');
       check(order.wasInDoubt || world.hasFaults, 'an order has failed without doubt:', key);
-      world.reach('an activity: in doubt');
+      world.reach(situations.failed);
       // The operator may be too early.
       order.script = dice.pick<Mishap[]>([[], [], ['isDown']]);
       await logic.retry();
-      await until(world, hasSettled, 'a repaired order settles');
+      await wait(world, hasSettled, 'a repaired order settles');
     }
     const count = snapshot.value === 'paid' ? 1 : 0;
     checkEqual(`the charges of an order that is ${snapshot.value}`, order.chargeIds.size, count);
+    if (count === 0) world.reach(situations.declined);
+    else if (order.wasInDoubt) world.reach(situations.paid);
   }
 }
 

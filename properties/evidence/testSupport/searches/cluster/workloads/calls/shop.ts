@@ -5,7 +5,10 @@
  */
 import { assign, createMachine, spawnChild } from 'xstate';
 import { type Replicated, replicate } from '../../../../../../../services/replicated/replicate.js';
-import { activity } from '../../../../../../../services/replicated/step/activity.js';
+import {
+  activity,
+  type InstanceCall,
+} from '../../../../../../../services/replicated/step/activity.js';
 
 interface Entry {
   readonly key: string;
@@ -14,12 +17,24 @@ interface Entry {
   readonly ref: string;
 }
 
+type Attempt = Pick<InstanceCall, 'id' | 'attempt' | 'token'>;
+
 /** Like a payment provider, it recognizes a repeated attempt by the id of its activity. */
 export class Ledger {
   readonly #entries = new Map<string, Entry>();
+  readonly #attempts: (Entry & Attempt)[] = [];
 
-  book(activityId: string, entry: Entry): void {
-    this.#entries.set(activityId, entry);
+  book({ id, attempt, token }: Attempt, entry: Entry): void {
+    this.#entries.set(id, entry);
+    this.#attempts.push({ ...entry, id, attempt, token });
+  }
+
+  /** Returns the fencing tokens of an order, whose activities run one after another, in turn. */
+  tokensOf(key: string): readonly number[] {
+    return this.#attempts
+      .filter((it) => it.key === key)
+      .sort((a, b) => a.position - b.position || a.attempt - b.attempt)
+      .map(({ token }) => token);
   }
 
   entriesOf(key: string): readonly Entry[] {
@@ -38,8 +53,8 @@ export const orderStates: readonly (readonly string[])[] = [
 
 /** An `order` is a workflow that takes `confirm` and then `pay`. A `wallet` takes any `deposit`. */
 export function shopMachines(ledger: Ledger, respond: () => Promise<void>): Replicated<any> {
-  const book = activity<void, Entry>(async ({ id, input }) => {
-    ledger.book(id, input);
+  const book = activity<void, Entry>(async (call) => {
+    ledger.book(call, call.input);
     await respond();
   });
   const note = assign(({ context, event }: any) => ({ refs: [...context.refs, event.ref] }));

@@ -6,7 +6,7 @@ import { type AnyActor, type AnyEventObject, createActor } from 'xstate';
 import type { RaftError } from '../../../../../../../actors/raftError.js';
 import type { Replicated } from '../../../../../../../services/replicated/replicate.js';
 import { Violated } from '../../../../runs/programChecks.js';
-import type { World } from '../../world.js';
+import { isIncreasing, type World } from '../../world.js';
 import { type Ledger, orderStates } from './shop.js';
 
 export const defaultsLaws = {
@@ -15,6 +15,7 @@ export const defaultsLaws = {
   rejections: 'Rejections Tell the Truth',
   states: 'No State Is Invented',
   ids: 'Early Calls Keep Their Ids',
+  tokens: 'Tokens Never Fall',
 } as const;
 
 const situations = {
@@ -28,6 +29,7 @@ const situations = {
   removed: 'a call was repeated after the removal',
   week: 'a call was repeated after seven days',
   unread: 'a read came after the removal',
+  timedToken: 'a token followed the log time',
 } as const;
 
 export const callerSituations: readonly string[] = Object.values(situations);
@@ -143,6 +145,10 @@ export class ShopCallers {
     const booked = `the ledger has ${JSON.stringify(entries)}`;
     if (this.machine === 'order' && entries.filter(({ position }) => position === 0).length > 1)
       throw new Violated(defaultsLaws.workflows, booked);
+    const tokens = this.machine === 'order' ? this.#ledger.tokensOf(this.key) : [];
+    if (!isIncreasing(tokens))
+      throw new Violated(defaultsLaws.tokens, `${this.key} has had the tokens ${tokens.join()}`);
+    if (tokens.some((token) => token > 2 ** 32)) this.#world.reach(situations.timedToken);
     for (const { ref, success, wasUnknown } of this.calls) {
       const { length } = entries.filter((it) => it.ref === ref);
       const isInDoubt = success === undefined && wasUnknown;

@@ -1,6 +1,6 @@
 /**
- * The second program of the workload `children`. Payers send numbered credits to payees that end,
- * or throw, ignore and fail for a while, and an operator repairs both sides.
+ * A program of the workloads `children` and `defaults`. Payers send numbered credits to payees that
+ * end, or throw, ignore and fail for a while, and an operator repairs both sides.
  *
  * Invariant: each credit is applied, taken back by its payer, kept, or dropped on request, exactly
  * once. It is checked while the code is broken, and again after the repair.
@@ -38,6 +38,8 @@ export const creditSituations: readonly string[] = [
   'moved while kept',
   ...['droppable', 'discarded'].map((reason) => `dropped as ${reason}`),
 ].map((it) => `a credit: ${it}`);
+
+export const outlivedSituation = 'a credit: kept after the removal of its payee';
 
 /** The operator forgets only this payee. It throws at every credit, so no record is lost. */
 const hopelessKey = 'hopeless';
@@ -129,6 +131,12 @@ export class CreditRun {
   #admin!: ActorAdmin;
   #code!: Replicated<any>;
   #lastNumber = 0;
+  readonly #needsStart: boolean;
+
+  /** Without the option `create`, the machines need `start`. */
+  constructor({ needsStart = false } = {}) {
+    this.#needsStart = needsStart;
+  }
 
   /** Records the drops on all servers, because a leader's warning can be lost with that leader. */
   observe({ number: process, servers }: Process): void {
@@ -150,12 +158,24 @@ export class CreditRun {
   }
 
   async play(world: World, code: Replicated<any>): Promise<void> {
+    await this.trade(world, code);
+    await this.settle();
+  }
+
+  /** Sends credits while the code is broken, until the last fault has ended. */
+  async trade(world: World, code: Replicated<any>): Promise<void> {
     [this.#world, this.#code, this.#admin] = [world, code, actorAdmin(world.connection)];
-    const { cluster, dice, sleep, below, healed } = world;
+    const { dice, sleep, below, healed } = world;
     const repeat = async (act: () => Promise<unknown>): Promise<void> => {
       for (let count = dice.between(10, 20); count > 0; count--) await sleep(below(200)).then(act);
     };
+    await Promise.all(payeeKeys.map((key) => this.#start(`payee/${key}`)));
     await Promise.all([repeat(() => this.#pay()), repeat(() => this.#operate()), healed]);
+  }
+
+  /** Checks the fates of all credits before and after the repair of the code. */
+  async settle(): Promise<void> {
+    const { cluster } = this.#world;
     await cluster.until(creditLaw, () => this.#findMessageInFlight());
     this.#checkFates();
     this.isBroken = false;
@@ -178,8 +198,14 @@ export class CreditRun {
       droppable: dice.oneIn(5),
       isWanted: machine === 'pickyPayer' && !ends && dice.oneIn(2),
     }));
+    await this.#start(from);
     if (await this.#send(from, { type: ends ? 'payAndEnd' : 'pay', credits }))
       for (const credit of credits) this.#credits.push(credit);
+  }
+
+  async #start(address: string): Promise<void> {
+    const { machine, key } = parseAddress(address);
+    if (this.#needsStart) await this.#code.actor(this.#world.connection, machine, key).start();
   }
 
   /** Resolves with the instance's notes, or with undefined if the event is rejected. */
@@ -307,10 +333,12 @@ export class CreditRun {
     for (const [address, notes] of this.#notes)
       for (const number of notes)
         add(number, address.startsWith('payee/') ? 'applied' : 'returned');
-    for (const { event, isBounce, isDeadLetter, isDeclined } of this.#messages) {
+    for (const { to, event, isBounce, isDeadLetter, isDeclined } of this.#messages) {
       const { number, isWanted }: Credit = isBounce ? JSON.parse(event).event : JSON.parse(event);
       add(number, isDeadLetter ? 'deadLetter' : 'inbox');
       check(!(isDeclined && isWanted), 'a payer has not got back', event);
+      if (this.#lastNotes.has(to) && !this.#instances.some(({ address }) => address === to))
+        this.#world.reach(outlivedSituation);
       if (isDeclined && !isDeadLetter) this.#world.reach('a credit: declined');
     }
     return fates;
