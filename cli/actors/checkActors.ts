@@ -94,6 +94,12 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
       `${name} gains a final state, so events will not create its instances; ${remedy}`,
     );
   }
+  for (const name of report.stoppingChildren ?? []) {
+    const remedy = "to let it run on, give it on: { '@cancelled': {} }";
+    lines.unshift(
+      `from feature level 10, a cancelled child of the machine ${name} stops; ${remedy}`,
+    );
+  }
   printInstances(options, report, lines);
   if (unfit.length > 0) throw new CliError(`${unfit.length} of ${total} cannot follow ${target}`);
   if (shortage !== undefined) throw new CliError(`${total} cannot follow ${target}: ${shortage}`);

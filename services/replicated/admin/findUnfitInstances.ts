@@ -4,6 +4,7 @@ import type { StateValue } from 'xstate';
 import { supports } from '../../../actors/capabilities.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
+import { linkDefinitionOf } from '../../../machines/xstate/replicatedParts.js';
 import { isInline } from '../../../machines/xstate/xstateInternals.js';
 import type { ActorAdmin, InstanceDump } from '../../operations/admin/actorAdmin.js';
 import { BackupDecoder } from '../../operations/backup/backupFormat.js';
@@ -11,6 +12,7 @@ import { ShardedRestore } from '../../sharding/shards/shardedSnapshot.js';
 import { adaptCopy } from '../log/applying/upgrader.js';
 import { InstancesSnapshotReader, parseInstanceLine } from '../log/instancesSnapshot.js';
 import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
+import { childLogicsOf, isMachine } from '../model/packing/childLogic.js';
 import { parseState } from '../model/packing/packedState.js';
 import { activityKeysOf } from '../model/state/codeIdentity.js';
 import type { InstanceStore, StoreCounters } from '../model/state/instanceStore.js';
@@ -38,6 +40,7 @@ import {
   publicNameOf,
   type Releases,
 } from '../step/machineVersions.js';
+import { cancellation } from '../step/messages/links.js';
 import { MigrationTimeout, withinTimeLimit } from '../step/timeLimit.js';
 import { canEnd, type StateTree } from '../step/workflows.js';
 import { Consequences, type DeployConsequence } from './consequences.js';
@@ -64,6 +67,8 @@ export interface FitReport {
   readonly removedActivities?: readonly string[];
   /** The machines that gain a final state, so that no event creates their instances any more. */
   readonly newWorkflows?: readonly string[];
+  /** Below feature level 10: the machines of children that will stop when they are cancelled. */
+  readonly stoppingChildren?: readonly string[];
   /** What the deploy would do to the instances that fit, and the fields that they lack, if any. */
   readonly consequences?: readonly DeployConsequence[];
 }
@@ -88,12 +93,14 @@ export async function findUnfitInstances(
   const [addresses, removed] = [new Set<string>(), new Set<string>()];
   const plan = new Consequences(release);
   const chartsByVersion = new Map<number, StoredCharts>();
+  let stoppingChildren: readonly string[] = [];
   for await (const page of 'dump' in source ? readCluster(source) : readBackup(source)) {
     if (page.release === 0) continue;
     assertHasVersions(page, releases);
     version = Math.min(version, page.release);
     if (page.charts !== undefined) chartsByVersion.set(page.release, page.charts);
     for (const it of chartsByVersion.values()) assertSkipsNoConversion(it, version, release);
+    if (!supports(page.rules, 'stoppedChildren')) stoppingChildren = stoppingChildrenOf(release);
     for (const name of removedActivitiesOf(page, releases)) removed.add(name);
     const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, release];
     const stepContext = { at, seed: 0, runsOnce: true };
@@ -142,6 +149,7 @@ export async function findUnfitInstances(
     ...(check.shortage !== undefined && { shortage: check.shortage }),
     ...(removed.size > 0 && { removedActivities: [...removed].sort() }),
     ...(workflows.size > 0 && { newWorkflows: [...workflows].sort() }),
+    ...(stoppingChildren.length > 0 && { stoppingChildren }),
     ...(consequences.length > 0 && { consequences }),
   };
 }
@@ -205,6 +213,23 @@ function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[]
       return canEnd(root) && !canEnd(it.skeleton.config as StateTree);
     })
     .map(([name]) => publicNameOf(release, name));
+}
+
+/** Misses an `instance()` that is created inside a function. */
+function stoppingChildrenOf(release: MachineRelease): string[] {
+  const parents = new Set([...release.machines.values()].map(({ chart }) => chart.original));
+  const children = new Set<string | undefined>();
+  for (const parent of parents) {
+    for (const logic of childLogicsOf(parent).values()) {
+      if (isMachine(logic)) parents.add(logic);
+      else if (logic !== undefined) children.add(linkDefinitionOf(logic)?.machine);
+    }
+  }
+  return chartSetOf(release)
+    .charts.filter((it) => children.has(it.publicName))
+    .filter(({ skeleton }) => !skeleton.events?.includes(cancellation.type))
+    .map(({ publicName }) => publicName)
+    .sort();
 }
 
 /** A group that has missed a deploy cannot know what that version converts, but the others do. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createMachine, spawnChild, stopChild } from 'xstate';
 import { capabilities } from '../../../../actors/capabilities.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
+import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
@@ -131,3 +132,17 @@ it.each([
   const { run } = await start({ busy: { invoke } }, { [type]: {} });
   expect(await run('leave')).toMatchObject(expected);
 });
+
+it.each([
+  [9, '*', ['child', 'grandchild']],
+  [9, '@cancelled', ['grandchild']],
+  [10, '*', undefined],
+])(
+  'the check of a deploy at level %i, with a transition for %s, lists %j',
+  async (level, type, names) => {
+    const { jobs, admin, codeOf } = await start({ busy: { invoke } }, { [type]: {} }, level);
+    expect((await jobs.settle(findUnfitInstances(codeOf(), admin))).stoppingChildren).toEqual(
+      names,
+    );
+  },
+);
