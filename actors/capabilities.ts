@@ -131,6 +131,8 @@ export const capabilities = {
   timedTokens: 10,
   /** The command `restored`, after which watchers of the original cluster continue. */
   restoredVersions: 10,
+  /** An activity's error arrives as an `Error`, with the names of its classes. */
+  errorClasses: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

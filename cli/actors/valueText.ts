@@ -9,6 +9,7 @@ function withoutTags(key: string, value: unknown): unknown {
   if (key === '$object' || typeof value !== 'object' || value === null) return value;
   if (Object.keys(value).length !== 1) return value;
   if ('$undefined' in value) return undefined;
+  if ('$error' in value) return { ...Object(value.$error), $classes: undefined };
   if (!('$date' in value)) return value;
   return typeof value.$date === 'number' ? new Date(value.$date).toJSON() : null;
 }

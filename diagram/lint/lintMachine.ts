@@ -4,7 +4,8 @@
  * Parts: `flowRules.ts` and `triggerRules.ts` check the chart that XState would run, and
  * `configRules.ts` finds what XState ignores. `implementationRules.ts` reads actions, guards and
  * actors, and `receiverRules.ts` follows their events. `hangRules.ts` finds states that wait for
- * an actor forever. All report through `lintContext.ts`.
+ * an actor forever, and `spawnRule.ts` actors that never start. All report through
+ * `lintContext.ts`.
  *
  * A rule stays silent about a value that could not be computed.
  */
@@ -15,6 +16,7 @@ import { checkHangs } from './hangRules.js';
 import { checkImplementations } from './implementationRules.js';
 import { type Finding, LintContext, type WrittenMachine } from './lintContext.js';
 import { checkReceivers } from './receiverRules.js';
+import { checkSpawns } from './spawnRule.js';
 
 /** By default, the machine counts as written for XState 5, with every value known. */
 export function lintMachine(
@@ -33,7 +35,14 @@ export function lintMachine(
     machineBehind: () => undefined,
     ...written,
   });
-  for (const check of [checkConfig, checkFlow, checkImplementations, checkReceivers, checkHangs])
+  for (const check of [
+    checkConfig,
+    checkFlow,
+    checkImplementations,
+    checkReceivers,
+    checkHangs,
+    checkSpawns,
+  ])
     check(context);
   return context.findings;
 }

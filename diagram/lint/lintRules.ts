@@ -7,6 +7,7 @@ export const failingRules = {
   'always-loop': 'eventless transitions follow each other without end',
   'unhandled-error': 'nothing handles the rejection of an invoked promise',
   'ignored-cond': 'XState 5 takes the transition whatever its cond says',
+  'spawn-at-end': 'a promise is spawned in the step that ends the machine, and never runs',
 } as const;
 
 /** These rules fail only with `--strict`. */

@@ -27,7 +27,8 @@
  * 10. A finished instance leaves a record of its key, and only `start` creates a workflow. A call
  *    is rejected if no transition takes its event, or if its id was used for another event. A
  *    message that is not applied returns or is kept, whatever the reason, and without a limit.
- *    The output of a child that has missed its cancellation is the event `@lateOutput`.
+ *    The output of a child that has missed its cancellation is the event `@lateOutput`. A state
+ *    keeps shared objects, changes in place and the classes of errors.
  *
  * Up to rules 8, the command `upgrade` encodes the rules in the version number of the machines,
  * above any valid version, and so do snapshots below format 4. A server that does not know those

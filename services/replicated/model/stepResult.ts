@@ -38,12 +38,15 @@ export interface StepBase {
   readonly activities: readonly Activity[];
   readonly recordsWork?: boolean;
   readonly countsInvocations?: boolean;
+  readonly keepsValues?: boolean;
 }
 
 export interface StepResult {
   readonly state: PackedState;
   /** False if the step left the instance as it was and emitted nothing. */
   readonly isChanged: boolean;
+  /** Set if only a comparison of `state` with the stored one can show a change in place. */
+  readonly mayBeMutated?: boolean;
   /** Whether the event triggered a transition in the receiving actor. */
   readonly handled: boolean;
   readonly emitted: readonly EventObject[];

@@ -4,11 +4,13 @@
  * - every clock gives log time, in UTC (`stepGlobals.ts`);
  * - random values are seeded only if the step must be reproducible, because a library may keep
  *   them in a pool for later use;
+ * - `instanceof` recognizes the class of a stored error (`errorClasses.ts`);
  * - a promise that rejects cannot end the process (`nodeStepPromises.ts`).
  *
  * The sandbox is no security boundary. The time limit is in `nodeInterrupter.ts`.
  */
 import { nameLoop } from '../../../machines/xstate/loopDetector.js';
+import { adoptStandIns } from './errorClasses.js';
 import { watchPromises } from './nodeStepPromises.js';
 import { type Patch, patchesFor, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';
@@ -72,6 +74,7 @@ export function inSandbox<T>(
   try {
     // The caller may have unpacked the step's arguments already.
     if (enter === enterSandbox) onDate();
+    adoptStandIns();
     return step();
   } catch (error) {
     throw withLoopStates(error);

@@ -172,8 +172,8 @@ const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
  * Creates actor logic for `invoke`. In a replicated machine the leader runs `work` at least once:
  * if the leader crashes or steps down, the next one runs it again with the same `id` and a higher
  * token. Only the outcome of the latest run is applied. `onDone` receives the resolved value, which
- * must be serializable like a context. `onError` receives the thrown value as data; an `Error`
- * becomes `{ name, message, cause }` with its own fields.
+ * must be serializable like a context. `onError` receives a copy of the thrown value. An `Error`
+ * keeps the fields that are data, except its request, and `instanceof` recognizes its class.
  *
  * An attempt that hangs, or loses its connection or its process, may have had its effect. Unless
  * `options` set a limit for that, `onError` is not told: the attempt is repeated, and in the end

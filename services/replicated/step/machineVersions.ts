@@ -15,6 +15,7 @@ import {
   parseState,
   sessionIdOf,
 } from '../model/packing/packedState.js';
+import { keepingIdentity, withSharedObjects } from '../model/packing/sharedObjects.js';
 import type { FeedSettings } from '../model/state/feeds.js';
 import { type Instance, parseAddress } from '../model/state/instance.js';
 import { inSandbox } from '../sandbox/sandbox.js';
@@ -222,19 +223,23 @@ export function versionedStateOf({
   return { address, state: parseState(text), from: release };
 }
 
-/** Migrates a state from an older version to `release`. Errors from `migrate` propagate. */
+/**
+ * Migrates a parsed state to `release`, and restores its shared objects. Errors from `migrate`
+ * propagate.
+ */
 export function migrateState(
   release: Migrations,
   versioned: VersionedState,
   context: StepContext,
 ): PackedState {
   const { address } = versioned;
-  let { state, from } = versioned;
+  let { from } = versioned;
+  let state = withSharedObjects(versioned.state);
   for (const link of migrationsFrom(release, from)) {
     const migrate = prepareMigration(
       link,
       { address, state, from },
-      withPlaceholders,
+      keepingIdentity(withPlaceholders),
       context.runsOnce,
     );
     state = inSandbox(context, `migrate ${address}`, migrate);
@@ -267,10 +272,16 @@ class ActorPlaceholder {
   }
 }
 
-export const withPlaceholders: Extension = withActors(
-  (value) => (value instanceof ActorPlaceholder ? value.number : undefined),
-  (number) => new ActorPlaceholder(number),
-);
+/** `errors` is the extension for errors. */
+export function placeholdersWith(errors?: Extension): Extension {
+  return withActors(
+    (value) => (value instanceof ActorPlaceholder ? value.number : undefined),
+    (number) => new ActorPlaceholder(number),
+    errors,
+  );
+}
+
+export const withPlaceholders: Extension = placeholdersWith();
 
 /** Converts a stored state to the argument of `migrate`, and converts the result back. */
 class Migration {

@@ -1,9 +1,11 @@
 /** Runs one instance through its drafts, without a cluster. Only JSON is kept between steps. */
 import type { AnyStateMachine, EventObject } from 'xstate';
+import { supports } from '../../../actors/capabilities.js';
 import { stepSemanticsOf } from '../log/stepSemanticsOf.js';
 import { pack } from '../model/packing/pack.js';
 import { withErrors } from '../model/packing/packExtensions.js';
 import { parseState, resolveSnapshot } from '../model/packing/packedState.js';
+import { withErrorClasses } from '../model/packing/storedErrors.js';
 import { newestSemantics } from '../model/semanticsVersions.js';
 import type { Activity, Timer } from '../model/state/instance.js';
 import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
@@ -94,7 +96,8 @@ export class DraftedInstance {
   ): ComputedDraft {
     const hasEnded = kind === 'done' || kind === 'error';
     const activities = this.stored.activities.filter((other) => !hasEnded || other !== activity);
-    const delivery = activityDelivery(activity, kind, pack(value, 'value', withErrors));
+    const errors = supports(this.rules, 'errorClasses') ? withErrorClasses : withErrors;
+    const delivery = activityDelivery(activity, kind, pack(value, 'value', errors));
     return this.deliver(delivery, { ...this.stored, activities });
   }
 }

@@ -348,7 +348,7 @@ function selfChildren(self: any): Record<string, unknown> {
   }
 }
 
-function effectLogics({ running }: World): Record<string, unknown> {
+export function effectLogics({ running }: World): Record<string, unknown> {
   const register = (path: string, report: RunningEffect['report']) => {
     const effect = { received: [] as string[], report };
     running.set(path, effect);
@@ -413,10 +413,16 @@ export function describeActor(snapshot: any, depth = 0): unknown {
   };
 }
 
+export class Refused extends RangeError {}
+export class Declined extends Refused {}
+
 /** Returns one of the reports that the activity with this input can make. */
 export function reportOf(path: string, choice: number): Parameters<RunningEffect['report']> {
   const kinds = reportsBySource[/[a-z]+$/u.exec(path)![0] as keyof typeof reportsBySource];
   const kind = kinds[choice % kinds.length]!;
   const output = kinds.length === 3 ? 7 : undefined;
-  return [kind, { done: output, error: new Error('no'), event: { type: 'a' }, snapshot: 3 }[kind]];
+  return [
+    kind,
+    { done: output, error: new Declined('no'), event: { type: 'a' }, snapshot: 3 }[kind],
+  ];
 }

@@ -18,6 +18,7 @@ import { limits } from '../../model/limits.js';
 import { copyJson, type Extension, type Packed, pack, unpack } from '../../model/packing/pack.js';
 import { plainDataExtension, withErrors } from '../../model/packing/packExtensions.js';
 import { packError } from '../../model/packing/packedState.js';
+import { withErrorClasses, withoutResponseBodies } from '../../model/packing/storedErrors.js';
 import { type Activity, parseAddress } from '../../model/state/instance.js';
 import { type Delivery, unpackActivityInput } from '../../model/stepResult.js';
 import type {
@@ -256,7 +257,7 @@ export class ActivityRun {
       id: idempotencyKeyOf(activity, instance),
       attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
-    const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrors);
+    const saved = checkpoint && unpack(copyJson(checkpoint.value), 'checkpoint', withErrorClasses);
     withProgress(callFields, progress, saved);
     withInstance(callFields, instanceAt(instance.address));
     // Node creates the signal when it is first read, which costs as much as the rest of an attempt.
@@ -358,7 +359,7 @@ export class ActivityRun {
     // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
     if (kind === 'delivery') return { kind, value: copyJson(value as Packed) };
     const path = `an event from ${this.#displayName}`;
-    return { kind, value: packWithSizeLimit(value, path, withErrors) };
+    return { kind, value: packWithSizeLimit(value, path, this.#errors) };
   }
 
   #packProgress(progress: Progress): ProgressReport {
@@ -369,7 +370,7 @@ export class ActivityRun {
     const event = progress.event && { event: this.#packReport('event', progress.event).value };
     if (!('checkpoint' in progress)) return { kind: 'progress', ...event };
     const path = `the checkpoint of ${this.#displayName}`;
-    const json = JSON.stringify(pack(progress.checkpoint, path, withErrors));
+    const json = JSON.stringify(pack(progress.checkpoint, path, this.#errors));
     const bytes = encoder.encode(json).length;
     if (bytes > limits.checkpointBytesMax)
       throw new Error(`${path} has ${bytes} bytes; the limit is ${limits.checkpointBytesMax}`);
@@ -444,15 +445,32 @@ export class ActivityRun {
     clock.defer(() => onActionError?.(error, this.#pending.instance.address));
   }
 
+  get #keepsErrorClasses(): boolean {
+    return supports(this.#options.getSemanticsLevel(), 'errorClasses');
+  }
+
+  get #errors(): Extension {
+    return this.#keepsErrorClasses ? withErrorClasses : withErrors;
+  }
+
+  #packError(thrown: unknown): Packed {
+    if (this.#keepsErrorClasses)
+      return packThrown(thrown, [withErrorClasses, withoutResponseBodies]);
+    if (this.#isPlainLogic) return packThrown(thrown, [withErrors]);
+    return supports(this.#options.getSemanticsLevel(), 'actorSystems')
+      ? packThrown(thrown, [plainDataExtension])
+      : packError(thrown);
+  }
+
   #packOutcome(
     outcome: ActivityOutcome,
     isUnknown: boolean,
   ): Pick<SettleCommand, 'output' | 'error' | 'unstorable'> {
     if ('error' in outcome) {
-      const hasActorSystems = supports(this.#options.getSemanticsLevel(), 'actorSystems');
-      if (this.#isPlainLogic) return { error: packThrown(outcome.error, true) };
-      const error = hasActorSystems ? packThrown(outcome.error, false) : packError(outcome.error);
-      if (!isUnknown) return { error };
+      const error = this.#packError(outcome.error);
+      if (!isUnknown || this.#isPlainLogic) return { error };
+      const { $error } = Object(error) as { readonly $error?: object };
+      if ($error !== undefined) return { error: { $error: { ...$error, outcome: 'unknown' } } };
       const fields = isPackedRecord(error) ? error : (packError(outcome.error) as object);
       return { error: { ...fields, outcome: 'unknown' } };
     }
@@ -462,7 +480,7 @@ export class ActivityRun {
         output: packWithSizeLimit(
           outcome.output,
           `the output of ${this.#displayName}`,
-          this.#isPlainLogic ? withErrors : undefined,
+          this.#isPlainLogic || this.#keepsErrorClasses ? this.#errors : undefined,
         ),
       };
     } catch (error) {
@@ -522,18 +540,20 @@ function packWithSizeLimit(value: unknown, path: string, extension?: Extension):
 }
 
 /**
- * Encodes the serializable parts of a thrown value. An `Error` keeps its name, message, cause and
- * own fields. It becomes a plain object unless `keepsErrors` is set. Fields that cannot be
- * serialized, such as sockets, are left out.
+ * Encodes the storable parts of a thrown value, with the first extension whose result is not too
+ * large. Fields that are not data, such as sockets, are left out.
  */
-function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
-  const packValue = (value: unknown) =>
-    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : plainDataExtension);
+function packThrown(thrown: unknown, extensions: readonly Extension[]): Packed {
+  for (const extension of extensions) {
+    const packed = tryPack(() => packWithSizeLimit(thrown, 'error', extension));
+    if (packed !== undefined) return packed;
+  }
+  const packValue = (value: unknown) => packWithSizeLimit(value, 'error', extensions[0]);
   const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
-  const packedError = tryPack(() => packValue(thrown));
-  if (packedError !== undefined) return packedError;
-  if (typeof thrown !== 'object' || thrown === null || thrown instanceof Error) {
-    return packError(thrown);
+  if (typeof thrown !== 'object' || thrown === null) return packError(thrown);
+  if (thrown instanceof Error) {
+    const bare = Object.create(Object.getPrototypeOf(thrown)) as object;
+    return tryPack(() => packValue(Object.assign(bare, packError(thrown)))) ?? packError(thrown);
   }
   const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
   return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);

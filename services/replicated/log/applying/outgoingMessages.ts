@@ -2,7 +2,7 @@
 
 import { supports } from '../../../../actors/capabilities.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
-import { plainDataExtension } from '../../model/packing/packExtensions.js';
+import { withErrors } from '../../model/packing/packExtensions.js';
 import { parseState } from '../../model/packing/packedState.js';
 import { UnhandledActivityError } from '../../model/rejection.js';
 import { addressOf, type Instance, type ParentLink } from '../../model/state/instance.js';
@@ -111,8 +111,12 @@ export class OutgoingMessages {
     const { machine, key } = publicAddressOf(this.context.catalog(), child.address);
     const message = `${addressOf(machine, key)} ${problem}${cause ? `: ${cause.message}` : ''}`;
     const fields = { name: 'Error', message, code, machine, key, ...(cause && { cause }) };
-    const error = pack(fields, 'error', plainDataExtension);
+    const error = this.packFailure(fields);
     this.#report(child, { type: `xstate.error.actor.${child.address}`, error, ...retry });
+  }
+
+  protected packFailure(fields: object): Packed {
+    return { $error: pack(fields, 'error', withErrors) };
   }
 
   /** A full outbox takes an outcome too, because a failure or a removal cannot wait. */

@@ -3,6 +3,7 @@
 import type { EventObject } from 'xstate';
 import { supports } from '../../../../actors/capabilities.js';
 import { copyJson, pack, unpack } from '../../model/packing/pack.js';
+import { withErrors } from '../../model/packing/packExtensions.js';
 import { actorSystemSemantics } from '../../model/semanticsVersions.js';
 import { largeStateLengthMin, withLargeMark } from '../../model/state/instance.js';
 import { rankedKeyOf } from '../../model/state/invocationKey.js';
@@ -17,7 +18,7 @@ import {
   type MachineRunner,
   type StepSemantics,
 } from '../../step/evaluation/stepSemantics.js';
-import { migrationsFrom, prepareMigration, withPlaceholders } from '../../step/machineVersions.js';
+import { migrationsFrom, placeholdersWith, prepareMigration } from '../../step/machineVersions.js';
 import { needsActorSystem } from '../../step/validation/validateMachine.js';
 import { DeterminismCheck, stepKindOf } from './determinismCheck.js';
 import { legacyMatcher, level8Matcher } from './legacyMatcher.js';
@@ -30,10 +31,14 @@ import {
 } from './nondeterminismGuards.js';
 import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
 
-/** The steps at feature level 9, where the key of an invocation depends on its log time. */
+/**
+ * The steps at feature level 9, where the key of an invocation depends on its log time, and a state
+ * keeps no shared objects, classes of errors or outputs of activities.
+ */
 export const level9Steps: StepSemantics = {
   ...currentSteps,
   countsInvocations: false,
+  keepsValues: false,
   identify: (address, number, atMs) => ({ number, uid: rankedKeyOf(address, number, atMs) }),
 };
 
@@ -87,7 +92,7 @@ function migratorOf(semanticsLevel: number): StepSemantics['migrate'] {
     for (const link of migrationsFrom(release, from)) {
       if (link !== release && !supports(semanticsLevel, 'chainedMigrations')) continue;
       const isSystem = semanticsLevel >= actorSystemSemantics || state.lastActor !== undefined;
-      const extension = isSystem ? withPlaceholders : undefined;
+      const extension = isSystem ? placeholdersWith(withErrors) : undefined;
       const migrate = prepareMigration(link, { address, state, from }, extension);
       state = runStep({ context, traps: link.traps, isSystem }, `migrate ${address}`, migrate);
       from = link.version;

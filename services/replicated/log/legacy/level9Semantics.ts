@@ -9,8 +9,11 @@
  * A watcher's batch continues after an event that is refused for overload.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
- * never stops a child. `level9Messages.ts` has the differences for rejected messages.
+ * never stops a child, and a child's failure is a plain object.
+ * `level9Messages.ts` has the differences for rejected messages.
  */
+import { type Packed, pack } from '../../model/packing/pack.js';
+import { plainDataExtension } from '../../model/packing/packExtensions.js';
 import type { Activity, Message } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { SettleCommand } from '../../model/systemCommand.js';
@@ -94,6 +97,10 @@ class Level9Repairs extends Repairs {
 class Level9OutgoingMessages extends currentSemantics.OutgoingMessages {
   protected override flagsOf(): object {
     return {};
+  }
+
+  protected override packFailure(fields: object): Packed {
+    return pack(fields, 'error', plainDataExtension);
   }
 }
 

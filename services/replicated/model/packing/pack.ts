@@ -73,6 +73,8 @@ export class NotPackable extends Rejection {
 export interface Extension {
   pack(value: object, path: string, packPart: PackPart): Packed | undefined;
   unpack(tag: string, content: unknown, unpackPart: (part: unknown) => unknown): object | undefined;
+  /** If set, an object that occurs twice is copied only once; see `sharedObjects.ts`. */
+  readonly copies?: Map<object, unknown>;
 }
 
 export type PackPart = (part: unknown, path: string) => Packed;
@@ -231,10 +233,17 @@ function packAt(value: unknown, path: string, depth: number): Packed {
     case 'undefined':
       return { $undefined: true };
     case 'object':
-      return value === null ? null : packObject(value, path, depth + 1);
+      return value === null ? null : firstCopyOf(value, packObject(value, path, depth + 1));
     default:
       throw new NotPackable(path, `a ${typeof value} cannot be replicated; keep plain values`);
   }
+}
+
+function firstCopyOf<T>(original: object, copy: T): T {
+  const copies = extension?.copies;
+  if (copy === original || copies === undefined) return copy;
+  if (!copies.has(original)) copies.set(original, copy);
+  return copies.get(original) as T;
 }
 
 function packBigint(value: bigint, path: string): Packed {
@@ -347,14 +356,18 @@ export function unpack(packed: unknown, path: string, withExtension?: Extension)
 
 function unpackAt(packed: unknown, path: string, depth: number): unknown {
   if (typeof packed !== 'object' || packed === null) return packed;
-  assertDepth(path, depth + 1, packedDepthMax);
-  if (Array.isArray(packed)) return unpackArray(packed, path, depth + 1);
+  return firstCopyOf(packed, unpackObject(packed, path, depth + 1));
+}
+
+function unpackObject(packed: object, path: string, depth: number): unknown {
+  assertDepth(path, depth, packedDepthMax);
+  if (Array.isArray(packed)) return unpackArray(packed, path, depth);
   const names = Object.keys(packed);
   if (looksTagged(names)) {
     const tag = names[0]!;
-    return unpackTagged(tag, (packed as Record<string, unknown>)[tag], path, depth + 1);
+    return unpackTagged(tag, (packed as Record<string, unknown>)[tag], path, depth);
   }
-  return unpackRecord(packed as Record<string, unknown>, names, path, depth + 1);
+  return unpackRecord(packed as Record<string, unknown>, names, path, depth);
 }
 
 function unpackArray(packed: readonly unknown[], path: string, depth: number): unknown[] {

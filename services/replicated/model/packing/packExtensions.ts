@@ -6,9 +6,14 @@
  * | an `Error`                  | `{ "$error": { "name", "message", "cause", its fields } }` |
  * | a reference to an actor     | `{ "$actor": 3 }`, the actor's number within its instance |
  */
+import { builtInErrorNamed } from '../../sandbox/errorClasses.js';
 import { type Extension, NotPackable, type Packed, type PackPart } from './pack.js';
+import { withErrorClasses } from './storedErrors.js';
 
-/** Adds support for `Error` values. Their stack and their non-serializable fields are dropped. */
+/**
+ * Adds support for `Error` values, without their stack and the fields that are not data. Entries
+ * replay with this encoding, so it must not change. `storedErrors.ts` also keeps the classes.
+ */
 export const withErrors: Extension = {
   pack: (value, path, packPart) =>
     value instanceof Error ? { $error: errorFields(value, path, packPart) } : undefined,
@@ -33,16 +38,17 @@ export const plainDataExtension: Extension = {
 export function withActors(
   numberOf: (value: object) => number | undefined,
   referenceTo: (number: number) => object,
+  errors = withErrorClasses,
 ): Extension {
   return {
     pack(value, path, packPart) {
       const number = numberOf(value);
-      return number === undefined ? withErrors.pack(value, path, packPart) : { $actor: number };
+      return number === undefined ? errors.pack(value, path, packPart) : { $actor: number };
     },
     unpack: (tag, content, unpackPart) =>
       tag === '$actor' && Number.isSafeInteger(content)
         ? referenceTo(content as number)
-        : withErrors.unpack(tag, content, unpackPart),
+        : errors.unpack(tag, content, unpackPart),
   };
 }
 
@@ -69,11 +75,9 @@ function errorFields(error: Error, path: string, packPart: PackPart): Packed {
   return fields;
 }
 
-const builtInErrors = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError];
-
 /** Builds an error. Its stack has no frames, because they would differ between servers. */
 function reviveError({ name, message, cause, ...fields }: Record<string, unknown>): Error {
-  const ErrorClass = builtInErrors.find((builtIn) => builtIn.name === name) ?? Error;
+  const ErrorClass = builtInErrorNamed(name) ?? Error;
   const error = new ErrorClass(String(message), cause === undefined ? undefined : { cause });
   if (error.name !== name) error.name = String(name);
   error.stack = `${error.name}: ${error.message}`;

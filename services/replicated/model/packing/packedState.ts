@@ -13,6 +13,7 @@ import { childLogicsOf, isMachine } from './childLogic.js';
 import { withErrorData } from './errorData.js';
 import { type Extension, type Packed, pack, unpack } from './pack.js';
 import { plainDataExtension, withActors, withErrors } from './packExtensions.js';
+import type { SharedPaths } from './sharedObjects.js';
 
 /** The state of one actor that runs a machine. */
 export interface PackedMachineState {
@@ -45,6 +46,8 @@ export interface PackedState extends PackedMachineState {
   readonly lastActor?: number;
   /** Absent below feature level 10, after the end, and if the machine has nothing to invoke. */
   readonly invocations?: Invocations;
+  /** The places of the objects that occur several times. Absent below feature level 10. */
+  readonly shared?: SharedPaths;
 }
 
 /** What the keys of an instance's invocations derive from; see `state/invocationKey.ts`. */

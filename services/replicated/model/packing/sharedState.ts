@@ -6,7 +6,7 @@
  * on a write. Encoding the next state reuses the JSON of every shared value.
  *
  * Invariant: a step that writes to no shared value cannot tell the tree from `JSON.parse(json)`.
- * In particular, no object occurs twice in it.
+ * In particular, no object occurs twice in it, until the step links those of `sharedObjects.ts`.
  */
 import { firstDifference, type SharedArray, sharedValues } from './pack.js';
 
@@ -63,16 +63,36 @@ export function materialize(part: Part, arrays: SharedArray[]): unknown {
   return record;
 }
 
-/** Returns the tree of packed data, and the length of the JSON that `old` could not supply. */
-export function encodeTree(value: unknown, old?: Part): { tree: Part; encodedLength: number } {
+/** The part to which each object inside a shared value belongs. */
+const owners = new WeakMap<object, Part>();
+
+export interface EncodedTree {
+  readonly tree: Part;
+  /** The length of the JSON that the old tree could not supply. */
+  readonly encodedLength: number;
+  /** Set if the data may hold an object twice. Tells which values need no search for one. */
+  readonly isOpaque: ((value: object) => boolean) | undefined;
+}
+
+export function encodeTree(value: unknown, old?: Part): EncodedTree {
   let encoder = new PartEncoder(false);
   let tree = encoder.encode(value, old, 0);
   if (encoder.hasMoves) tree = (encoder = new PartEncoder(true)).encode(value, old, 0);
-  return { tree, encodedLength: encoder.encodedLength };
+  const { encodedLength, hasRepeats, sources } = encoder;
+  const hasSource = (part: Part): boolean => sources.has(part) || !!part.children?.some(hasSource);
+  const isOpaque = (it: object): boolean =>
+    sharedValues.has(it) && !sources.has(sharedValues.get(it) as Part);
+  const mayRepeat = hasRepeats || (sources.size > 0 && hasSource(tree));
+  return { tree, encodedLength, isOpaque: mayRepeat ? isOpaque : undefined };
 }
 
 class PartEncoder {
   encodedLength = 0;
+  hasRepeats = false;
+  /** The old parts that have given an object to a new part. */
+  readonly sources = new Set<Part>();
+  /** The objects of the new parts. */
+  readonly #seen = new Set<object>();
   /** Whether a shared value has left its position, and so may occur twice. */
   hasMoves = false;
   /** The shared values in the new tree. Tracking them is slow, and needed only after a move. */
@@ -96,11 +116,12 @@ class PartEncoder {
     const json = old?.children === undefined ? JSON.stringify(value) : undefined;
     if (json !== undefined && (json.length <= leafLengthMax || depth === containerDepthMax))
       return this.#leaf(value, json);
-    if (Array.isArray(value)) return this.#array(value, old, depth + 1);
+    if (Array.isArray(value)) return this.#array(this.#note(value), old, depth + 1);
     const record = value as Readonly<Record<string, unknown>>;
     const names = Object.keys(record).filter((name) => record[name] !== undefined);
     const isTagged = names.length === 1 && names[0]!.startsWith('$');
     if (isTagged || names.includes('__proto__')) return this.#leaf(value, json);
+    this.#note(record);
     let text = '';
     const children = names.map((name, i) => {
       const child = this.encode(record[name], old?.children?.[i], depth + 1);
@@ -138,15 +159,28 @@ class PartEncoder {
     return { ...emptyPart, json: `[${json}]`, children, flat };
   }
 
+  #note<T extends object>(value: T): T {
+    this.hasRepeats ||= this.#seen.size === this.#seen.add(value).size;
+    const source = (sharedValues.get(value) as Part | undefined) ?? owners.get(value);
+    if (source !== undefined) this.sources.add(source);
+    return value;
+  }
+
+  #noteAll(value: unknown): void {
+    if (typeof value !== 'object' || value === null) return;
+    for (const field of Object.values(this.#note(value))) this.#noteAll(field);
+  }
+
   #leaf(source: unknown, json = JSON.stringify(source)): Part {
+    this.#noteAll(source);
     this.encodedLength += json.length;
     const isObject = typeof source === 'object' && source !== null;
     if (isObject && json.includes('{"$')) return { ...emptyPart, json };
     // Even a string is parsed, as it may be a slice that keeps a much longer string in memory.
     const copy: unknown = JSON.parse(json);
     if (!isObject) return { ...emptyPart, json, value: copy };
-    const height = protectFields(copy as object);
-    const part = { ...emptyPart, json, value: new Proxy(copy as object, readOnly), height };
+    const part = { ...emptyPart, json, value: new Proxy(copy as object, readOnly) };
+    part.height = protectFields(copy as object, part);
     sharedValues.set(part.value, part);
     return part;
   }
@@ -162,12 +196,14 @@ const emptyPart: Part = {
 };
 
 /** Puts the objects inside `holder` behind read-only proxies, and returns its nesting depth. */
-function protectFields(holder: object): number {
+function protectFields(holder: object, owner: Part): number {
   let height = 1;
   for (const [name, field] of Object.entries(holder) as [string, unknown][]) {
     if (typeof field !== 'object' || field === null) continue;
-    height = Math.max(height, 1 + protectFields(field));
-    Reflect.set(holder, name, new Proxy(field, readOnly));
+    height = Math.max(height, 1 + protectFields(field, owner));
+    const proxy = new Proxy(field, readOnly);
+    owners.set(proxy, owner);
+    Reflect.set(holder, name, proxy);
   }
   return height;
 }

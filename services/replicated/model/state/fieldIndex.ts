@@ -48,9 +48,11 @@ const kindByTag: Readonly<Record<string, string>> = {
 
 export function storedFieldOf(context: unknown, path: string): unknown {
   let value: any = fieldsOf(context);
-  for (const name of path.split('.'))
+  for (const name of path.split('.')) {
+    const holder = value?.$error ?? value;
     value =
-      Object(value) === value && Object.hasOwn(value, name) ? fieldsOf(value[name]) : undefined;
+      Object(holder) === holder && Object.hasOwn(holder, name) ? fieldsOf(holder[name]) : undefined;
+  }
   return value;
 }
 

@@ -13,7 +13,7 @@ const headsMax = 1_024;
 const parsedLengthMax = 1_024;
 const stateFields = [
   ...'status value context output error history order childIds finishedWork'.split(' '),
-  ...'actors lastActor invocations'.split(' '),
+  ...'actors lastActor invocations shared'.split(' '),
 ];
 
 /** Returns the status and the value of a state. Equal states share the object: never change it. */

@@ -126,7 +126,7 @@ export function upgradeDraft(
   return {
     ...draft,
     state,
-    text: stringifyState(state),
+    text: stringifyState({ ...parseState(draft.text), status: 'error' }),
     timers: [],
     activities: [],
     failure: {
@@ -239,8 +239,8 @@ class InstanceUpgrade {
     const state = this.#actors.size === 0 ? root : { ...root, actors: [...this.#actors.values()] };
     const options = { ...this.#options, lastNumber: this.#lastNumber };
     const base = { ...this.#base, timers, activities };
-    const { countsInvocations } = options.semantics;
-    const stepBase = { key: this.#key, state, timers, activities, countsInvocations };
+    const { countsInvocations, keepsValues } = options.semantics;
+    const stepBase = { key: this.#key, state, timers, activities, countsInvocations, keepsValues };
     const salt = `${hosted.name}/invoke ${this.#key}`;
     const step = (time: TransitionTime) => {
       const run = () => hosted.createSystem(this.#key).upgrade(stepBase, this.#changes, time);

@@ -1,6 +1,7 @@
 /**
  * Random charts must behave in an instance as they do under `createActor`: systems of actors, the
- * single actors of the earliest semantics, and deep charts whose transitions take the fast path.
+ * single actors of the earliest semantics, deep charts whose transitions take the fast path, and
+ * charts that depend on the identity and the classes of their values.
  */
 import { type AnyStateMachine, assign, createActor, createMachine, fromTransition } from 'xstate';
 import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
@@ -8,6 +9,7 @@ import { checkEqual } from '../../../../properties/evidence/testSupport/runs/pro
 import { thrownBy } from '../../../../properties/evidence/testSupport/searches/components/checks.js';
 import { limits } from '../../model/limits.js';
 import { copyJson } from '../../model/packing/pack.js';
+import { newestSemantics } from '../../model/semanticsVersions.js';
 import { type ComputedDraft } from '../../model/stepResult.js';
 import { DraftedInstance, releaseOf } from '../../testSupport/drafts.fixture.js';
 import type { World } from '../../testSupport/randomCharts.fixture.js';
@@ -18,6 +20,7 @@ import {
   eventTypes,
   reportOf,
 } from '../../testSupport/randomCharts.fixture.js';
+import { drawValueChart } from '../../testSupport/valueCharts.fixture.js';
 
 interface PlainTimer {
   readonly dueMs: number;
@@ -189,11 +192,15 @@ export async function compareWithXState(
 }
 
 export async function playCharts(dice: Dice): Promise<void> {
-  const [warn, rules] = [Reflect.get(console, 'warn'), dice.pick([2, 4, 7, 7, 7])];
-  const deep = rules === 7 && dice.oneIn(3) ? drawDeepChart(dice) : undefined;
-  const family = deep ? [] : dice.sample(chartFamily);
+  const [warn, rules] = [
+    Reflect.get(console, 'warn'),
+    dice.pick([2, 4, 7, newestSemantics, newestSemantics, newestSemantics]),
+  ];
+  const values = rules === newestSemantics && dice.oneIn(2) ? drawValueChart(dice) : undefined;
+  const deep = rules >= 7 && dice.oneIn(3) ? drawDeepChart(dice) : undefined;
+  const family = (values ?? deep) ? [] : dice.sample(chartFamily);
   const build = (world: World): AnyStateMachine => {
-    if (rules >= 4) return deep ?? buildMachine(family, world);
+    if (rules >= 4) return values?.(world) ?? deep ?? buildMachine(family, world);
     const {
       config,
       implementations: { actors, delays },

@@ -155,10 +155,10 @@ describe('the state of an instance', () => {
     instance.send(go);
     const { error } = instance.snapshot.context;
     expect(error).toBeInstanceOf(TypeError);
-    expect([error.message, error.cause.message, { ...error.cause }]).toEqual([
+    expect([error.message, error.cause.message, error.cause.status]).toEqual([
       'outer',
       'inner',
-      { status: 409 },
+      409,
     ]);
   });
 

@@ -46,8 +46,8 @@ import {
 import { canSetActorFields } from '../../../../machines/xstate/xstateSelfTest.js';
 import { limits } from '../../model/limits.js';
 import { childLogicsOf } from '../../model/packing/childLogic.js';
-import { copyPacked, type Packed, pack, unpack } from '../../model/packing/pack.js';
-import { plainDataExtension, withActors } from '../../model/packing/packExtensions.js';
+import { copyPacked, type Extension, type Packed, pack, unpack } from '../../model/packing/pack.js';
+import { plainDataExtension, withActors, withErrors } from '../../model/packing/packExtensions.js';
 import {
   type FinishedWork,
   type Invocations,
@@ -61,6 +61,7 @@ import {
   sessionIdOf,
   snapshotTemplateOf,
 } from '../../model/packing/packedState.js';
+import { keepingIdentity } from '../../model/packing/sharedObjects.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Activity, addressOf, emptyList } from '../../model/state/instance.js';
 import { countInvocation, originOf } from '../../model/state/invocationKey.js';
@@ -75,6 +76,7 @@ import {
   type TimerCommand,
   timerDelayMs,
 } from '../../model/stepResult.js';
+import { withStandIns } from '../../sandbox/errorClasses.js';
 import { now, reportTransitions, running } from '../../sandbox/stepContext.js';
 import {
   cancellationOf,
@@ -88,6 +90,7 @@ import { messageType } from '../messages/sendToInstance.js';
 import { effectsRemedy } from '../validation/validateMachine.js';
 import { hasStayedIn, withFiredTimer } from './finishedWork.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import { assertRunnable, outcomeOf, refuseLostOutcome } from './spawnedWork.js';
 import {
   type EntryHost,
   entryEventType,
@@ -125,7 +128,7 @@ export interface SystemOptions {
   readonly mayInvoke: boolean;
 }
 
-export interface Creation extends Pick<StepBase, 'countsInvocations'> {
+export interface Creation extends Pick<StepBase, 'countsInvocations' | 'keepsValues'> {
   /** The origin of a child instance; see `invocationKey.ts`. */
   readonly origin?: string | undefined;
 }
@@ -157,7 +160,8 @@ export class ActorSystem implements SystemHost {
   readonly #key: string;
   readonly #system = new HostedSystem(this, (setsFields ??= canSetActorFields()));
   readonly #members = new Map<number, ActorRecord>();
-  readonly #references: References;
+  #references!: References;
+  #keepsValues = false;
   readonly #emitted: EventObject[] = [];
   readonly #timers: PendingTimer[] = [];
   readonly #effects: LeaderAction[] = [];
@@ -186,6 +190,8 @@ export class ActorSystem implements SystemHost {
   #stepError: Error | undefined;
   /** The actors that are reachable from the state that is being serialized. */
   readonly #reached = new Set<ActorRecord>();
+  /** Those among them to which a value refers, such as a field of a context. */
+  #held: Set<ActorRecord> | undefined;
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
@@ -193,12 +199,28 @@ export class ActorSystem implements SystemHost {
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
-    const referenceTo = (number: number) => this.#referenceTo(number);
-    const extension = withActors((value) => this.#markReachable(value), referenceTo);
-    this.#references = { extension, referenceTo };
   }
 
-  begin(input: unknown, { countsInvocations, origin }: Creation = {}): StepResult {
+  #chooseEncoding(keepsValues = false): void {
+    const referenceTo = (number: number) => this.#referenceTo(number);
+    const numberOf = (value: object) => {
+      const member = this.#memberOf(value);
+      if (member !== undefined) (this.#held ??= new Set()).add(member);
+      return this.#markReachable(value);
+    };
+    const extension = withActors(numberOf, referenceTo, keepsValues ? undefined : withErrors);
+    this.#references = { extension, referenceTo };
+    this.#keepsValues = keepsValues;
+  }
+
+  /** Returns the extension for one pass over the whole state. */
+  #stateExtension(): Extension {
+    const { extension } = this.#references;
+    return this.#keepsValues ? keepingIdentity(extension) : extension;
+  }
+
+  begin(input: unknown, { countsInvocations, keepsValues, origin }: Creation = {}): StepResult {
+    this.#chooseEncoding(keepsValues);
     if (countsInvocations) this.#beginCounting(origin === undefined ? undefined : [origin]);
     const root = this.#system.createRoot(this.#options.root.machine, this.#key, input);
     root.subscribe(errorObserver);
@@ -366,6 +388,8 @@ export class ActorSystem implements SystemHost {
   /** Rebuilds the actors. Returns `base`, with an actor number for each activity. */
   #restore(base: StepBase): StepBase {
     this.#phase = 'restoring';
+    this.#chooseEncoding(base.keepsValues);
+    const references = { ...this.#references, extension: this.#stateExtension() };
     const { state, activities } = withActivityActors(base);
     const { actors = [], lastActor = 0 } = state;
     this.#lastActorNumber = lastActor;
@@ -374,13 +398,14 @@ export class ActorSystem implements SystemHost {
     const root = this.#createIdleRoot();
     for (const packed of actors) this.#restoreChild(packed);
     // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
-    this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
+    this.#setSnapshot(root, resolveMachineState(logic.machine, state, references));
     this.#setFinishedWork(root, state.finishedWork);
     const inputs =
       actors.length === 0
         ? undefined
         : new Map(activities.map(({ actor, input }) => [actor, input]));
-    for (const packed of actors) this.#restoreSnapshot(packed, inputs!.get(packed.number));
+    for (const packed of actors)
+      this.#restoreSnapshot(packed, inputs!.get(packed.number), references);
     this.#phase = 'stepping';
     return activities === base.activities ? base : { ...base, activities };
   }
@@ -432,10 +457,10 @@ export class ActorSystem implements SystemHost {
     return this.#add({ number, actor, parent, src, logic, link: packed.link });
   }
 
-  #restoreSnapshot(packed: PackedActor, input: Packed | undefined): void {
+  #restoreSnapshot(packed: PackedActor, input: Packed | undefined, references: References): void {
     const member = this.#members.get(packed.number)!;
     const { logic } = member;
-    const { extension } = this.#references;
+    const { extension } = references;
     if (packed.state === undefined) {
       const stored: any = Object.assign(
         {},
@@ -443,6 +468,8 @@ export class ActorSystem implements SystemHost {
         unpack(packed.snapshot, 'snapshot', extension),
       );
       const restored = logic?.kind === 'reducer' ? restoreReducer(logic.original, stored) : stored;
+      if (this.#keepsValues && hasBareSnapshot(logic))
+        refuseLostOutcome(restored, packed, (message) => this.#rejectStep(message));
       // Decode the input on demand: an instance may have many large ones, and few steps read any.
       if (typeof input === 'object')
         defineLazily(restored, 'input', () => unpack(copyPacked(input), 'input', extension));
@@ -451,7 +478,7 @@ export class ActorSystem implements SystemHost {
     }
     try {
       const { machine } = logic as HostedChart;
-      this.#setSnapshot(member, resolveMachineState(machine, packed.state, this.#references));
+      this.#setSnapshot(member, resolveMachineState(machine, packed.state, references));
       this.#setFinishedWork(member, packed.state.finishedWork);
     } catch (error) {
       if (packed.hasEnded !== true) throw error;
@@ -642,7 +669,7 @@ export class ActorSystem implements SystemHost {
     }
     const effect: LeaderAction = (send) => {
       this.#sendLater = send;
-      return exec!(info, params);
+      return withStandIns(() => exec!(info, params));
     };
     return { ...action, exec: () => this.#effects.push(effect) };
   }
@@ -731,25 +758,29 @@ export class ActorSystem implements SystemHost {
 
   #finish(base: StepBase | undefined, isKnownChange = false): StepResult {
     this.#phase = 'over';
-    for (const member of this.#members.values())
+    for (const member of this.#members.values()) {
       if (isLastStepChild(member)) this.#startChild(member);
+      else if (this.#keepsValues && isOfLastStep(member) && outlives(member))
+        assertRunnable(member.actor.id, member.logic!);
+    }
     if (this.#stepError !== undefined) throw this.#stepError;
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
     this.#cancelOrphans();
     const isChanged = base === undefined || isKnownChange || this.#hasChanges();
+    const mayBeMutated = !isChanged && this.#keepsValues && this.#sendCount > 0;
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
     // An event for an activity may contain actor references, to which the activity can send later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
     const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
-    const state: Writable<PackedState> = isChanged
-      ? this.#packState(root, base?.timers ?? [])
-      : base.state;
+    const state: Writable<PackedState> =
+      isChanged || mayBeMutated ? this.#packState(root, base?.timers ?? []) : base!.state;
     const result = {
       state,
       isChanged,
+      mayBeMutated,
       handled: this.#isHandled,
       replyJson: this.#hasCaller ? encodeReply(this.#reply?.value) : undefined,
       emitted: this.#emitted.map((event) => copyAsPlainData(event, 'an emitted event')),
@@ -762,7 +793,7 @@ export class ActorSystem implements SystemHost {
       activityEvents,
     };
     // The counts are complete only now, with those of the started activities.
-    if (isChanged && status === 'active' && this.#invocations)
+    if ((isChanged || mayBeMutated) && status === 'active' && this.#invocations)
       state.invocations = this.#invocations;
     return result;
   }
@@ -845,11 +876,11 @@ export class ActorSystem implements SystemHost {
   }
 
   #packState(root: ActorRecord, timers: StepBase['timers']): PackedState {
-    const state: Writable<PackedState> = this.#packMachine(root);
+    const extension = this.#stateExtension();
+    const state: Writable<PackedState> = this.#packMachine(root, extension);
     if (this.#lastActorNumber === 0) return state;
     const reached = this.#reached;
     // The event of a pending timer may hold the last reference to an actor that has ended.
-    const { extension } = this.#references;
     for (const { event } of timers) pack(unpack(event, 'event', extension), 'event', extension);
     for (const member of this.#members.values()) {
       const { actor } = member;
@@ -857,17 +888,23 @@ export class ActorSystem implements SystemHost {
         reached.add(member);
       }
     }
-    const actors: PackedActor[] = [];
+    const actors: Writable<PackedActor>[] = [];
     // `#packChild` adds any actors that it finds to `reached`, so the loop visits those too.
-    for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
+    for (const member of reached)
+      if (member !== root) actors.push(this.#packChild(member, extension));
     if (actors.length > systemLimits.actorsMax) throw tooManyActorsError();
+    for (const packed of this.#keepsValues && this.#held ? actors : []) {
+      const member = this.#members.get(packed.number)!;
+      if (this.#held!.has(member) && hasBareSnapshot(member.logic))
+        packed.snapshot = pack(outcomeOf(member.actor), `child ${packed.id}`, extension);
+    }
     actors.sort((a, b) => a.number - b.number);
     if (actors.length > 0) state.actors = actors;
     state.lastActor = this.#lastActorNumber;
     return state;
   }
 
-  #packChild(member: ActorRecord): PackedActor {
+  #packChild(member: ActorRecord, extension: Extension): PackedActor {
     const { number, actor, src, logic, unresolvedActor } = member;
     const systemId = this.#system.systemIdOf(actor);
     const isPlainActivity =
@@ -895,17 +932,19 @@ export class ActorSystem implements SystemHost {
     if (unresolvedActor !== undefined) return unresolvedActor;
     try {
       const isMachineActor = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
-      if (isMachineActor) return Object.assign(header, { state: this.#packMachine(member) });
-      return Object.assign(header, { snapshot: this.#packOtherSnapshot(member) });
+      if (isMachineActor)
+        return Object.assign(header, { state: this.#packMachine(member, extension) });
+      return Object.assign(header, { snapshot: this.#packOtherSnapshot(member, extension) });
     } catch (error) {
       if (error instanceof Error) error.message = `child ${actor.id}: ${error.message}`;
       throw error;
     }
   }
 
-  #packMachine({ actor, logic, number, finishedWork }: ActorRecord): PackedMachineState {
+  #packMachine(member: ActorRecord, extension: Extension): PackedMachineState {
+    const { actor, logic, number, finishedWork } = member;
     const snapshot = actor.getSnapshot() as AnyMachineSnapshot;
-    const state: Writable<PackedMachineState> = packSnapshot(snapshot, this.#references.extension);
+    const state: Writable<PackedMachineState> = packSnapshot(snapshot, extension);
     const order = (logic as HostedChart).isOrderSensitive ? entryOrderOf(snapshot) : undefined;
     const children = Object.entries(snapshot.children as object).map(([id, child]) => {
       if (child === undefined)
@@ -919,18 +958,15 @@ export class ActorSystem implements SystemHost {
     return state;
   }
 
-  #packOtherSnapshot({ actor, logic }: ActorRecord): Packed {
+  #packOtherSnapshot({ actor, logic }: ActorRecord, extension: Extension): Packed {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
-    // Store only an activity's status: its outcome may be large or secret, and clients see the
-    // state.
-    if (logic?.kind === 'activity' || logic?.kind === 'link')
-      return { status: snapshot['status'] as string };
+    if (hasBareSnapshot(logic)) return { status: snapshot['status'] as string };
     let fields: object = Object.fromEntries(
       Object.keys(snapshot).map((name) => [name, name === 'input' ? undefined : snapshot[name]]),
     );
     if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
     const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
-    return pack(Object.fromEntries(definedFields), 'snapshot', this.#references.extension);
+    return pack(Object.fromEntries(definedFields), 'snapshot', extension);
   }
 }
 
@@ -978,15 +1014,25 @@ function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
   throw new Rejection('invalid', `${reason}; list it in setup({ actors })`);
 }
 
-/**
- * Whether an actor stands for a child instance, and was created by the step that has ended its
- * parent. XState stops such an actor before its start, but leaves it among the parent's children.
- */
+/** Whether a state holds only the status of such an actor, unless a value refers to it. */
+function hasBareSnapshot(logic: HostedLogic | undefined): boolean {
+  return logic?.kind === 'activity' || logic?.kind === 'link';
+}
+
+/** Whether an actor stands for a child instance that the last step of its parent has created. */
 function isLastStepChild(member: ActorRecord): boolean {
-  const { logic, previousSnapshot, actor, parent } = member;
-  if (logic?.kind !== 'link' || previousSnapshot !== undefined) return false;
+  return member.logic?.kind === 'link' && isOfLastStep(member);
+}
+
+/**
+ * Whether an actor was created by the step that has ended its parent. XState stops such an actor
+ * before its start, but leaves it among the parent's children.
+ */
+function isOfLastStep(member: ActorRecord): boolean {
+  const { previousSnapshot, actor, parent } = member;
+  if (previousSnapshot !== undefined || parent === undefined) return false;
   if (!hostedActor.isStopped(actor) || actor.getSnapshot().status !== 'active') return false;
-  return parent!.actor.getSnapshot().status === 'done' && isListed(member);
+  return parent.actor.getSnapshot().status === 'done' && isListed(member);
 }
 
 function isListed({ actor, parent }: ActorRecord): boolean {

@@ -4,8 +4,10 @@ import { withConfigChanges } from '../../../../machines/xstate/xstateInternals.j
 import { keepsBehaviour } from '../../../../machines/xstate/xstateSelfTest.js';
 import { limits } from '../../model/limits.js';
 import { childLogicsOf, isMachine } from '../../model/packing/childLogic.js';
-import { copierOf } from '../../model/packing/pack.js';
+import { copierOf, copyPacked, pack, unpack } from '../../model/packing/pack.js';
 import { withErrors } from '../../model/packing/packExtensions.js';
+import { keepingIdentity, link, sharedPathsOf } from '../../model/packing/sharedObjects.js';
+import { running } from '../../sandbox/stepContext.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 
@@ -99,5 +101,17 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   if (typeof context === 'function' || context === undefined) {
     return withConfigChanges(machine, { options });
   }
-  return withConfigChanges(machine, { options, context: copierOf(context, 'context', withErrors) });
+  return withConfigChanges(machine, { options, context: contextCopierOf(context) });
+}
+
+function contextCopierOf(context: unknown): () => unknown {
+  const copy = copierOf(context, 'context', withErrors);
+  const packed = copyPacked(pack(context, 'context', withErrors));
+  const shared = sharedPathsOf(pack(context, 'context', keepingIdentity(withErrors)));
+  if (shared === undefined) return copy;
+  // A step that every server runs must keep the result of its release.
+  return () =>
+    running.step?.context.runsOnce === true
+      ? unpack(link(copyPacked(packed), shared), 'context', keepingIdentity(withErrors))
+      : copy();
 }

@@ -1,8 +1,7 @@
 /**
  * Runs the transitions of one machine's instances. The state of an instance is plain JSON: each
  * step decodes it, runs the transition, and encodes the result. A server that has just restored a
- * snapshot therefore behaves like one that never stopped, a step that throws has no effect, and
- * in-place mutations do not leak.
+ * snapshot therefore behaves like one that never stopped, and a step that throws has no effect.
  *
  * A step runs in the sandbox. That includes encoding, because a context may have getters.
  */

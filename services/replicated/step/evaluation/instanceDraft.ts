@@ -5,7 +5,8 @@
  */
 
 import { limits } from '../../model/limits.js';
-import { type PackedState, stringifyState } from '../../model/packing/packedState.js';
+import { type PackedState, parseState, stringifyState } from '../../model/packing/packedState.js';
+import { dataOf, withSharedPaths } from '../../model/packing/sharedObjects.js';
 import { Rejection } from '../../model/rejection.js';
 import { type Activity, emptyList, parseAddress, type Timer } from '../../model/state/instance.js';
 import type {
@@ -47,9 +48,10 @@ export function beginDraft(
   origin?: string,
 ): ComputedDraft {
   const { machine, key } = parseAddress(address);
-  const { countsInvocations } = options.semantics;
+  const { countsInvocations, keepsValues } = options.semantics;
   const runner = options.semantics.runnerOf(release.machines.get(machine)!);
-  const result = runner.begin(key, options.stepContext, input, { countsInvocations, origin });
+  const creation = { countsInvocations, keepsValues, origin };
+  const result = runner.begin(key, options.stepContext, input, creation);
   const base = { address, text: '', timers: [], activities: [], release: release.version };
   return applyStep(base, result, release, options);
 }
@@ -73,13 +75,13 @@ export function stepDraft(
   const runner = (hosted && semantics.runnerOf(hosted))!;
   const from = (state: PackedState): StepBase => {
     if (state.status !== 'active') throw inactiveInstanceError(base);
-    const { recordsWork, countsInvocations } = semantics;
-    return { key, state, timers, activities, recordsWork, countsInvocations };
+    const { recordsWork, countsInvocations, keepsValues } = semantics;
+    return { key, state, timers, activities, recordsWork, countsInvocations, keepsValues };
   };
   const isCached = text.length >= semantics.cachedLengthMin && base.release === release.version;
   let result: EncodedResult;
   if (isCached && largeStates !== undefined) {
-    result = largeStates.step(address, text, (state) =>
+    result = largeStates.step(address, text, semantics.keepsValues, (state) =>
       runner.deliver(from(state), semantics.copy(delivery), stepContext),
     );
   } else {
@@ -87,7 +89,18 @@ export function stepDraft(
     result = runner.deliver(from(state), semantics.copy(delivery), stepContext);
   }
   semantics.assertStorable(result.state);
+  if (result.mayBeMutated === true) {
+    const next = encode(result, semantics);
+    if (next !== text && valuesOf(next) !== valuesOf(text))
+      result = { ...result, isChanged: true, text: next };
+  }
   return applyStep(base, result, release, options);
+}
+
+/** The rest of a state's text may differ only because an earlier release has written it. */
+function valuesOf(text: string): string {
+  const state = parseState(text);
+  return JSON.stringify([dataOf(state), state.shared]);
 }
 
 /** Joins two consecutive drafts, so that they are stored as one change. */
@@ -115,7 +128,7 @@ export function applyStep(
   const { timers, activities, lastNumber } = nextWork(base, result, options);
   return {
     address: base.address,
-    text: isChanged ? textOf(result, options) : base.text,
+    text: isChanged ? stringifyState(state, encode(result, options.semantics)) : base.text,
     timers,
     activities,
     release: isChanged ? release.version : base.release,
@@ -131,8 +144,8 @@ export function applyStep(
   };
 }
 
-function textOf({ state, text }: EncodedResult, { semantics }: DraftOptions): string {
-  return stringifyState(state, text ?? semantics.mark(JSON.stringify(state)));
+function encode({ state, text }: EncodedResult, { keepsValues, mark }: StepSemantics): string {
+  return text ?? mark(JSON.stringify(keepsValues ? withSharedPaths(state) : state));
 }
 
 type PendingWork = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;

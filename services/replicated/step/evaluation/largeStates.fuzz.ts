@@ -1,5 +1,5 @@
 /** Random changes of a large state must give the same results with its cache as without it. */
-import { assign, createMachine, emit, raise } from 'xstate';
+import { assign, createMachine, emit, enqueueActions, raise } from 'xstate';
 import { Dice } from '../../../../properties/evidence/testSupport/runs/dice.js';
 import { checkEqual } from '../../../../properties/evidence/testSupport/runs/programChecks.js';
 import { type Draft } from '../../model/stepResult.js';
@@ -24,6 +24,11 @@ export const changes: Record<string, (context: any, n: number) => object> = {
   duplicate: (c, n) => ({ lines: c.lines.with(n + 1, c.lines[n]) }),
   select: (c, n) => ({ selected: c.lines[n] }),
   alias: (c) => ({ selected: c.lines }),
+  selectPart: (c, n) => ({ selected: c.lines[n].tags }),
+  wrap: (c, n) => ({ selected: { line: c.lines[n], tags: c.lines[n + (n % 2)].tags } }),
+  moveOut: (c, n) => ({ selected: [c.lines[n], c.lines[n].tags], lines: c.lines.toSpliced(n, 1) }),
+  copy: (c, n) => ({ lines: [...c.lines, { ...c.lines[n] }] }),
+  appendLast: (c, n) => ((line) => ({ lines: [...c.lines, line], selected: line }))(lineOf(n)),
   compare: (c) => ({
     count: new Set([c.selected, ...c.lines]).size + c.lines.indexOf(c.selected[0]),
   }),
@@ -65,6 +70,11 @@ const ledger = createMachine({
   on: {
     change: {
       actions: assign(({ context, event }: any) => changes[event.name]!(context, event.n)),
+    },
+    inPlace: {
+      actions: enqueueActions(
+        ({ context, event }: any) => void changes[event.name]!(context, event.n),
+      ),
     },
     tell: {
       actions: [
@@ -112,7 +122,7 @@ export function compareWithCache(
 export function playLargeStates(dice: Dice): void {
   compareWithCache(
     dice.list(3, 5, (position) => ({
-      type: dice.oneIn(5) ? dice.pick(['tell', 'unknown']) : 'change',
+      type: dice.oneIn(4) ? dice.pick(['tell', 'unknown', 'inPlace', 'inPlace']) : 'change',
       name: position === 2 ? 'compare' : dice.pick(Object.keys(changes)),
       n: dice.between(0, 200),
     })),

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { pack, sharedValues, unpack } from '../../model/packing/pack.js';
+import { withSharedObjects, withSharedPaths } from '../../model/packing/sharedObjects.js';
 import { LargeStates } from './largeStates.js';
 
 const lines = Array.from({ length: 130 }, (_, id) => ({ id, tags: [id] }));
@@ -24,8 +25,9 @@ function stepperOf(cache: LargeStates | undefined, address = 'm/k', first = init
         state: { ...state, context: pack(context, '') },
       };
     };
-    const result = cache?.step(address, text, step) ?? step(JSON.parse(text));
-    text = result.text ?? JSON.stringify(result.state);
+    const result =
+      cache?.step(address, text, true, step) ?? step(withSharedObjects(JSON.parse(text)));
+    text = result.text ?? JSON.stringify(withSharedPaths(result.state));
     const { state, emitted, timers, started, effects } = result;
     // Cloning fails for a shared value.
     const parts = structuredClone([text.trimEnd(), state, emitted, timers, started, effects]);

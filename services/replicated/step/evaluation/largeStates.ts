@@ -16,6 +16,12 @@ import {
 } from '../../model/packing/pack.js';
 import { type PackedState, parseState } from '../../model/packing/packedState.js';
 import {
+  link,
+  type SharedPaths,
+  withSharedObjects,
+  withSharedPaths,
+} from '../../model/packing/sharedObjects.js';
+import {
   encodeTree,
   materialize,
   type Part,
@@ -31,10 +37,18 @@ const cachedLengthMax = 4 * 1024 * 1024;
 /** How many steps of an instance use a private copy after one that gained nothing from sharing. */
 const skippedStepsAfterLoss = 64;
 
+/** A state without its field `shared`, and that field. */
+interface CachedState {
+  readonly tree: Part;
+  readonly shared: SharedPaths | undefined;
+}
+
+type Step = (state: PackedState) => StepResult;
+
 interface Entry {
   readonly text: string;
   /** Undefined until the next step, so that an instance that is stepped rarely gets no tree. */
-  readonly tree: Part | undefined;
+  readonly cached: CachedState | undefined;
   readonly stepsToSkip: number;
 }
 
@@ -48,26 +62,27 @@ export class LargeStates {
   readonly #entries = new Map<string, Entry>();
 
   /** Runs `step` on the state `text`. `step` must be pure, and must not keep its argument. */
-  step(address: string, text: string, step: (state: PackedState) => StepResult): EncodedResult {
+  step(address: string, text: string, keepsValues: boolean, step: Step): EncodedResult {
     const entry = this.#entries.get(address);
     let stepsToSkip = Math.max(0, (entry?.stepsToSkip ?? 0) - 1);
     if (entry !== undefined && stepsToSkip === 0) {
-      const result = this.#stepShared(address, treeOf(text, entry), step);
+      const result = this.#stepShared(address, treeOf(text, entry), keepsValues, step);
       if (result !== undefined) return result;
       stepsToSkip = skippedStepsAfterLoss;
     }
-    this.#remember(address, { text, tree: undefined, stepsToSkip });
-    return step(parseState(text));
+    this.#remember(address, { text, cached: undefined, stepsToSkip });
+    return step(withSharedObjects(parseState(text)));
   }
 
-  #stepShared(address: string, tree: Part, step: (state: PackedState) => StepResult) {
+  #stepShared(address: string, old: CachedState, keepsValues: boolean, step: Step) {
     const writeCount = sharedWriteCount();
     let result: StepResult;
     // `structuredClone` is the one standard function that rejects a proxy.
     const restore = replaceStructuredClone(refuseSharing);
     try {
       const arrays: SharedArray[] = [];
-      const state = materialize(tree, arrays) as PackedState;
+      const state = materialize(old.tree, arrays) as PackedState;
+      if (old.shared !== undefined) link(state, old.shared);
       setSharedArrays(arrays);
       result = step(state);
     } catch {
@@ -77,22 +92,29 @@ export class LargeStates {
       setSharedArrays([]);
     }
     if (sharedWriteCount() !== writeCount || result.effects.length > 0) return undefined;
-    const { tree: next, encodedLength } = result.isChanged
-      ? encodeTree(result.state, tree)
-      : { tree, encodedLength: 0 };
-    const text = withLargeMark(next.json);
+    let [next, encodedLength] = [old, 0];
+    if (result.isChanged || result.mayBeMutated === true) {
+      const { tree, isOpaque, ...encoded } = encodeTree(result.state, old.tree);
+      const state = keepsValues && isOpaque ? withSharedPaths(result.state, isOpaque) : undefined;
+      [next, encodedLength] = [{ tree, shared: state?.shared }, encoded.encodedLength];
+    }
+    const { tree, shared } = next;
+    const json = shared
+      ? `${tree.json.slice(0, -1)},"shared":${JSON.stringify(shared)}}`
+      : tree.json;
+    const text = withLargeMark(json);
     this.#remember(
       address,
       encodedLength < text.length / 2
-        ? { text, tree: next, stepsToSkip: 0 }
-        : { text, tree: undefined, stepsToSkip: skippedStepsAfterLoss },
+        ? { text, cached: next, stepsToSkip: 0 }
+        : { text, cached: undefined, stepsToSkip: skippedStepsAfterLoss },
     );
     // No shared value may leave the step.
     const { status, value } = result.state;
     return {
       ...result,
       text,
-      state: rawJson<PackedState>(next.json, Object.keys(result.state), {
+      state: rawJson<PackedState>(tree.json, Object.keys(result.state), {
         status,
         value: copyPacked(value),
       }),
@@ -118,7 +140,8 @@ export class LargeStates {
   }
 }
 
-function treeOf(text: string, cached: Entry): Part {
-  if (cached.tree !== undefined && cached.text === text) return cached.tree;
-  return encodeTree(parseState(text)).tree;
+function treeOf(text: string, entry: Entry): CachedState {
+  if (entry.cached !== undefined && entry.text === text) return entry.cached;
+  const { shared, ...state } = parseState(text);
+  return { tree: encodeTree(state).tree, shared };
 }

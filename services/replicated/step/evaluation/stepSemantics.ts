@@ -37,6 +37,11 @@ export interface StepSemantics {
   readonly recordsWork: boolean;
   /** Whether the keys of activities and links come from the counts of `invocationKey.ts`. */
   readonly countsInvocations: boolean;
+  /**
+   * Whether a state keeps its values as XState does: shared objects, changes in place, the classes
+   * of errors, and the outcomes of the activities to which it refers.
+   */
+  readonly keepsValues: boolean;
   /** Whether a deploy runs the entry actions of the states that it makes active. */
   readonly entersStates: boolean;
   /** The length from which a state is cached between steps. */
@@ -60,14 +65,16 @@ export const currentSteps: StepSemantics = {
   migrateForStep: migrateState,
   recordsWork: true,
   countsInvocations: true,
+  keepsValues: true,
   entersStates: true,
   cachedLengthMin: largeStateLengthMin,
   copy: copyPacked,
   assertStorable(state) {
     if (state.status !== 'error') return;
     const cause = unpackError(state.error);
-    // The error of an `activity` is a plain object, of which `unpackError` drops the data.
+    // `unpackError` drops the data of a plain object.
     withErrorData(cause, packErrorData(unpack(state.error, 'error', withErrors)).dataJson);
+    Reflect.deleteProperty(cause, '$classes');
     throw new UnhandledActivityError(cause.message, { cause });
   },
   mark: (json) => withLargeMark(json, markedLengthMin),

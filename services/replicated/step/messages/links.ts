@@ -142,6 +142,7 @@ export function cancellationsAtEnd(before: PackedState, root: AnyStateNode): Mes
 const withActorIds = withActors(
   () => undefined,
   (number) => ({ sessionId: sessionIdOf(number) }),
+  withErrors,
 );
 
 export function successOf(child: string, { output }: PackedState): LinkOutcome {

@@ -13,6 +13,7 @@ import type {
 import type { RaftError, RejectionReason } from '../../../../actors/raftError.js';
 import type { WebRequest } from '../../../operations/http/httpExchange.js';
 import { type Extension, type Packed, pack } from '../../model/packing/pack.js';
+import { packError } from '../../model/packing/packedState.js';
 import { withoutBuffers } from '../../model/packing/tagPaths.js';
 import type { MachinesByName } from '../../replicate.js';
 import { RejectedRequest } from '../clientError.js';
@@ -226,10 +227,10 @@ const remedies: Partial<Record<RejectionReason, string>> = {
     'its id was used for another event; give each event its own id, and repeat it unchanged',
 };
 
-/** Serializes child actors as just their id, and errors as just their name and message. */
+/** Serializes child actors as just their id, and errors as just their name, message and code. */
 const clientExtension: Extension = {
   pack(value): Packed | undefined {
-    if (value instanceof Error) return { name: value.name, message: value.message };
+    if (value instanceof Error) return packError(value);
     return 'getSnapshot' in value && 'id' in value ? { id: String(value.id) } : undefined;
   },
   unpack: () => undefined,

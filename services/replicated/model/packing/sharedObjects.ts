@@ -1,0 +1,97 @@
+/**
+ * Keeps the identity of an object that a state holds in several places.
+ *
+ * JSON repeats such an object, and readers get those copies. The state's field `shared` lists the
+ * places, so that the next step finds one object again:
+ *
+ * ```json
+ * { "context": { "queue": [{ "id": 1 }], "current": { "id": 1 } },
+ *   "shared": [[["context", "queue", 0], ["context", "current"]]] }
+ * ```
+ *
+ * In memory, packed data expresses the same by holding one object twice. `pack` and `unpack` keep
+ * that for the objects that they copy if their extension comes from `keepingIdentity`.
+ */
+import type { Extension } from './pack.js';
+import type { PackedState } from './packedState.js';
+
+type Path = readonly (string | number)[];
+
+/** For each shared object, the paths that lead to it. No path passes through a later one's end. */
+export type SharedPaths = readonly (readonly Path[])[];
+
+/** Whether no part of an object occurs anywhere else. */
+type IsOpaque = (value: object) => boolean;
+
+/** Returns an extension for one pass over a state, during which no value may change. */
+export function keepingIdentity({ pack, unpack }: Extension): Extension {
+  return { pack, unpack, copies: new Map() };
+}
+
+/** Returns the parts of a state that hold the machines' own values, at their paths. */
+export function dataOf({ context, actors }: PackedState): object {
+  const children = actors?.map(({ state, snapshot }) =>
+    state === undefined
+      ? { snapshot }
+      : { state: { context: state.context, output: state.output, error: state.error } },
+  );
+  return { context, actors: children };
+}
+
+/** Returns undefined if packed data holds no object twice. */
+export function sharedPathsOf(packed: unknown, isOpaque?: IsOpaque): SharedPaths | undefined {
+  const repeated = new Map<object, Path[]>();
+  visitObjects(packed, isOpaque, (value, isRepeated) => {
+    // A reference to an actor has its number.
+    if (isRepeated && !('$actor' in value)) repeated.set(value, []);
+  });
+  if (repeated.size === 0) return undefined;
+  visitObjects(packed, isOpaque, (value, _, path) => repeated.get(value)?.push([...path]));
+  return [...repeated.values()];
+}
+
+/** Visits the parts of an object only where that object first occurs. */
+function visitObjects(
+  root: unknown,
+  isOpaque: IsOpaque | undefined,
+  onObject: (value: object, isRepeated: boolean, path: Path) => unknown,
+): void {
+  const seen = new Set<object>();
+  const path: (string | number)[] = [];
+  const visitFields = (holder: any): void => {
+    if (!Array.isArray(holder)) for (const name in holder) visit(holder[name], name);
+    else for (let index = 0; index < holder.length; index++) visit(holder[index], index);
+  };
+  const visit = (value: unknown, name: string | number): void => {
+    if (typeof value !== 'object' || value === null) return;
+    const isRepeated = seen.size === seen.add(value).size;
+    path.push(name);
+    onObject(value, isRepeated, path);
+    if (!isRepeated && isOpaque?.(value) !== true) visitFields(value);
+    path.pop();
+  };
+  visitFields(root);
+}
+
+/** Changes parsed JSON, so that all paths of each shared object lead to its first copy. */
+export function link<T>(packed: T, shared: SharedPaths): T {
+  const valueAt = (path: Path): any => path.reduce<any>((holder, name) => holder[name], packed);
+  for (const [first, ...others] of shared) {
+    const value: unknown = valueAt(first!);
+    for (const path of others) valueAt(path.slice(0, -1))[path.at(-1)!] = value;
+  }
+  return packed;
+}
+
+/** Returns a state as it is stored. A finished instance takes no step, so it needs no paths. */
+export function withSharedPaths(state: PackedState, isOpaque?: IsOpaque): PackedState {
+  const shared = state.status === 'done' ? undefined : sharedPathsOf(dataOf(state), isOpaque);
+  return shared === undefined ? state : { ...state, shared };
+}
+
+/** The inverse of `withSharedPaths`, for a parsed state, whose parts it changes. */
+export function withSharedObjects(state: PackedState): PackedState {
+  if (state.shared === undefined) return state;
+  const { shared, ...fields } = state;
+  return link(fields, shared);
+}
