@@ -68,7 +68,7 @@ it.each<[string, (call: JobCall) => Promise<void>]>([
   void report(await jobs.start('k'));
   await jobs.settle();
   const { text, error } = (await jobs.admin('describe')).context;
-  expect([text, error.message]).toEqual(['', expect.stringContaining(message)]);
+  expect([text, error.$error.message]).toEqual(['', expect.stringContaining(message)]);
 });
 
 it('a stream keeps one entry of the history for each type of event', async () => {
@@ -101,7 +101,7 @@ it('only a lost attempt without a new checkpoint adds to the interruptions', slo
     await jobs.deployment.deploy(code);
   }
   expect(jobs.calls.map(({ checkpoint }) => checkpoint)).toEqual([undefined, 1, 2, 3]);
-  expect((await jobs.admin('describe')).context.error.code).toBe('ACTIVITY_INTERRUPTED');
+  expect((await jobs.admin('describe')).context.error.$error.code).toBe('ACTIVITY_INTERRUPTED');
 });
 
 it.each([true, false])('a checkpoint waits for memory; with an event: %s', async (hasEvent) => {

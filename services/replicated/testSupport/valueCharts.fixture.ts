@@ -28,13 +28,12 @@ function pick({ slots }: any, n: number): any {
   return objects[1 + (n % (objects.length - 1))];
 }
 
-function change(value: any, n: number): true {
+function change(value: any, n: number): void {
   if (value instanceof Date) value.setTime(value.getTime() + 1);
   else if (value instanceof Map) value.set(n, n);
   else if (value instanceof Set) value.add(n);
   else if (Array.isArray(value)) value.push(n);
   else value.count = (value.count ?? 0) + 1;
-  return true;
 }
 
 const store = (make: (picked: unknown, context: any) => unknown) => (n: number) =>
@@ -61,8 +60,8 @@ const actions: readonly ((n: number) => unknown)[] = [
   store((it) => Object.assign(Object.create(null), { it })),
   store((it, { slots }) => [0, ...slots.filter((other: unknown) => other !== it).slice(0, 1)]),
   store(() => new Date(0)),
-  (n) => enqueueActions(({ context }) => void change(pick(context, n), n)),
-  (n) => enqueueActions(({ context }) => void change(pick(context, n), n)),
+  (n) => enqueueActions(({ context }) => change(pick(context, n), n)),
+  (n) => enqueueActions(({ context }) => change(pick(context, n), n)),
   (n) => sendTo('child', ({ context }: any) => ({ type: 'keep', value: pick(context, n) })),
   (n) => sendTo('child', { type: 'change', n }),
   () => note(({ context }) => inspect(context.slots).text),
@@ -84,17 +83,15 @@ const child = createMachine({
   on: {
     keep: { actions: assign({ kept: ({ event }: any) => event.value }) },
     change: {
-      actions: enqueueActions(({ context, event }: any) => void change(context.kept, event.n)),
+      actions: enqueueActions(({ context, event }: any) => change(context.kept, event.n)),
     },
   },
 });
 
 export function drawValueChart(dice: Dice): (world: World) => AnyStateMachine {
-  const transition = (): object => {
-    const n = dice.between(0, 99);
-    const guard = dice.oneIn(9) ? ({ context }: any) => change(pick(context, n), n) : undefined;
-    return { guard, actions: dice.list(0, 3, () => dice.pick(actions)(dice.between(0, 99))) };
-  };
+  const transition = (): object => ({
+    actions: dice.list(1, 3, () => dice.pick(actions)(dice.between(0, 99))),
+  });
   const keepError = assign(({ event: { error } }: any) => ({ error }));
   const on = {
     ...Object.fromEntries(eventTypes.map((type) => [type, transition()])),

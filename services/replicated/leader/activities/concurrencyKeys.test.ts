@@ -37,7 +37,7 @@ describe.each([0, 64])('with %i slots on workers', (slots) => {
     const jobs = await serve({ key: JSON.parse });
     await jobs.start('7', '{', '"a"');
     const errors = [await jobs.admin('describe', '7'), await jobs.admin('describe', '{')];
-    expect(errors.map(({ context }) => context.error)).toMatchObject([
+    expect(errors.map(({ context }) => context.error.$error)).toMatchObject([
       { code: 'ACTIVITY_KEY', message: expect.stringContaining('a string, not number') },
       { message: expect.stringContaining('concurrency.key of the activity work threw') },
     ]);
@@ -105,7 +105,7 @@ it('an endless key function fails waiting work, and times out in a new step', as
     ['x2', 25],
   ] as const) {
     const { error } = (await jobs.admin('describe', name)).context;
-    expect(error.message).toContain(`timed out after ${ms} ms`);
+    expect(error.$error.message).toContain(`timed out after ${ms} ms`);
   }
   await expect(jobs.start('x3')).rejects.toThrow('look for an endless loop');
   expect(jobs.inputs).toBe('x1 x2 a1 a1');

@@ -951,7 +951,7 @@ describe('a child', () => {
     send('end');
     entry.at = 100;
     deliver([{ link }]);
-    const codes = store.outbox.messages().map(({ event }) => JSON.parse(event).error.code);
+    const codes = store.outbox.messages().map(({ event }) => JSON.parse(event).error.$error.code);
     expect([codes[0], store.get('m/k')?.parent?.id]).toEqual([code, code ? undefined : 'i']);
   });
 
@@ -966,10 +966,9 @@ describe('a child', () => {
       parent: { id: 'i' },
       text: expect.stringContaining('["note"]'),
     });
-    expect(store.outbox.messages().map(({ event }) => JSON.parse(event).error.message)).toEqual([
-      'm/k exists already',
-      expect.stringContaining('there is no machine'),
-    ]);
+    expect(
+      store.outbox.messages().map(({ event }) => JSON.parse(event).error.$error.message),
+    ).toEqual(['m/k exists already', expect.stringContaining('there is no machine')]);
   });
 
   it('gets nothing from another link, and no cancellation after its end', () => {

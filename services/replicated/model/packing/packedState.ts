@@ -13,7 +13,6 @@ import { childLogicsOf, isMachine } from './childLogic.js';
 import { withErrorData } from './errorData.js';
 import { type Extension, type Packed, pack, unpack } from './pack.js';
 import { plainDataExtension, withActors, withErrors } from './packExtensions.js';
-import type { SharedPaths } from './sharedObjects.js';
 
 /** The state of one actor that runs a machine. */
 export interface PackedMachineState {
@@ -49,6 +48,9 @@ export interface PackedState extends PackedMachineState {
   /** The places of the objects that occur several times. Absent below feature level 10. */
   readonly shared?: SharedPaths;
 }
+
+/** For each shared object, the paths that lead to it; see `sharedObjects.ts`. */
+export type SharedPaths = readonly (readonly (readonly (string | number)[])[])[];
 
 /** What the keys of an instance's invocations derive from; see `state/invocationKey.ts`. */
 export type Invocations = readonly [

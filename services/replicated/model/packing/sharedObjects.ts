@@ -13,12 +13,9 @@
  * that for the objects that they copy if their extension comes from `keepingIdentity`.
  */
 import type { Extension } from './pack.js';
-import type { PackedState } from './packedState.js';
+import type { PackedState, SharedPaths } from './packedState.js';
 
-type Path = readonly (string | number)[];
-
-/** For each shared object, the paths that lead to it. No path passes through a later one's end. */
-export type SharedPaths = readonly (readonly Path[])[];
+type Path = SharedPaths[number][number];
 
 /** Whether no part of an object occurs anywhere else. */
 type IsOpaque = (value: object) => boolean;

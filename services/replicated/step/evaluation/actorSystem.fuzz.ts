@@ -135,6 +135,8 @@ export async function compareWithXState(
   const compare = (step: () => ComputedDraft): boolean => {
     const [expected, error] = [plain.getSnapshot(), thrownBy(() => drafts.push(step()))];
     if (timers.size > limits.timersPerInstanceMax) return false;
+    // XState drops an activity that a last step spawns, and an instance refuses that step.
+    if (error?.message.includes('would never run') === true) return false;
     checkEqual(
       'the error of a step',
       error?.message.replaceAll(/x:\d+/gu, ''),

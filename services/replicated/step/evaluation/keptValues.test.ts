@@ -82,6 +82,12 @@ describe('a change in place', () => {
     expect([await next(), await next(), await next()]).toEqual(['A', 'B', undefined]);
   });
 
+  it('is stored if a guard makes it', () => {
+    const guard = ({ context }: any) => context.codes.pop() === 'A';
+    const vouchers = instanceOf({ ...config, on: { go: { guard } } });
+    expect([vouchers.send(go).handled, vouchers.send(go).handled]).toEqual([false, true]);
+  });
+
   it('is not assumed for a state that an earlier release has written', () => {
     const vouchers = instanceOf(
       { ...config, invoke: { src: 'work' }, on: { go: {} } },

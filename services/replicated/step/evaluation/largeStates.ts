@@ -14,13 +14,8 @@ import {
   setSharedArrays,
   unpack,
 } from '../../model/packing/pack.js';
-import { type PackedState, parseState } from '../../model/packing/packedState.js';
-import {
-  link,
-  type SharedPaths,
-  withSharedObjects,
-  withSharedPaths,
-} from '../../model/packing/sharedObjects.js';
+import { type PackedState, parseState, type SharedPaths } from '../../model/packing/packedState.js';
+import { link, withSharedObjects, withSharedPaths } from '../../model/packing/sharedObjects.js';
 import {
   encodeTree,
   materialize,
