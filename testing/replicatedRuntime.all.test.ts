@@ -234,7 +234,7 @@ describe('an activity', () => {
     const cause = { name: 'Error', message: 'funds' };
     const { result } = (await cluster.settled(logic.read())).context;
     const error = { name: 'Error', message: 'declined', status: 402, cause };
-    expect(result).toEqual({ ...error, outcome: 'unknown' });
+    expect(JSON.parse(JSON.stringify(result))).toEqual({ ...error, outcome: 'unknown' });
     await cluster.settled(logic.forget());
     await cluster.settled(logic.start());
     await cluster.eventually(() => calls.length === 5);

@@ -108,6 +108,8 @@ export interface ClaimChanges {
   readonly version: number;
   /** The version of the machines that the log uses. */
   readonly release: number;
+  /** The log's version of the step semantics. Servers before release 0.9.0 do not send it. */
+  readonly rules?: number;
   readonly changed: readonly { readonly address: string; readonly activity: Activity }[];
   readonly ended: readonly number[];
   /** By number, why known claims have ended, as far as the server remembers. */

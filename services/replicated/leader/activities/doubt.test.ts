@@ -66,7 +66,7 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (runner) => {
   it('passes a clear failure to onError at once', slow, async () => {
     const { jobs, reject } = await start();
     const { context } = await reject(refusal);
-    expect([jobs.calls.length, context.error]).toEqual([
+    expect([jobs.calls.length, context.error.$error]).toEqual([
       1,
       { name: 'Error', message: 'declined', status: 402 },
     ]);
@@ -125,7 +125,7 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (runner) => {
     const { jobs, wait, reject } = await start({ timeoutMs: 5_000 });
     expect(await reject(reset)).toMatchObject({ value: 'working', status: 'active' });
     await wait(5_000);
-    const { error } = (await jobs.admin('describe')).context;
+    const error = (await jobs.admin('describe')).context.error.$error;
     expect(error).toMatchObject({ code: 'ACTIVITY_TIMEOUT', outcome: 'unknown' });
   });
 
@@ -137,7 +137,10 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (runner) => {
   ])('with retry, passes the last of %o to onError as unknown', slow, async (errors, fields) => {
     const { reject } = await start({ retry: { attempts: errors.length } });
     const { error } = (await reject(...errors)).context;
-    expect(error).toMatchObject({ ...fields, outcome: 'unknown' });
+    expect(errors.at(-1) instanceof Error ? error.$error : error).toMatchObject({
+      ...fields,
+      outcome: 'unknown',
+    });
   });
 
   it('passes its doubt to onError below feature level 10', slow, async () => {
@@ -154,7 +157,7 @@ it.each([
     'tells onError',
     { interruptionsMax: 2 },
     2,
-    { context: { error: { code: 'ACTIVITY_INTERRUPTED', outcome: 'unknown' } } },
+    { context: { error: { $error: { code: 'ACTIVITY_INTERRUPTED', outcome: 'unknown' } } } },
   ],
 ])('an activity %s if it has %j and loses %i processes', slow, async (_, options, count, end) => {
   const jobs = new Jobs();

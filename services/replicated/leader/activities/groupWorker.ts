@@ -154,7 +154,7 @@ export class GroupWorker {
     });
   }
 
-  #apply({ version, release, changed, ended, codes }: ClaimChanges): void {
+  #apply({ version, release, rules = 0, changed, ended, codes }: ClaimChanges): void {
     const abort = (number: number): void => {
       this.#attempts.get(number)?.run?.stop(codes?.[number] ?? 'ACTIVITY_REASSIGNED');
       this.#attempts.delete(number);
@@ -168,7 +168,8 @@ export class GroupWorker {
         continue;
       }
       abort(activity.number);
-      if (activity.claim!.isOffer) this.#semanticsLevel = capabilities.workerOffers;
+      const shown = activity.claim!.isOffer ? capabilities.workerOffers : 0;
+      this.#semanticsLevel = Math.max(this.#semanticsLevel, rules, shown);
       const attempt = { address, activity, logic: this.#logicOf(address, activity, release) };
       this.#attempts.set(activity.number, attempt);
       if (!activity.claim!.isOffer) this.#run(attempt, activity);

@@ -85,7 +85,7 @@ describe.each([0, 64])('with %i slots on workers', (slots) => {
   it('a faulty key fails only its own work', async () => {
     const { jobs } = await serve({ key: JSON.parse });
     await jobs.start('{', '"a"');
-    expect((await jobs.admin('describe', '{')).context.error).toMatchObject({
+    expect((await jobs.admin('describe', '{')).context.error.$error).toMatchObject({
       code: 'ACTIVITY_KEY',
       message: expect.stringContaining('rate.key of the activity work threw'),
     });

@@ -80,7 +80,14 @@ export class WorkerFeed {
       const code = this.#codes.get(key) ?? this.#olderCodes.get(key);
       if (code !== undefined) codes[number] = code;
     }
-    return { version, release: machinesVersion, changed, ended, codes };
+    return {
+      version,
+      release: machinesVersion,
+      rules: store.semanticsLevel,
+      changed,
+      ended,
+      codes,
+    };
   }
 
   /** Like `read`, but waits for a difference. Calls `respond` at most once. */

@@ -14,6 +14,7 @@ import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { attachSearch } from '../../leader/searchHooks.js';
 import { mayStep } from '../../log/results/seals.js';
+import { copyJson } from '../../model/packing/pack.js';
 import { messageLimits } from '../../model/state/outbox.js';
 import { replicate } from '../../replicate.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
@@ -181,7 +182,9 @@ describe('a child instance', () => {
     const error = { name: 'Error', message: `child/c ${problem}`, machine: 'child', key: 'c' };
     // The repaired child finishes, although its parent has gone on.
     const late = name === 'child' ? [['late', output]] : [];
-    expect(await seen()).toEqual([{ ...error, code, ...cause }, ...late]);
+    const [failure, ...others] = await seen();
+    expect(failure).toBeInstanceOf(Error);
+    expect([copyJson(failure), ...others]).toEqual([{ ...error, code, ...cause }, ...late]);
   });
 
   it('is cancelled if the nested machine that has invoked it throws', async () => {
