@@ -133,6 +133,10 @@ export const capabilities = {
   restoredVersions: 10,
   /** An activity's error arrives as an `Error`, with the names of its classes. */
   errorClasses: 10,
+  /** A step throws if a delay is not a number. */
+  checkedDelays: 10,
+  /** Charts record their context fields. A deploy refuses new ones, and timers that may shift. */
+  contextFields: 10,
 } as const;
 
 export type Capability = keyof typeof capabilities;

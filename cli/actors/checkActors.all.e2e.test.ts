@@ -28,7 +28,8 @@ it('lists the instances of a backup or a cluster that could not follow a module'
   };
   const fitting = writeModule('fitting.mjs', chart);
   const states = { ...chart.states, packing: { after: { 500: 'open' } } };
-  const edited = writeModule('edited.mjs', { ...chart, context: { fee: 0 }, states });
+  const edited = writeModule('edited.mjs', { ...chart, states });
+  const priced = writeModule('priced.mjs', { ...chart, context: { fee: 0 } });
   const unfit = writeModule('unfit.mjs', { initial: 'open', states: { open: {} } });
 
   const machines = replicate({ order: createMachine(chart) });
@@ -58,11 +59,13 @@ it('lists the instances of a backup or a cluster that could not follow a module'
     expect(await runInProcess('actors', 'check', edited, ...source)).toMatchObject({
       exitCode: 0,
       stdout: `+ 1 of order will start the timer after 500 in packing ("b")
-? 2 of order will lack context.fee ("a", "b")
-a deploy adds no fields: read them with a default, or add them in \`migrate\`
 the states of these instances will fit a plain rollback
 2 instances can follow version 1
 `,
+    });
+    expect(await runInProcess('actors', 'check', priced, ...source)).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/order\/a in open: it lacks the new context.fee.*fee: 0/u),
     });
     expect(await runInProcess('actors', 'check', unfit, ...source)).toMatchObject({
       exitCode: 1,

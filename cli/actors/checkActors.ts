@@ -29,6 +29,7 @@ const signs = {
   skip: '?',
   lose: '-',
   block: '!',
+  keep: '?',
 };
 
 function consequenceText({ machine, kind, subject, count, keys }: DeployConsequence): string {
@@ -64,7 +65,9 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
   const { version, instanceCount, unfit, shortage, removedActivities, consequences = [] } = report;
   const lines = shorten(consequences.map(consequenceText));
   if (consequences.some(({ kind }) => kind === 'lack'))
-    lines.push('a deploy adds no fields: read them with a default, or add them in `migrate`');
+    lines.push('a deploy fills in no fields: read them with a default, or add them in `migrate`');
+  if (consequences.some(({ kind }) => kind === 'keep'))
+    lines.push('a delay function moves no pending timer; to move an `after`, rename its delay');
   const refusals = unfit.map(
     ({ machine, key, state, reason }) =>
       `${machine}/${key} in ${stateText(state as ActiveStates) || 'its only state'}: ${reason}`,
@@ -90,9 +93,8 @@ export async function checkActors(file: string, options: CheckActorsOptions): Pr
   }
   for (const name of report.newWorkflows ?? []) {
     const remedy = `call start() first, or set create: { ${name}: true }`;
-    lines.unshift(
-      `${name} gains a final state, so events will not create its instances; ${remedy}`,
-    );
+    const problem = `${name} gains a final state or reads its input`;
+    lines.unshift(`${problem}, so events will not create its instances; ${remedy}`);
   }
   for (const name of report.stoppingChildren ?? []) {
     const remedy = "to let it run on, give it on: { '@cancelled': {} }";

@@ -705,8 +705,45 @@ interface BuiltInAction {
     params: unknown,
     action: BuiltInAction,
     extra: object,
-  ): readonly [next: AnyMachineSnapshot, params: unknown];
+  ): readonly [
+    next: AnyMachineSnapshot,
+    params: unknown,
+    enqueued?: readonly unknown[] | undefined,
+  ];
   execute?(scope: AnyActorScope, params: unknown): void;
+}
+
+/**
+ * Copies a built-in action. The copy shows `onResolved` the parameters that it has computed, and
+ * passes each action that it enqueues through `mapEnqueued`.
+ */
+export function observedAction(
+  action: object,
+  onResolved: (params: { readonly event: EventObject; readonly delay?: unknown }) => void,
+  mapEnqueued = (enqueued: unknown): unknown => enqueued,
+): unknown {
+  const original = action as BuiltInAction;
+  const resolve: BuiltInAction['resolve'] = (scope, snapshot, info, given, self, extra) => {
+    const [next, params, enqueued] = original.resolve(scope, snapshot, info, given, self, extra);
+    onResolved(params as never);
+    return [next, params, enqueued?.map(mapEnqueued)];
+  };
+  return Object.assign(() => {}, action, { resolve });
+}
+
+/** Replaces each action of a machine, named or inline. Its configuration stays as it is. */
+export function replaceActions(machine: AnyStateMachine, map: (action: unknown) => unknown): void {
+  const visit = (node: AnyStateNode): void => {
+    Object.assign(node, { entry: node.entry.map(map), exit: node.exit.map(map) });
+    const transitions = [...transitionsByEvent(node).values(), node.always ?? []].flat();
+    for (const it of [node.initial, ...transitions])
+      Object.assign(it, { actions: it.actions.map(map) });
+    for (const child of Object.values(node.states)) visit(child);
+  };
+  visit(machine.root);
+  const named = Object.entries(implementationsOf(machine).actions);
+  const actions = Object.fromEntries(named.map(([name, action]) => [name, map(action)]));
+  Object.assign(machine.implementations, { actions });
 }
 
 /**

@@ -91,6 +91,7 @@ import {
 import { shardCount } from './model/state/shardMapping.js';
 import { unparsedStateOf } from './model/state/stateText.js';
 import type { ChartSet } from './model/state/storedCharts.js';
+import { deployIdOf } from './model/state/storedCharts.js';
 import { type SystemCommand } from './model/systemCommand.js';
 import { Queries, type WireQuery } from './queries.js';
 import {
@@ -452,7 +453,8 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     const deployed = this.#options.releases.newest.version;
     const active = this.#context.store.machinesVersion;
     const oldestNeeded = this.#versionUse.oldestAfter(snapshotIndex);
-    const chartSets = this.#options.releases.all().map((release) => chartSetOf(release).id);
+    const { charts } = this.#context.store;
+    const chartSets = this.#options.releases.all().map((it) => deployIdOf(chartSetOf(it), charts));
     const wantsToLead = this.#interruptions.count === 0 && !this.#isDraining;
     const own = {
       active,
@@ -567,7 +569,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         const { charts, logsResults } = this.#context.store;
         // A group records its charts only with its first step.
         const own = logsResults ? chartSetOf(this.#options.releases.newest) : undefined;
-        return (charts?.packed.active ?? own)?.id;
+        return charts?.deployId ?? own?.id;
       },
       handOver: (to) => this.#log?.handOver(to),
     });

@@ -1,17 +1,24 @@
 /**
  * The part of a deploy's plan that an adapted instance does not show: the states that it enters
- * or loses, the actions and work that it skips, and whether the old charts have its new states.
+ * or loses, the actions and work that it skips, the deadlines that stay although their delays have
+ * changed, and whether the old charts have its new states.
  */
 import type { AnyStateNode } from 'xstate';
 import { statesIn } from '../../../machines/xstate/stateNodes.js';
-import { isInline } from '../../../machines/xstate/xstateInternals.js';
+import { isInline, parseBuiltInEvent } from '../../../machines/xstate/xstateInternals.js';
 import type { PackedActor, PackedState } from '../model/packing/packedState.js';
+import type { Timer } from '../model/state/instance.js';
 import type { ActionLabels, ChartSkeleton, StoredChart } from '../model/state/storedCharts.js';
-import { actionLabelsOf, labelsWithout, nameInLabel } from '../step/adapting/actionLabels.js';
+import {
+  actionLabelsOf,
+  delayKey,
+  labelsWithout,
+  nameInLabel,
+} from '../step/adapting/actionLabels.js';
 import { type ActorChange, tryTemplate } from '../step/adapting/adaptInstance.js';
 import { stateAt } from '../step/adapting/matchStates.js';
 
-type Finding = readonly [kind: 'enter' | 'skip' | 'lose' | 'block', subject: string];
+type Finding = readonly [kind: 'enter' | 'skip' | 'lose' | 'block' | 'keep', subject: string];
 
 export interface ChartComparison {
   readonly changes: readonly ActorChange[];
@@ -21,12 +28,22 @@ export interface ChartComparison {
 
 export const nameOf = ({ id, src }: PackedActor): string => `the actor ${isInline(src) ? id : src}`;
 
+export function timerText(eventType: string): string {
+  const { kind, about = '' } = parseBuiltInEvent(eventType) ?? {};
+  const after = `after ${about.replace(/\.(\(machine\)\.)?/u, ' in ')}`;
+  return `the timer ${kind === 'after' ? after : eventType}`;
+}
+
 const pathOf = ({ path }: AnyStateNode): string => path.join('.') || 'the root';
 
-/** `rolledBack` is the state that a rollback would find. Omit it if the version rules one out. */
+/**
+ * `rolledBack` is the state that a rollback would find. Omit it if the version rules one out.
+ * `timers` are those that are pending after the deploy.
+ */
 export function* chartFindingsOf(
   { changes, oldChart }: ChartComparison,
   rolledBack: PackedState | undefined,
+  timers: readonly Timer[],
 ): Iterable<Finding> {
   const { actors = [] }: Partial<PackedState> = changes[0]?.before.state ?? {};
   for (const change of changes) {
@@ -37,6 +54,8 @@ export function* chartFindingsOf(
     const owner = actor === undefined ? '' : ` of ${nameOf(actor)}`;
     for (const [kind, subject] of actionFindingsOf(change, oldLabels))
       yield [kind, subject + owner];
+    for (const type of outdatedTimersOf(change, oldLabels, timers))
+      yield ['keep', `the deadline of ${timerText(type)}${owner}`];
     for (const node of removedStatesOf(change)) yield ['lose', `the state ${pathOf(node)}${owner}`];
     const state = actor
       ? rolledBack?.actors?.find((it) => isOwn(it) && !it.hasEnded)?.state
@@ -86,6 +105,21 @@ function* actionFindingsOf(
     const subject = `${name}, which counts as finished, in ${pathOf(handler[0])}`;
     const actions = oldHandler && newActionsOf(handler, oldHandler);
     if (actions !== '') yield ['skip', actions ? `${actions} for ${subject}` : subject];
+  }
+}
+
+/** Yields the events whose delays give another deadline. If that is unknown, their text decides. */
+function* outdatedTimersOf(
+  { before, after, keptTimers }: ActorChange,
+  oldLabels: ActionLabels | undefined,
+  timers: readonly Timer[],
+): Iterable<string> {
+  const labels = actionLabelsOf(after.chart.original)!;
+  for (const [number, { types, differs }] of keptTimers) {
+    const old = oldLabels?.[before.chart.machine.root.id]?.[delayKey(types[0])];
+    const next = labels[after.chart.machine.root.id]?.[delayKey(types[1])];
+    const isPending = timers.some((it) => it.number === number);
+    if (isPending && (differs?.() ?? labelsWithout(old, next).length > 0)) yield types[1];
   }
 }
 

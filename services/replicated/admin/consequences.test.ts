@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { assign, createMachine, spawnChild } from 'xstate';
+import { assign, createMachine, raise, spawnChild } from 'xstate';
+import { recordedAt, StoredCharts } from '../model/state/storedCharts.js';
 import { replicate } from '../replicate.js';
 import { activity } from '../step/activity.js';
 import { sendToInstance } from '../step/messages/sendToInstance.js';
@@ -13,7 +14,7 @@ const chart = (open: object, root: object = {}) =>
 type Chart = ReturnType<typeof chart>;
 
 /** Checks `next` against four instances that are 5 s old, and a new one. */
-async function plan(old: Chart, next: Chart, options: object = {}) {
+async function plan(old: Chart, next: Chart, options: object = {}, level = 10) {
   const [group, machines] = [
     new InstantGroup(replicate({ m: old })),
     replicate({ m: next }, options),
@@ -21,6 +22,8 @@ async function plan(old: Chart, next: Chart, options: object = {}) {
   for (const key of 'abcd') group.send(key, 'look');
   await group.clock.pass(5_000);
   group.send('e', 'look');
+  const { active } = group.store.charts!.packed;
+  group.store.charts = StoredCharts.first(recordedAt(level, active), true);
   const { unfit, consequences = [] } = await findUnfitInstances(
     machines,
     actorAdmin(group.connection),
@@ -64,6 +67,8 @@ it('includes the transitions that adapting takes', async () => {
   ]);
 });
 
+/** The charts of feature level 9 have no fields, so a deploy cannot refuse a new one. */
+const planAtLevel9 = (old: Chart, next: Chart, options = {}) => plan(old, next, options, 9);
 const priced = chart({}, { context: { price: { net: 1 }, note: undefined } });
 
 it.each([
@@ -73,7 +78,7 @@ it.each([
     ({ input }: any) => ({ price: { tax: input.price.net / 5 }, items: [...input.items.keys()] }),
   ],
 ])('names the new fields of a context that is %s, which stay absent', async (_, context) => {
-  const { lines, group, machines } = await plan(priced, chart({ after }, { context }));
+  const { lines, group, machines } = await planAtLevel9(priced, chart({ after }, { context }));
   expect(lines.slice(1)).toEqual(['5 lack context.items', '5 lack context.price.tax']);
   group.restart(machines);
   await group.clock.pass(1_000);
@@ -83,14 +88,17 @@ it.each([
 it('counts what is left after `migrate`', async () => {
   const migrate = (old: any) =>
     old.key === 'e' ? old : { ...old, value: 'late', context: { fee: 0 } };
-  const { lines } = await plan(priced, chart({}, { context: { fee: 0 } }), { version: 2, migrate });
+  const { lines } = await planAtLevel9(priced, chart({}, { context: { fee: 0 } }), {
+    version: 2,
+    migrate,
+  });
   expect(lines).toEqual(['4 move from open to late', '1 lack context.fee']);
 });
 
 it('names the new fields of a child', async () => {
   const parent = (context: object) =>
     chart({ invoke: { id: 'cart', src: chart({}, { context }) } });
-  const { lines } = await plan(parent({}), parent({ sum: 0 }));
+  const { lines } = await planAtLevel9(parent({}), parent({ sum: 0 }));
   expect(lines).toEqual(['5 lack context.sum of the actor cart']);
 });
 
@@ -147,7 +155,43 @@ it('judges the timers of an idle group by the present time', async () => {
   expect(consequences![0]).toMatchObject({ kind: 'fire', count: 4 });
 });
 
+const timed = (delays: object, open: object = { after: { due: 'late' } }) =>
+  chart(open).provide({ delays } as never);
+const fixed = (ms: number) => () => ms;
+const keeps = ['5 keep the deadline of the timer after due in open'];
+
+it.each<[string, unknown, unknown, string[]]>([
+  ['stays', fixed(9_000), fixed(9_000), []],
+  ['is random', () => 9_000 + 9e6 * Math.random(), () => 9_000 + 9e6 * Math.random(), []],
+  ['has only another text', () => 9_000, fixed(9_000), []],
+  ['captures another value', fixed(9_000), fixed(8_000), keeps],
+  ['reads the event', () => 9_000, ({ event }: any) => event.ms, keeps],
+])('judges a delay function that %s', async (_, old, next, expected) => {
+  expect((await plan(timed({ due: old }), timed({ due: next }))).lines).toEqual(expected);
+});
+
+it('lists a delayed event whose function has changed', async () => {
+  const open = { entry: raise({ type: 'ring' }, { delay: 'due' as never }) };
+  const { lines } = await plan(timed({ due: () => 9_000 }, open), timed({ due: () => 8 }, open));
+  expect(lines).toEqual(['5 keep the deadline of the timer ring']);
+});
+
+it('a delay function with a new name moves its timers', async () => {
+  const renamed = timed({ soon: () => 8_000 }, { after: { soon: 'late' } });
+  const { lines } = await plan(timed({ due: () => 9_000 }), renamed);
+  expect(lines).toEqual(['5 reschedule the timer after soon in open']);
+});
+
+it('names a machine that begins to read its input', async () => {
+  const reading = chart({}, { context: ({ input }: any) => ({ price: input.price }) });
+  const { group, machines } = await plan(priced, reading);
+  const report = await findUnfitInstances(machines, actorAdmin(group.connection));
+  expect(report.newWorkflows).toEqual(['m']);
+});
+
 it('names no field that a context spreads from its input', async () => {
   const context = ({ input }: any) => ({ ...input, fee: 0 });
-  expect((await plan(priced, chart({}, { context }))).lines).toEqual(['5 lack context.fee']);
+  expect((await planAtLevel9(priced, chart({}, { context }))).lines).toEqual([
+    '5 lack context.fee',
+  ]);
 });

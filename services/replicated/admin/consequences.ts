@@ -3,22 +3,18 @@
  * children that go on keep their numbers, whatever their new names are.
  *
  * Limits: the transition of a timer that becomes due is not included, and the move of a failed
- * instance appears as a timer. Inputs are not stored, so a `context` function gets the value of the
- * option `input`, or else a stand-in. If it throws on both, no missing field is named.
+ * instance appears as a timer.
  */
-import type { AnyStateMachine } from 'xstate';
-import { parseBuiltInEvent } from '../../../machines/xstate/xstateInternals.js';
-import { fieldsOf } from '../model/packing/pack.js';
+import type { Packed } from '../model/packing/pack.js';
 import { type PackedState, parseState } from '../model/packing/packedState.js';
 import { parseAddress } from '../model/state/instance.js';
 import type { ComputedDraft, DraftBase } from '../model/stepResult.js';
-import { systemInterrupter } from '../sandbox/nodeInterrupter.js';
+import { accessText, initialFieldsOf, lackedFields } from '../step/adapting/contextFields.js';
 import { withActivityActors } from '../step/evaluation/actorSystem.js';
-import { childLogic, type HostedLogic } from '../step/evaluation/hostedLogic.js';
+import { childLogic, type HostedChart, type HostedLogic } from '../step/evaluation/hostedLogic.js';
 import { type MachineRelease, publicAddressOf } from '../step/machineVersions.js';
 import { isMessageEvent } from '../step/messages/encodeMessage.js';
-import { withinTimeLimit } from '../step/timeLimit.js';
-import { type ChartComparison, chartFindingsOf, nameOf } from './chartFindings.js';
+import { type ChartComparison, chartFindingsOf, nameOf, timerText } from './chartFindings.js';
 
 const kinds = [
   'move',
@@ -32,6 +28,7 @@ const kinds = [
   'lose',
   'lack',
   'block',
+  'keep',
 ] as const;
 
 /** One thing that a deploy would do to some instances of a machine. */
@@ -40,7 +37,8 @@ export interface DeployConsequence {
   /**
    * `move` changes the state, `enter` runs entry actions, and `fire` makes a timer due at once.
    * `skip` names actions or work that will not run, `lose` a removed state, and `lack` a field.
-   * `block` says that the instances would not fit a plain rollback.
+   * `block` says that the instances would not fit a plain rollback. `keep` names a timer whose
+   * deadline stays, although its delay function has changed or gives another one.
    */
   readonly kind:
     | 'move'
@@ -53,7 +51,8 @@ export interface DeployConsequence {
     | 'enter'
     | 'skip'
     | 'lose'
-    | 'block';
+    | 'block'
+    | 'keep';
   /** The states, actor, timer, message or context field, as text for a reader. */
   readonly subject: string;
   /** The number of instances. */
@@ -67,7 +66,6 @@ type Finding = readonly [DeployConsequence['kind'], subject: string];
 export class Consequences {
   readonly #release: MachineRelease;
   readonly #byLabel = new Map<string, DeployConsequence>();
-  readonly #initialContexts = new Map<AnyStateMachine, unknown>();
 
   constructor(release: MachineRelease) {
     this.#release = release;
@@ -86,6 +84,7 @@ export class Consequences {
       ...chartFindingsOf(
         comparison,
         stored.release === this.#release.version ? adapted?.state : undefined,
+        ((adapted ?? stored).failure ?? adapted ?? stored).timers,
       ),
       ...this.#lackedFields(stored.address, adapted?.state ?? parseState(stored.text)),
     ];
@@ -102,67 +101,22 @@ export class Consequences {
   }
 
   *#lackedFields(address: string, root: PackedState): Iterable<Finding> {
-    const { machine, key } = parseAddress(address);
-    const hosted = this.#release.machines.get(machine);
+    const hosted = this.#release.machines.get(parseAddress(address).machine);
     if (hosted === undefined || root.status === 'done') return;
-    const initial = this.#initialContextOf(hosted.chart.original, () => hosted.inputFor(key));
-    for (const path of lackedPaths(initial, root.context, 'context')) yield ['lack', path];
+    yield* lacksOf(hosted.chart, root.context, '');
     const logics = new Map<number, HostedLogic | undefined>([[0, hosted.chart]]);
     for (const actor of root.actors ?? []) {
       const logic = childLogic(logics.get(actor.parent), actor.src);
       logics.set(actor.number, logic);
-      if (logic?.kind !== 'machine' || actor.hasEnded) continue;
-      const expected = this.#initialContextOf(logic.original, () => undefined);
-      for (const path of lackedPaths(expected, actor.state?.context, 'context'))
-        yield ['lack', `${path} of ${nameOf(actor)}`];
+      if (logic?.kind === 'machine' && actor.state && !actor.hasEnded)
+        yield* lacksOf(logic, actor.state.context, ` of ${nameOf(actor)}`);
     }
-  }
-
-  #initialContextOf(machine: AnyStateMachine, getInput: () => unknown): unknown {
-    const context: unknown = machine.config.context;
-    if (typeof context !== 'function') return context;
-    if (this.#initialContexts.has(machine)) return this.#initialContexts.get(machine);
-    let initial: unknown;
-    for (const input of [() => withHiddenFields(getInput()), () => anything]) {
-      const create = (): unknown => context({ input: input(), self: anything, spawn: anything });
-      try {
-        initial ??= withinTimeLimit(systemInterrupter(), this.#release.stepTimeoutMs, create);
-      } catch {
-        // The fields are unknown if the function accepts neither input.
-      }
-    }
-    this.#initialContexts.set(machine, initial);
-    return initial;
   }
 }
 
-/** Stands in for an instance's input, which is not stored. It has every property and method. */
-const anything: object = new Proxy(() => anything, {
-  get(_, name): unknown {
-    if (name === Symbol.iterator) return () => [].values();
-    return name === Symbol.toPrimitive ? () => 0 : anything;
-  },
-});
-
-const isRecord = (it: unknown): boolean => !!it && Object.getPrototypeOf(it) === Object.prototype;
-
-/** An instance may have had another input, so a spread of this one must yield no fields. */
-function withHiddenFields(input: unknown): unknown {
-  if (!isRecord(input)) return input;
-  const fields = Object.entries(input!).map(([name, it]) => [
-    name,
-    { value: withHiddenFields(it) },
-  ]);
-  return Object.defineProperties({}, Object.fromEntries(fields));
-}
-
-function* lackedPaths(initial: any, packed: unknown, path: string): Iterable<string> {
-  const stored: any = fieldsOf(packed);
-  if (!isRecord(initial) || !isRecord(stored) || '$undefined' in stored) return;
-  for (const [name, value] of Object.entries(initial)) {
-    if (Object.hasOwn(stored, name)) yield* lackedPaths(value, stored[name], `${path}.${name}`);
-    else yield `${path}.${name}`;
-  }
+function lacksOf({ original }: HostedChart, context: Packed, owner: string): Finding[] {
+  const lacked = lackedFields(initialFieldsOf(original) ?? [], context);
+  return lacked.map(({ path }) => ['lack', accessText('context', path) + owner]);
 }
 
 function* changesOf(stored: DraftBase, adapted: ComputedDraft, nowMs: number): Iterable<Finding> {
@@ -197,10 +151,8 @@ function workOf(instance: DraftBase, state: PackedState): Map<string, Work> {
     if (!it.hasEnded)
       work.set(`actor ${it.number}`, { name: nameOf(it), value: stateText(it.state?.value) });
   for (const { number, event, dueMs } of timers) {
-    const type = String(Object(event).type);
-    const { kind, about = '' } = parseBuiltInEvent(type) ?? {};
-    const name = kind === 'after' ? `after ${about.replace(/\.(\(machine\)\.)?/u, ' in ')}` : type;
-    if (event !== undefined) work.set(`timer ${number}`, { name: `the timer ${name}`, dueMs });
+    const name = timerText(String(Object(event).type));
+    if (event !== undefined) work.set(`timer ${number}`, { name, dueMs });
   }
   return work;
 }

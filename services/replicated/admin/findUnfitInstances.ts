@@ -65,7 +65,7 @@ export interface FitReport {
   readonly shortage?: string;
   /** The activities that only a worker with the old code has, as `machine/activity`, if any. */
   readonly removedActivities?: readonly string[];
-  /** The machines that gain a final state, so that no event creates their instances any more. */
+  /** The machines that become workflows, so that no event creates their instances any more. */
   readonly newWorkflows?: readonly string[];
   /** Below feature level 10: the machines of children that will stop when they are cancelled. */
   readonly stoppingChildren?: readonly string[];
@@ -103,7 +103,12 @@ export async function findUnfitInstances(
     if (!supports(page.rules, 'stoppedChildren')) stoppingChildren = stoppingChildrenOf(release);
     for (const name of removedActivitiesOf(page, releases)) removed.add(name);
     const [{ atMs: at, lastNumber }, { finalKeptMs }] = [page, release];
-    const stepContext = { at, seed: 0, runsOnce: true };
+    const stepContext = {
+      at,
+      seed: 0,
+      runsOnce: true,
+      checksDelays: supports(page.rules, 'checkedDelays'),
+    };
     const options = {
       stepContext,
       semantics: stepSemanticsOf(page.rules),
@@ -111,7 +116,7 @@ export async function findUnfitInstances(
       finalKeptMs,
     };
     const set = recordedAt(page.rules, chartSetOf(release));
-    const charts = page.charts?.packed.active.id === set.id ? page.charts : page.charts?.with(set);
+    const charts = page.charts?.isActive(set) ? page.charts : page.charts?.with(set);
     const group = {
       charts: page.charts,
       machinesVersion: page.release,
@@ -131,7 +136,9 @@ export async function findUnfitInstances(
         );
         const isKept = instance.release === release.version && charts?.hasActiveLayout(instance);
         const comparison = { changes, oldChart: page.charts?.chartOf(instance) };
-        if (isFirst) plan.add(instance, isKept ? undefined : adapted, comparison, at);
+        // The plan calls the delay functions again.
+        const addToPlan = () => plan.add(instance, isKept ? undefined : adapted, comparison, at);
+        if (isFirst) withinTimeLimit(systemInterrupter(), release.stepTimeoutMs, addToPlan);
         return growthOf(instance, adapted);
       });
     }
@@ -203,12 +210,13 @@ function* removedActivitiesOf({ charts, release, rules }: Page, code: Releases):
   }
 }
 
-/** The stored charts do not say whether a machine has read its input. */
+/** Below feature level 10, the stored charts do not say whether a machine has read its input. */
 function newWorkflowsOf(charts: StoredCharts, release: MachineRelease): string[] {
   return [...charts.machines]
     .filter(([name, it]) => {
       const cause = release.explicitMachines?.get(name);
       if (cause === undefined || cause === 'option') return false;
+      if (it.needsStart !== undefined) return !it.needsStart;
       const { root } = release.machines.get(name)!.chart.machine;
       return canEnd(root) && !canEnd(it.skeleton.config as StateTree);
     })

@@ -101,7 +101,9 @@ function codeOf(versions: VersionStatus | undefined): CodeName {
 /** A group without charts will take any code. */
 function isSameCode(a: CodeName, b: CodeName): boolean {
   if (a.version === 0 || b.version === 0) return true;
-  return a.version === b.version && (!a.charts || !b.charts || a.charts === b.charts);
+  const [own, other] = [a.charts ?? '', b.charts ?? ''];
+  // The id of a worker's charts lacks the suffix for the context fields.
+  return a.version === b.version && (own.startsWith(other) || other.startsWith(own));
 }
 
 function progressOf(group: Group, all: readonly Group[]): GroupProgress {

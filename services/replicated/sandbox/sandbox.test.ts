@@ -27,6 +27,23 @@ describe('with log time', () => {
     expect(clocks()).not.toContain(at);
   });
 
+  it.each([
+    [false, [at]],
+    [true, [at, at, at, at, at]],
+  ])(
+    'a step that runs once has real monotonic clocks, unless simulated: %s',
+    (isSimulated, expected) => {
+      const times = inSandbox({ at, seed: 1, runsOnce: true, isSimulated }, '', () => [
+        Date.now(),
+        performance.now(),
+        process.uptime() * 1_000,
+        process.hrtime()[0] * 1_000,
+        Number(process.hrtime.bigint() / 1_000_000n),
+      ]);
+      expect(times.filter((it) => it === at)).toEqual(expected);
+    },
+  );
+
   it('the constructor of a date is found in the collections of a module', () => {
     const [map, set] = [new Map<unknown, number>([[Date, 1]]), new Set<unknown>([Date])];
     const find = (type: unknown) => [map.get(type), map.has(type), set.has(type)];

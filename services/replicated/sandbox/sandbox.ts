@@ -1,9 +1,9 @@
 /**
  * The surroundings of a machine's code. While a step runs:
  *
- * - every clock gives log time, in UTC (`stepGlobals.ts`);
- * - random values are seeded only if the step must be reproducible, because a library may keep
- *   them in a pool for later use;
+ * - the wall clocks give log time, in UTC (`stepGlobals.ts`);
+ * - random values are seeded, and the monotonic clocks give log time, only if the step must be
+ *   reproducible, because a library may keep their values for later use;
  * - `instanceof` recognizes the class of a stored error (`errorClasses.ts`);
  * - a promise that rejects cannot end the process (`nodeStepPromises.ts`).
  *
@@ -15,7 +15,7 @@ import { watchPromises } from './nodeStepPromises.js';
 import { type Patch, patchesFor, UndoLog } from './patches.js';
 import { SeededBits } from './seededBits.js';
 import { onDate, running, type StepContext, stepUndoLog } from './stepContext.js';
-import { logTimePatches, seededRandomPatches } from './stepGlobals.js';
+import { logTimePatches, reproducibilityPatches } from './stepGlobals.js';
 
 const batchUndoLog = new UndoLog();
 let isInBatch = false;
@@ -58,7 +58,7 @@ export function enterSandbox(
   else if (shared === undefined) batchUndoLog.rollBackTo(0);
   else if (batchUndoLog.length === 0) batchUndoLog.apply(shared);
   running.step = { context, name, bits, drawCount: 0, microsteps: [], datePatches };
-  if (!isRandom) stepUndoLog.apply(seededRandomPatches);
+  if (!isRandom) stepUndoLog.apply(reproducibilityPatches);
   stepUndoLog.apply(always);
   watchPromises(true);
   return leave;

@@ -14,11 +14,13 @@ export interface StepContext {
   readonly seed: number;
   /** The lowest fencing token that a recipe may issue. It is 0 below feature level 10. */
   readonly tokenFloor?: number;
+  /** Whether a delay that is not a number throws. Below feature level 10 it counts as none. */
+  readonly checksDelays?: boolean;
   /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
   /**
    * Whether no other server and no replay must reproduce the result. Outside the simulator, such a
-   * step gets real random values.
+   * step gets real random values and monotonic clocks.
    */
   readonly runsOnce?: boolean;
   /** Called with the transitions of each microstep. The search measures coverage with it. */

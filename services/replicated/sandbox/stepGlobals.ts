@@ -47,17 +47,9 @@ function logHrtime([seconds, nanoseconds] = [0, 0]): [number, number] {
 
 const nowNs = (): bigint => BigInt(Math.floor(nowMs())) * 1_000_000n;
 
-const hrtime = Object.assign(duringSteps(process, 'hrtime', logHrtime), {
-  bigint: duringSteps(process?.hrtime, 'bigint', nowNs),
+const hrtime = Object.assign(duringSteps(process, 'hrtime', logHrtime, isSeeded), {
+  bigint: duringSteps(process?.hrtime, 'bigint', nowNs, isSeeded),
 });
-
-const performancePatches = stepPatches(performance, { now: nowMs });
-const processPatches = [
-  ...stepPatches(process, { uptime: () => nowMs() / 1_000 }),
-  ...patchesFor(process, { hrtime }),
-];
-
-export const monotonicClockPatches: readonly Patch[] = [...performancePatches, ...processPatches];
 
 function seededValues<View extends ArrayBufferView>(view: View): View {
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
@@ -74,7 +66,14 @@ function seededUuid(): string {
 
 const seededNumber = (): number => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53;
 
-export const seededRandomPatches: readonly Patch[] = [
+/**
+ * Only a step that must be reproducible gets seeded values, and log time on the monotonic clocks.
+ * A library may share a pool of random values, or a cache with expiry times, with the host.
+ */
+export const reproducibilityPatches: readonly Patch[] = [
+  ...stepPatches(performance, { now: nowMs }, isSeeded),
+  ...stepPatches(process, { uptime: () => nowMs() / 1_000 }, isSeeded),
+  ...patchesFor(process, { hrtime }),
   ...stepPatches(Math, { random: seededNumber }, isSeeded),
   ...stepPatches(crypto, { getRandomValues: seededValues, randomUUID: seededUuid }, isSeeded),
 ];
@@ -142,10 +141,10 @@ export interface StepPatches {
   readonly withDate?: readonly Patch[];
 }
 
-/** Makes every clock stand at the time of the step, in UTC. */
+/** Makes the wall clocks stand at the time of the step, in UTC. */
 export const logTimePatches: StepPatches = {
-  // The server reads these two clocks between steps, and a test may have replaced them.
-  always: [...patchesFor(globalThis, { Date: logDate }), ...performancePatches],
-  shared: [...utcMethodPatches, ...formatterPatches, ...processPatches, ...temporalPatches],
+  // The server reads this clock between steps, and a test may have replaced it.
+  always: patchesFor(globalThis, { Date: logDate }),
+  shared: [...utcMethodPatches, ...formatterPatches, ...temporalPatches],
   withDate: constructorPatches(RealDate, logDate),
 };

@@ -78,7 +78,8 @@ export class MachineCode {
   stepContext(seed: number): StepContext {
     const { logTimeMs: at, isSimulated, onTransitions, store } = this.host;
     const tokenFloor = supports(store.semanticsLevel, 'timedTokens') ? floorAt(at) : 0;
-    return { at, seed, tokenFloor, isSimulated, runsOnce: this.runsOnce, onTransitions };
+    const [checksDelays, { runsOnce }] = [supports(store.semanticsLevel, 'checkedDelays'), this];
+    return { at, seed, tokenFloor, checksDelays, isSimulated, runsOnce, onTransitions };
   }
 
   draftOptions(seed: number, lastNumber: number): DraftOptions {

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { assign, createMachine, raise, sendTo, spawnChild } from 'xstate';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
-import { chartsInUse } from '../../log/sharding/chartsInUse.js';
+import { chartsInUse, describeMismatch } from '../../log/sharding/chartsInUse.js';
 import { recordedAt, StoredCharts } from '../../model/state/storedCharts.js';
 import { type Replicated, replicate } from '../../replicate.js';
 import { activity } from '../../step/activity.js';
@@ -31,7 +31,12 @@ async function start(open: object, settings: object = {}) {
     const states = { open: state, over: { on: { back: 'open' } } };
     const config = { id: 'm', context: { log: [] }, initial: 'open', states, output: 'out' };
     return replicate(
-      { m: createMachine(config as never, { ...parts, actions: { ...parts.actions } } as never) },
+      {
+        m: createMachine(
+          config as never,
+          { ...parts, actions: { ...parts.actions }, delays: { ...parts.delays } } as never,
+        ),
+      },
       { ...settings, ...options },
     );
   };
@@ -59,6 +64,7 @@ async function start(open: object, settings: object = {}) {
     admin,
     keys,
     actions: parts.actions,
+    delays: parts.delays,
     deploy,
     wait,
     retry,
@@ -295,6 +301,31 @@ describe('finished work', () => {
   });
 });
 
+describe('timers whose transitions have the same text', () => {
+  const reminders = (first: number | string, last: number | string) => ({
+    after: { [first]: { actions: note('1') }, [last]: { actions: note('2') } },
+  });
+
+  it('cannot shift once one has fired, but can change one at a time', async () => {
+    const { deploy, log, group } = await start(reminders(10, 1_000));
+    expect(await deploy(reminders(1_000, 2_000))).toContain('cannot be told apart');
+    expect(await deploy(reminders(10, 2_000))).toBe('open');
+    expect(await deploy(reminders(1_000, 2_000))).toBe('open');
+    await group.clock.pass(3_000);
+    expect(log()).toBe('12');
+  });
+
+  it('can shift after they have got names', async () => {
+    const { deploy, log, group, delays } = await start(reminders(10, 1_000));
+    Object.assign(delays, { first: 10, last: 1_000 });
+    expect(await deploy(reminders('first', 'last'))).toBe('open');
+    Object.assign(delays, { first: 1_000, last: 2_000 });
+    expect(await deploy(reminders('first', 'last'))).toBe('open');
+    await group.clock.pass(3_000);
+    expect(log()).toBe('12');
+  });
+});
+
 describe('adapting is a step', () => {
   const complete = { initial: 'ok', states: { ok: final } };
   const copy = assign(({ event }: any) => ({ log: event.text }));
@@ -411,7 +442,7 @@ describe('adapting is a step', () => {
     const { group, deploy, log } = await start(old);
     const [{ active }, inUse] = [group.store.charts!.packed, chartsInUse(group.store)];
     group.store.charts = StoredCharts.first(recordedAt(7, active), true);
-    expect(chartsInUse(group.store)).toEqual(inUse);
+    expect(describeMismatch(chartsInUse(group.store), inUse)).toBeUndefined();
     expect(await deploy({ ...old, invoke: { src: 'bill', onDone: 'over' } })).toContain('past');
     expect([await deploy({ ...old, on: { go: 'over' } }), log()]).toEqual([{ open: 'ok' }, 'fee']);
   });

@@ -5,7 +5,7 @@ import { upgrade } from '../../client/requestUpgrade.js';
 import { LegacyUpgrader } from '../../log/legacy/legacyUpgrader.js';
 import { newestSemantics } from '../../model/semanticsVersions.js';
 import { InstanceStore } from '../../model/state/instanceStore.js';
-import { StoredCharts } from '../../model/state/storedCharts.js';
+import { type ChartSet, StoredCharts } from '../../model/state/storedCharts.js';
 import { activityEventTypes } from '../../model/stepResult.js';
 import { ConversionCheck } from '../../step/adapting/droppedConversions.js';
 import { BackgroundCheck, FitCheck } from '../../step/adapting/fitCheck.js';
@@ -17,6 +17,8 @@ import { releaseOf } from '../../testSupport/drafts.fixture.js';
 import { Deployment } from './deployment.js';
 import { serverStatus } from './describeVersions.js';
 import { VersionUse } from './versionUse.js';
+
+const idOf = (set: ChartSet): string => StoredCharts.first(set, true).deployId;
 
 /** Returns a leader whose charts differ from the active ones, which are of version 1. */
 function setUp(release: number, peer: object | undefined, hasUnfit = false, third?: object) {
@@ -61,7 +63,7 @@ it('a leader activates its charts only after its check, and if a majority has an
 });
 
 it('a leader that has never seen the instances fit switches if another member has', () => {
-  const { id } = chartSetOf(releaseOf(createMachine({ id: 'new' })));
+  const id = idOf(chartSetOf(releaseOf(createMachine({ id: 'new' }))));
   expect(setUp(1, { deployed: 1 }, true).plans[1]).toBeUndefined();
   expect(setUp(1, { deployed: 1, fittedCharts: id }, true).plans[1]).toMatchObject({ release: 1 });
 });
@@ -396,7 +398,7 @@ describe('a server with other charts', () => {
       store.change({ address: 'm/a', text, timers: [], activities: [], release: 1, lastNumber: 0 });
     change();
     const releases = new Releases([{ ...releaseOf(createMachine({ id: 'new' })), ...code }]);
-    const servers = new Map([['s1', { chartSets: [chartSetOf(releases.newest).id] }]]);
+    const servers = new Map([['s1', { chartSets: [idOf(chartSetOf(releases.newest))] }]]);
     const log = {
       clock,
       term: () => 1,
@@ -562,7 +564,7 @@ describe('a server with other charts', () => {
 
   it('offers its leadership to each member with the active code in turn', () => {
     const { deployment, servers, clock, log } = startServer();
-    for (const id of ['s2', 's3']) servers.set(id, { chartSets: [setOf('old').id] });
+    for (const id of ['s2', 's3']) servers.set(id, { chartSets: [idOf(setOf('old'))] });
     deployment.lead({ propose() {} } as never);
     clock.advance(100);
     expect(log.handOver.mock.calls.flat()).toEqual(['s2', 's3', 's2']);
@@ -571,7 +573,7 @@ describe('a server with other charts', () => {
   it('refuses a migration that needs more than the reserve of its memory', () => {
     const { deployment, servers, clock, tryInstance, getMemory, statusAfter } = startServer();
     const size = { bytes: 1e6, heapBytes: 1e6 };
-    Object.assign(servers.get('s1')!, { fittedCharts: setOf('new').id });
+    Object.assign(servers.get('s1')!, { fittedCharts: idOf(setOf('new')) });
     tryInstance.mockReturnValue(size);
     getMemory.mockReturnValue({ own: { limit: size, used: size, groupCount: 1 } });
     deployment.plan();

@@ -16,7 +16,8 @@
  * and proposes the switch. Otherwise a client does both (`requestUpgrade.ts`).
  *
  * An edit of actions alone is no deploy. The leader only records their labels, with which the next
- * deploy compares its own (`actionLabels.ts`).
+ * deploy compares its own (`actionLabels.ts`). It records the context fields in the same way when
+ * the group reaches feature level 10. From then on, an edit of those fields is a deploy.
  *
  * A rollback is another deploy. Only a version cannot fall, because `migrate` has no inverse.
  */
@@ -34,7 +35,12 @@ import type {
 import type { Upgrader } from '../../log/applying/upgrader.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { type GroupMemory, reserveFraction } from '../../model/state/memoryBudget.js';
-import { type Activation, type ChartSet, recordedAt } from '../../model/state/storedCharts.js';
+import {
+  type Activation,
+  type ChartSet,
+  deployIdOf,
+  recordedAt,
+} from '../../model/state/storedCharts.js';
 import type { SystemCommand } from '../../model/systemCommand.js';
 import { BackgroundCheck, type Obstacle } from '../../step/adapting/fitCheck.js';
 import { oncePerShape } from '../../step/adapting/fittingShapes.js';
@@ -83,7 +89,7 @@ export function hasCodeFor(
 ): boolean {
   const code = releases.codeFor(machinesVersion);
   const isSameVersion = machinesVersion === 0 || machinesVersion === code.version;
-  return isSameVersion && charts?.packed.active.id === chartSetOf(code).id;
+  return isSameVersion && charts?.isActive(chartSetOf(code)) === true;
 }
 
 export class Deployment {
@@ -99,8 +105,8 @@ export class Deployment {
   #isSuperseded = false;
   #isCheckScheduled = false;
   #search: Search | undefined;
-  /** The stored charts that have been found to have the labels of this server's actions. */
-  #labelledCharts: InstanceStore['charts'];
+  /** The stored charts that have been found to have this server's details, and at which level. */
+  #labelled: Pick<InstanceStore, 'charts' | 'semanticsLevel'> | undefined;
   #leader: LeaderContext<SystemCommand> | undefined;
   /** Whether this server leads, and has a version with `before`. */
   #isStaging = false;
@@ -240,7 +246,8 @@ export class Deployment {
     const members = [...search.servers];
     const isMajority = (test: (versions: ServerVersions) => boolean | undefined): boolean =>
       2 * members.filter(([, versions]) => versions && test(versions)).length > members.length;
-    const hasMajority = isMajority(({ chartSets }) => chartSets?.includes(set.id));
+    const id = deployIdOf(set, store.charts);
+    const hasMajority = isMajority(({ chartSets }) => chartSets?.includes(id));
     const activation = this.#activationOf(set, set.version);
     const fits = fit?.fits === true;
     if (hasMajority && fits) return fit.isCurrent ? activation : 'wait';
@@ -259,7 +266,7 @@ export class Deployment {
     const room = roomFor(store, this.#host.getMemory(), reserveFraction);
     if (describeShortage(fit.totalGrowth, room) !== undefined) return undefined;
     const isSafe = (hasMajority || set.version === store.machinesVersion) && (fits || !holder);
-    const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === set.id);
+    const hasPassed = fit.hasPassed || members.some(([, it]) => it?.fittedCharts === id);
     if (fits && !hasPassed) return 'wait';
     return hasPassed && isSafe ? activation : undefined;
   }
@@ -269,11 +276,14 @@ export class Deployment {
     const { releases } = this.#host;
     const store = this.#host.getStore();
     const { charts, machinesVersion: release, semanticsLevel } = store;
-    if (charts === this.#labelledCharts || !supports(semanticsLevel, 'enteredStates'))
-      return undefined;
+    const known = this.#labelled;
+    if (known?.semanticsLevel === semanticsLevel && known.charts === charts) return undefined;
+    if (!supports(semanticsLevel, 'enteredStates')) return undefined;
     if (release === 0 || !hasCodeFor(store, releases)) return undefined;
-    const set = charts!.relabelledBy(chartSetOf(releases.codeFor(release)));
-    if (set === undefined) this.#labelledCharts = charts;
+    const set = charts!.relabelledBy(
+      recordedAt(semanticsLevel, chartSetOf(releases.codeFor(release))),
+    );
+    if (set === undefined) this.#labelled = { charts, semanticsLevel };
     return set && { set, release, adapts: false, relabels: true };
   }
 
@@ -312,7 +322,7 @@ export class Deployment {
     const { charts, machinesVersion } = this.#host.getStore();
     // Shards from a group of an earlier release can bring a version without its charts.
     if (charts!.version !== machinesVersion) return this.#isOutdated && deployed >= machinesVersion;
-    return chartSets?.includes(charts!.packed.active.id) === true;
+    return chartSets?.includes(charts!.deployId) === true;
   }
 
   #activationOf(set: ChartSet, machinesVersion: number): Activation {
@@ -390,14 +400,14 @@ export class Deployment {
     const [store, code, { lacksCode }] = [this.#host.getStore(), this.#code, this];
     if (this.#isOutdated || this.#levelProblem || store.isPlaceholder) return undefined;
     if (lacksCode && store.charts === undefined) return undefined;
-    const { id } = chartSetOf(code);
+    const id = deployIdOf(chartSetOf(code), store.charts);
     if (this.#check?.id === id && this.#check.fit.host.store === store) return this.#check.fit;
     const fit: BackgroundCheck = new BackgroundCheck({
       clock: log.clock,
       store,
       tryInstance: oncePerShape(
         store,
-        chartSetOf(code),
+        recordedAt(store.semanticsLevel, chartSetOf(code)),
         // An instance that the active charts could not adapt either is no reason to keep those.
         (it) => !(lacksCode && it.failure?.refusedBy !== undefined) && tryInstance(it, code),
         (growth) => growth && (fit.growth = addGrowth(fit.growth, growth)),

@@ -40,7 +40,7 @@ export function reportDeploy(
     const store = getStore();
     respond({
       version: store.machinesVersion,
-      charts: store.charts?.packed.active.id,
+      charts: store.charts?.deployId,
       chartsInUse: chartsInUse(store),
       hasLeader: log.role() !== 'leaderless',
       isReplaying: isReplaying(),

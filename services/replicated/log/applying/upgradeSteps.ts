@@ -35,7 +35,7 @@ function refuse({ context, writer }: StepsParts, instance: Instance, error: Erro
   const delivery = { event: upgradeEvent, to: noActor };
   const failed = markFailed(instance, { delivery, error, activity: undefined });
   const hasTimedOut = error.cause instanceof StepTimeout || undefined;
-  const refusal = { refusedBy, hasTimedOut, refusedByCharts: charts?.packed.active.id };
+  const refusal = { refusedBy, hasTimedOut, refusedByCharts: charts?.deployId };
   const failure = { ...(instance.failure ?? failed.failure!), ...refusal };
   const stored = writer.update({ ...failed, failure });
   context.observer?.onFailure(stored, error);

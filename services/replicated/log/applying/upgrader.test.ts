@@ -385,7 +385,7 @@ describe('in a table with one instance on each page', () => {
   it('a refused instance is tried again only under other charts', () => {
     const set = chartSetOf(second);
     const { upgrader, all } = startUpgrader(2, { charts: StoredCharts.first(set, true) });
-    all[0].failure = { refusedBy: 2, refusedByCharts: set.id };
+    all[0].failure = { refusedBy: 2, refusedByCharts: StoredCharts.first(set, true).deployId };
     all[1].failure = { refusedBy: 2, refusedByCharts: 'other' };
     expect([upgrader.adapt('m/0'), upgrader.adapt('m/1')]).toEqual([false, true]);
   });

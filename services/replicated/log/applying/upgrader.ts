@@ -269,7 +269,7 @@ export class Upgrader {
     const { refusedBy, refusedByCharts } = instance.failure ?? {};
     if (charts === undefined)
       return instance.release < machinesVersion && refusedBy !== machinesVersion;
-    if (refusedBy !== undefined) return refusedByCharts !== charts.packed.active.id;
+    if (refusedBy !== undefined) return refusedByCharts !== charts.deployId;
     return instance.release !== machinesVersion || !charts.hasActiveLayout(instance);
   }
 
@@ -295,16 +295,21 @@ function isLeftBehind({ address, text }: StoredInstance, catalog: Catalog): bool
 }
 
 /**
- * An instance whose stored chart has no action labels is adapted as at feature level 8. So a check
- * stays valid if the level rises before the instance is adapted.
+ * An instance whose stored chart has no action labels is adapted as at feature level 8, and one
+ * whose chart has no fields skips the refusals of level 10. So a check stays valid if the level
+ * rises before the instance is adapted.
  */
 function optionsFor(
   instance: StoredInstance,
   charts: StoredCharts | undefined,
   options: DraftOptions,
 ): DraftOptions {
-  if (!options.semantics.entersStates || charts?.chartOf(instance)?.actions) return options;
-  return { ...options, semantics: stepSemanticsOf(capabilities.enteredStates - 1) };
+  const { actions, fields } = charts?.chartOf(instance) ?? {};
+  if (!options.semantics.entersStates || fields) return options;
+  const semantics = actions
+    ? { ...options.semantics, refusesGuesses: false }
+    : stepSemanticsOf(capabilities.enteredStates - 1);
+  return { ...options, semantics, stepContext: { ...options.stepContext, checksDelays: false } };
 }
 
 /** Throws if an instance cannot be adapted. Returns undefined if it would be dropped. */

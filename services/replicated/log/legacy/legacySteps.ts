@@ -39,6 +39,7 @@ export const level9Steps: StepSemantics = {
   ...currentSteps,
   countsInvocations: false,
   keepsValues: false,
+  refusesGuesses: false,
   identify: (address, number, atMs) => ({ number, uid: rankedKeyOf(address, number, atMs) }),
 };
 

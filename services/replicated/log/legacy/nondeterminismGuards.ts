@@ -12,7 +12,7 @@ import { onDateUnpacked } from '../../model/packing/pack.js';
 import { type Patch, patchesFor } from '../../sandbox/patches.js';
 import { enterSandbox } from '../../sandbox/sandbox.js';
 import { onDate, running, type StepContext } from '../../sandbox/stepContext.js';
-import { formatterPatches, monotonicClockPatches, nowMs } from '../../sandbox/stepGlobals.js';
+import { formatterPatches, nowMs } from '../../sandbox/stepGlobals.js';
 import { utcMethodPatches } from '../../sandbox/utcDates.js';
 import { RealDate, virtualDate } from '../../sandbox/virtualDate.js';
 
@@ -132,10 +132,7 @@ export function enterTraps(context: StepContext, salt: string): () => void {
   return leave;
 }
 
-const localTimePatches = [
-  ...patchesFor(platform, { Date: virtualDate(RealDate, { now: nowMs }) }),
-  ...monotonicClockPatches,
-];
+const localTimePatches = patchesFor(platform, { Date: virtualDate(RealDate, { now: nowMs }) });
 
 export function enterLocalTime(context: StepContext, salt: string): () => void {
   return enterSandbox(context, salt, { always: localTimePatches });
@@ -160,7 +157,6 @@ const utcPatches = [
     Date: virtualDate(RealDate, { now: nowMs, parse: parseDate, convert }),
   }),
   ...formatterPatches,
-  ...monotonicClockPatches,
 ];
 
 export function enterUtc(context: StepContext, salt: string): () => void {

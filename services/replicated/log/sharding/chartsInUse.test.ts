@@ -26,6 +26,20 @@ it('lets a group without instances give its shards to newer charts', () => {
   expect(describeMismatch(group(1, door, false), group(2, {}))).toBeUndefined();
 });
 
+it('compares the context fields if both groups have recorded them', () => {
+  const inUse = (fields?: Record<string, string[][]>) => {
+    const store = Object.assign(emptyStore(), { charts: chartsWith(fields && { fields }) });
+    put(store, 'm/k');
+    return chartsInUse(store);
+  };
+  const [fee, none] = [{ '': [['fee']] }, { '': [] }];
+  const mismatches = [fee, none, undefined].flatMap((it) => [
+    describeMismatch(inUse(it), inUse(fee)),
+    describeMismatch(inUse(fee), inUse(it)),
+  ]);
+  expect(mismatches.map(Boolean)).toEqual([false, false, true, true, false, false]);
+});
+
 it('tells whether a group has instances', () => {
   const store = Object.assign(emptyStore(), { charts: chartsWith() });
   expect(chartsInUse(store)!.hasInstances).toBe(false);

@@ -3,13 +3,14 @@
  * instances before it switches charts, and instances that arrive later would bypass that check.
  */
 
+import { digestOf, formatDigest } from '../../model/state/instance.js';
 import type { InstanceStore } from '../../model/state/instanceStore.js';
 import { baseLayoutOf } from '../../model/state/storedCharts.js';
 
 export interface ChartsInUse {
   readonly version: number;
-  /** The active layout of each machine, by its stored name. */
-  readonly layouts: readonly (readonly [machine: string, layout: string])[];
+  /** The active layout of each machine, by its stored name, and a hash of any recorded fields. */
+  readonly layouts: readonly (readonly [machine: string, layout: string, fields?: string])[];
   readonly hasInstances: boolean;
 }
 
@@ -18,7 +19,10 @@ export function chartsInUse(store: InstanceStore): ChartsInUse | undefined {
   const { charts, machinesVersion, instanceCount } = store;
   if (charts === undefined || machinesVersion === 0) return undefined;
   const layouts = charts.packed.active.charts.map(
-    ({ name, layout }) => [name, baseLayoutOf(layout)] as const,
+    ({ name, layout, fields }): ChartsInUse['layouts'][number] =>
+      fields === undefined
+        ? [name, baseLayoutOf(layout)]
+        : [name, baseLayoutOf(layout), formatDigest(digestOf(JSON.stringify(fields), ''))],
   );
   return { version: machinesVersion, layouts, hasInstances: instanceCount > 0 };
 }
@@ -34,7 +38,10 @@ export function describeMismatch(
   if (!adapted.hasInstances) return undefined;
   if (source.version !== destination.version)
     return `version ${destination.version} of the machines instead of ${source.version}`;
-  const layouts = new Map(destination.layouts);
-  const edited = source.layouts.find(([machine, layout]) => layouts.get(machine) !== layout);
+  const layouts = new Map(destination.layouts.map((it) => [it[0], it]));
+  const edited = source.layouts.find(([machine, layout, fields]) => {
+    const [, otherLayout, otherFields = fields] = layouts.get(machine) ?? [];
+    return otherLayout !== layout || (fields ?? otherFields) !== otherFields;
+  });
   return edited && `${layouts.has(edited[0]) ? 'another' : 'no'} chart for ${edited[0]}`;
 }

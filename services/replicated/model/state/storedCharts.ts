@@ -4,7 +4,8 @@
  *
  * The layout of a chart is a hash of all that stored instances depend on: its states, delays and
  * invocations. An instance whose layout is not the active one must be adapted before its next step.
- * A hash of the chart's reactions follows after a `+`. It needs feature level 8.
+ * A hash of the chart's reactions follows after a `+`. It needs feature level 8. From level 10
+ * on, a hash of its context fields follows after another one.
  */
 import { supports } from '../../../../actors/capabilities.js';
 import type { InlinePlace } from '../packing/childLogic.js';
@@ -59,6 +60,9 @@ type ChartActions = Readonly<Record<string, ActionLabels>>;
 /** By state, and by what triggers them: the labels of the actions. */
 export type ActionLabels = Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
 
+/** The names that lead to a field of a context. */
+export type FieldPath = readonly string[];
+
 export interface StoredChart {
   /** The name under which the instances are stored, and the name in the code. */
   readonly name: string;
@@ -71,6 +75,10 @@ export interface StoredChart {
   readonly reactions?: Readonly<Record<string, Reactions>>;
   /** Absent below feature level 9. */
   readonly actions?: ChartActions;
+  /** By the key of a machine, if they are known: see `contextFields.ts`. Absent below level 10. */
+  readonly fields?: Readonly<Record<string, readonly FieldPath[]>>;
+  /** Whether no event creates the instances. Absent below feature level 10. */
+  readonly needsStart?: boolean;
   /** See `conversionsOf`. A group's active chart also has those of its predecessors. */
   readonly conversions?: Readonly<Record<string, number>>;
 }
@@ -80,6 +88,13 @@ export interface ChartSet {
   readonly id: string;
   readonly version: number;
   readonly charts: readonly StoredChart[];
+  /** A hash of the context fields, which `id` omits so that all releases agree on it. */
+  readonly fieldsId?: string;
+}
+
+/** Returns the id by which a group tells deploys apart. It covers the fields if the log does. */
+export function deployIdOf({ id, fieldsId }: ChartSet, group: StoredCharts | undefined): string {
+  return fieldsId && group?.packed.active.fieldsId ? `${id}+${fieldsId}` : id;
 }
 
 /** The leader's decision to switch a group to other charts. */
@@ -89,7 +104,7 @@ export interface Activation {
   readonly release: number;
   /** Whether some instances must be adapted. */
   readonly adapts: boolean;
-  /** Set if the charts are active already, and only the labels of their actions change. */
+  /** Set if the charts are active already, and only their details change; see `relabelledBy`. */
   readonly relabels?: true;
 }
 
@@ -118,13 +133,16 @@ export const baseLayoutOf = (layout: string): string => layout.split('+')[0]!;
 
 /** Returns the charts as a group records them under this version of the semantics. */
 export function recordedAt(semanticsLevel: number, set: ChartSet): ChartSet {
-  if (supports(semanticsLevel, 'enteredStates')) return set;
-  const charts = set.charts.map(({ actions: _actions, ...chart }) => {
-    if (supports(semanticsLevel, 'reactions')) return chart;
-    const { reactions: _, ...rest } = chart;
-    return { ...rest, layout: baseLayoutOf(chart.layout) };
+  if (supports(semanticsLevel, 'contextFields')) return set;
+  const charts = set.charts.map(({ fields: _fields, needsStart: _needsStart, ...level9 }) => {
+    const layout = level9.layout.split('+', 2).join('+');
+    if (supports(semanticsLevel, 'enteredStates')) return { ...level9, layout };
+    const { actions: _actions, ...level8 } = level9;
+    if (supports(semanticsLevel, 'reactions')) return { ...level8, layout };
+    const { reactions: _, ...rest } = level8;
+    return { ...rest, layout: baseLayoutOf(layout) };
   });
-  return { ...set, charts };
+  return { id: set.id, version: set.version, charts };
 }
 
 /** The active and the earlier charts of a group. It is immutable. */
@@ -148,6 +166,17 @@ export class StoredCharts implements Catalog {
     this.storedNames = new Map(charts.map(({ name, publicName }) => [publicName, name]));
     this.#defaults = new Map(packed.defaults);
     this.#areDefaultsActive = charts.every((it) => this.#defaults.get(it.name) === it.layout);
+  }
+
+  /** The id of the active charts; see {@link deployIdOf}. */
+  get deployId(): string {
+    return deployIdOf(this.packed.active, this);
+  }
+
+  /** Whether code with these charts can run the instances without a deploy. */
+  isActive(set: ChartSet): boolean {
+    const { id, fieldsId } = this.packed.active;
+    return id === set.id && (fieldsId === undefined || fieldsId === set.fieldsId);
   }
 
   /** Whether any of the charts invokes other instances. */
@@ -185,15 +214,26 @@ export class StoredCharts implements Catalog {
     return new StoredCharts({ active: { ...active, charts }, defaults, earlier });
   }
 
-  /** Returns the active charts with the action labels of `own`, unless they have those already. */
+  /**
+   * Returns the active charts with the details of `own`, unless they have those already: the labels
+   * of actions, and what an earlier feature level has not recorded. Their layouts stay.
+   */
   relabelledBy(own: ChartSet): ChartSet | undefined {
     const { active } = this.packed;
-    const charts = active.charts.map((chart) => ({
-      ...chart,
-      actions: own.charts.find(({ name }) => name === chart.name)!.actions!,
-    }));
-    const [old, next] = [active.charts, charts].map((all) => all.map(({ actions }) => actions));
-    return JSON.stringify(old) === JSON.stringify(next) ? undefined : { ...active, charts };
+    const charts = active.charts.map((chart) => {
+      const {
+        actions,
+        fields,
+        needsStart = false,
+      } = own.charts.find((it) => it.name === chart.name)!;
+      return { ...chart, actions: actions!, ...(fields && { fields, needsStart }) };
+    });
+    const [old, next] = [active.charts, charts].map((all) =>
+      JSON.stringify(all.map(({ actions, needsStart }) => [actions, needsStart])),
+    );
+    const { fieldsId } = own;
+    if (old === next && fieldsId === active.fieldsId) return undefined;
+    return { ...active, charts, ...(fieldsId && { fieldsId }) };
   }
 
   layoutOf({ address, layout }: Pick<Instance, 'address' | 'layout'>): string {

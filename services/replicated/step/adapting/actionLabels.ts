@@ -7,6 +7,7 @@
  * - The type of a built-in event: the actions of an `after`, `onDone` or `onError`.
  * - `on`: its exit actions, and those of its other transitions.
  * - `code EVENT`: a hash of the transitions of an `after`, in whichever form they are written.
+ * - `code delay EVENT`, in the root: hashes of the functions that compute an event's delay.
  *
  * A label has the names that the chart spells out, such as `spawnChild(audit)` or `assign(fee)`.
  * A hash of the action's text follows, which varies with the compiler: on a second line for an
@@ -17,6 +18,7 @@ import { fieldsOf } from '../../../../machines/xstate/computedEvent.js';
 import { messageType } from '../../../../machines/xstate/replicatedParts.js';
 import { statesIn } from '../../../../machines/xstate/stateNodes.js';
 import {
+  actionsByTrigger,
   type BuiltInFunction,
   implementationsOf,
   isBuiltInAction,
@@ -60,9 +62,27 @@ export function actionLabelsOf(machine: AnyStateMachine): ActionLabels | undefin
       }
     }
   }
+  for (const [type, code] of delayFunctionsOf(machine)) add(machine.root, delayKey(type), [code]);
   const labels: ActionLabels = Object.fromEntries(states);
   labelsByMachine.set(machine, labels);
   return labels;
+}
+
+export const delayKey = (eventType: string): string => `code delay ${eventType}`;
+
+/** Yields the type of each event whose delay a function computes, and a hash of that function. */
+function* delayFunctionsOf(machine: AnyStateMachine): Iterable<readonly [string, string]> {
+  const { actions, delays } = implementationsOf(machine);
+  const written = statesIn(machine.root).flatMap((it) =>
+    actionsByTrigger(it).flatMap(([, a]) => a),
+  );
+  for (const action of [...Object.values(actions), ...written]) {
+    if (typeof action !== 'function' || !isBuiltInAction(action)) continue;
+    const { event, delay } = action as BuiltInFunction;
+    const [{ type }, compute] = [Object(event), typeof delay === 'string' ? delays[delay] : delay];
+    if (typeof type === 'string' && typeof compute === 'function')
+      yield [type, hashOfPart(compute)];
+  }
 }
 
 const allLabelsByMachine = new WeakMap<AnyStateMachine, readonly string[]>();

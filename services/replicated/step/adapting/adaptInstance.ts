@@ -9,6 +9,7 @@
  *    that would then wait for something past does not fit (`reactions.ts`).
  * 4. A state that becomes active is entered (`evaluation/stateEntry.ts`), unless its entry
  *    actions count as done (`addedStates.ts`).
+ * 5. A context field that the deploy adds gets its value from `migrate` (`contextFields.ts`).
  *
  * A paused or failed instance takes those transitions after its repair, and does not fit if it
  * would skip a new child machine or instance. A child whose id a later spawn has taken appears to
@@ -44,6 +45,7 @@ import type { ComputedDraft, DraftBase } from '../../model/stepResult.js';
 import { timerDelayMs } from '../../model/stepResult.js';
 import { inSandbox } from '../../sandbox/sandbox.js';
 import { withActivityActors } from '../evaluation/actorSystem.js';
+import { assertDelay } from '../evaluation/checkedDelays.js';
 import { timerNameOf } from '../evaluation/finishedWork.js';
 import {
   activitySource,
@@ -63,16 +65,18 @@ import {
   unavailableEvent,
 } from '../evaluation/upgradeStep.js';
 import { noActor } from '../failure.js';
-import { endActor, type MachineRelease } from '../machineVersions.js';
+import { endActor, type MachineRelease, publicAddressOf } from '../machineVersions.js';
 import { encodeMessage, isMessageEvent } from '../messages/encodeMessage.js';
 import { cancellationsAtEnd, cancellationsBetween } from '../messages/links.js';
 import { MissingState, upgradeEvent } from '../stepRunner.js';
 import { actionLabelsOf } from './actionLabels.js';
 import { type ActorVersion, isEntryDone } from './addedStates.js';
+import { addedFieldsOf, lackedFields, lackedFieldsError } from './contextFields.js';
 import { convertsPayloads, PayloadConverter } from './convertPayloads.js';
 import { findSpawn, hashOfUse, inlineSitesOf, twinsIn } from './inlineLogic.js';
 import { adaptHistory, areRelated, isNamedIn, type StateMatches, unpaired } from './matchStates.js';
 import {
+  assertTimersUnshifted,
   childRemedy,
   type Delayed,
   type Invoked,
@@ -155,7 +159,17 @@ interface PastWork {
   readonly oldHandler?: Handler | undefined;
 }
 
+/** A pending timer that keeps its deadline. */
+interface KeptTimer {
+  /** The type of its event, before and after the upgrade. */
+  readonly types: readonly [old: string, next: string];
+  /** Whether the new chart computes another deadline. Undefined if it needs an event, or chance. */
+  readonly differs?: () => boolean | undefined;
+}
+
 export interface ActorChange extends ActorUpgrade {
+  /** The timers by their numbers. */
+  readonly keptTimers: Map<number, KeptTimer>;
   readonly past: PastWork[];
   readonly before: ActorVersion;
   readonly after: ActorVersion;
@@ -253,9 +267,26 @@ class InstanceUpgrade {
       for (const sent of result.emitted.filter(isMessageEvent))
         encodeMessage(base.address, sent, release);
     if (time === 'trial') result = step('later');
+    if (options.semantics.refusesGuesses) this.#assertHasFields(result.state);
     this.#change.onAdapted?.(this.#changes);
     const emitted = [...cancellationsBetween(this.#oldState, state), ...result.emitted];
     return applyStep(base, { ...result, emitted }, release, options);
+  }
+
+  /** `state` is the result of the upgrade's step, whose entry actions may have set a field. */
+  #assertHasFields(state: PackedState): void {
+    const idsOf = (actor: PackedActor | undefined): string[] =>
+      actor === undefined ? [] : [...idsOf(this.#actors.get(actor.parent)), actor.id];
+    for (const { number, before, after } of this.#changes) {
+      const child = state.actors?.find((it) => it.number === number && !it.hasEnded);
+      const own = number === 0 ? state : child?.state;
+      if (own === undefined) continue;
+      const added = addedFieldsOf(before.chart.original, after.chart.original);
+      const lacked = lackedFields(added, own.context);
+      if (lacked.length === 0) continue;
+      const { machine } = publicAddressOf(this.#change.release, this.#base.address);
+      throw lackedFieldsError(machine, idsOf(child), lacked);
+    }
   }
 
   #transitionTime(): TransitionTime {
@@ -415,12 +446,18 @@ class InstanceUpgrade {
       entered: enters ? added : [],
       delays: [],
       past: [],
+      keptTimers: new Map(),
       finished: new Map(oldNodes.map((node) => [node, recordOf(node)])),
       invocations: [],
       completed: [],
       stranded: [],
     };
     this.#changes.push(change);
+    for (const { number: timer, actor: owner = 0, event } of this.#timers) {
+      const { type } = event as unknown as EventObject;
+      if (owner === number && !parseBuiltInEvent(type))
+        change.keptTimers.set(timer, { types: [type, type] });
+    }
     this.#adaptAfterTimers(change);
     this.#assertEventsHandled(change);
     const childIds = this.#adaptInvocations(change);
@@ -499,6 +536,7 @@ class InstanceUpgrade {
       const ms = entryOf(matches.get(node));
       return ms !== undefined && ms + (this.#delayMs(delay, number, after, ms) ?? 0) > nowMs;
     });
+    if (this.#options.semantics.refusesGuesses) assertTimersUnshifted(pairs);
     const fired = news.filter((next) => {
       const old = pairs.get(next);
       if (old === undefined) return finishedIn(change, next.node)?.has(next.name);
@@ -557,11 +595,20 @@ class InstanceUpgrade {
       const keepsDeadline =
         isComputed || delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
       const dueMs = keepsDeadline ? old.timer.dueMs : startMs + delayMs;
+      const { armedMs } = old.timer;
+      const differs = (): boolean | undefined => {
+        const [ms, again] = [1, 2].map((seed) =>
+          this.#delayMs(delay, number, after, armedMs!, seed),
+        );
+        return ms === undefined || ms !== again ? undefined : armedMs! + ms !== dueMs;
+      };
+      if (keepsDeadline && armedMs !== undefined)
+        change.keptTimers.set(old.timer.number, { types: [typeOf(old), type], differs });
       return { ...old.timer, id: type, event: { type }, dueMs };
     }
     if (delayMs === undefined) {
       const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
-      throw new Error(`${problem}; compute it from the context`);
+      throw new Error(`${problem}; compute it from the context, as a number`);
     }
     const actor = number === 0 ? {} : { actor: number, to: number };
     const armedField = typeof delay === 'string' ? { armedMs: startMs } : {};
@@ -569,19 +616,27 @@ class InstanceUpgrade {
     return { id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armedField };
   }
 
-  /** Computes a delay as of the time `atMs`. Returns undefined if it throws or reads the event. */
-  #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
+  /** Computes a delay as of the time `atMs`. Returns undefined if it fails or reads the event. */
+  #delayMs(
+    delay: Delay,
+    number: number,
+    version: ActorVersion,
+    atMs: number,
+    seed = this.#options.stepContext.seed,
+  ): number | undefined {
     if (typeof delay === 'number') return timerDelayMs(delay);
     const { machine } = version.chart;
     const implementation = implementationOf(delay, version);
     if (implementation === undefined) return undefined;
     if (typeof implementation !== 'function') return timerDelayMs(implementation as number);
-    const context = { ...this.#options.stepContext, at: atMs };
+    const context = { ...this.#options.stepContext, at: atMs, seed };
     const salt = `delay ${this.#base.address} ${number}`;
     try {
       const evaluate = (): number => {
         const snapshot = resolveSnapshot(machine, copyJson(version.state));
-        return timerDelayMs(implementation({ context: snapshot.context, event: unavailableEvent }));
+        const ms = implementation({ context: snapshot.context, event: unavailableEvent });
+        assertDelay(delay, ms);
+        return timerDelayMs(ms);
       };
       return inSandbox(context, salt, evaluate, this.#options.semantics.enterSandbox);
     } catch {

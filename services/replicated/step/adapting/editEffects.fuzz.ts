@@ -5,6 +5,8 @@
  * Plain XState is the oracle: it runs the new chart from the start, with the same events. The
  * stored instance must finish with the same ledger, but for the tags that the plan says it skips.
  * Only the replacement of a fired timer, or a mix of moved and new entry actions, may be refused.
+ * A new context field must be refused until `migrate` sets it, and so must a shift of two timers
+ * with the same text if just one has fired.
  * The plan must also predict the rollback.
  */
 import {
@@ -27,6 +29,7 @@ import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { findUnfitInstances } from '../../admin/findUnfitInstances.js';
 import { replicate } from '../../replicate.js';
 import { InstantGroup, viaJson } from '../../testSupport/instantGroup.fixture.js';
+import type { Migrate } from '../machineVersions.js';
 
 interface Action {
   readonly tag: string;
@@ -41,6 +44,10 @@ interface State {
   /** Whether it invokes a child whose input an entry action has assigned. */
   readonly hasJob: boolean;
   substate?: State;
+  /** The delays of two more timers, whose actions are closures of one function. */
+  twins?: readonly number[];
+  /** A field that the state adds to the initial context. */
+  field?: string;
 }
 
 /** Each region has two states, and the event `next` leads from one to the other and to the end. */
@@ -48,6 +55,9 @@ type Chart = State[][];
 
 /** The age of the instance at the deploy, and the time in which all timers of a state fire. */
 const [deployMs, restMs] = [1_000, 5_000];
+
+/** Two of these are over at the deploy. No other timer has any of them. */
+const twinDelays = [700, 900, 3_700, 3_900, 4_100];
 
 /** Draws parts whose tags and delays are unique. */
 class Parts {
@@ -100,6 +110,9 @@ const edits: Record<string, (parts: Parts, state: State, chart: Chart) => unknow
   removeTimer: (_, { timers }) => timers.pop(),
   replaceTimer: (parts, { timers }) => timers.splice(0, 1, parts.timer()),
   changeTimerAction: (parts, { timers: [it] }) => it && (it.tag = parts.tag()),
+  addField: (parts, state) => (state.field = parts.tag()),
+  shiftTwins: (_, state) =>
+    (state.twins = state.twins!.map((ms) => twinDelays[twinDelays.indexOf(ms) + 1]!)),
   changeDelays: (parts, { timers }) => {
     for (const it of timers) it.delayMs = parts.timer().delayMs;
   },
@@ -130,7 +143,7 @@ function machineOf(chart: Chart, isChild: boolean): AnyStateMachine {
   };
   // A substate without a job has its parent's receiver, so that a moved action stays the same.
   const configOf = (
-    { tag, entry, exit, timers, hasJob, substate }: State,
+    { tag, entry, exit, timers, hasJob, substate, twins = [] }: State,
     parentReceiver = 'echo',
     receiver = hasJob ? `echo${tag}` : parentReceiver,
   ): object => ({
@@ -139,9 +152,10 @@ function machineOf(chart: Chart, isChild: boolean): AnyStateMachine {
       ...(hasJob ? [assign({ [tag]: tag })] : []),
     ],
     exit: exit.map((it) => nameOf(it)),
-    after: Object.fromEntries(
-      timers.map((it) => [it.delayMs, { actions: nameOf({ ...it, kind: 'assign' }) }]),
-    ),
+    after: Object.fromEntries([
+      ...timers.map((it) => [it.delayMs, { actions: nameOf({ ...it, kind: 'assign' }) }]),
+      ...twins.map((ms, n) => [ms, { actions: write(`twin ${n}`) }]),
+    ]),
     ...(hasJob && {
       invoke: [
         { id: `echo${tag}`, src: 'echo' },
@@ -156,7 +170,10 @@ function machineOf(chart: Chart, isChild: boolean): AnyStateMachine {
   });
   const open = { type: 'parallel', states: Object.fromEntries(regions), onDone: 'over' };
   const config = {
-    context: { ledger: [] },
+    context: {
+      ledger: [],
+      ...Object.fromEntries(chart.flat().flatMap(({ field }) => (field ? [[field, 1]] : []))),
+    },
     invoke: { id: 'echo', src: 'echo' },
     on: { note: { actions: write() } },
     initial: 'open',
@@ -188,7 +205,9 @@ function ledgerUnderXstate(chart: Chart): string[] {
 export async function playEditEffects(dice: Dice): Promise<void> {
   const [parts, isChild, edit] = [new Parts(dice), dice.oneIn(3), dice.pick(Object.keys(edits))];
   const old: Chart = dice.list(1, 2, () => [parts.state(), parts.state()]);
-  const [next, step] = [viaJson(old), dice.pick([0, 0, 0, 1])];
+  const [step, firstTwin] = [dice.pick([0, 0, 0, 1]), dice.pick([0, 1, 2])];
+  if (edit === 'shiftTwins') old[0]![step]!.twins = twinDelays.slice(firstTwin, firstTwin + 2);
+  const next = viaJson(old);
   edits[edit]!(parts, next[0]![step]!, next);
   const [first, second] = [old, next].map((it) => replicate({ m: machineOf(it, isChild) }));
   const group = new InstantGroup(first!);
@@ -196,6 +215,21 @@ export async function playEditEffects(dice: Dice): Promise<void> {
   group.send('k', 'begin');
   await group.clock.pass(deployMs);
   const { unfit, consequences = [] } = await findUnfitInstances(second!, admin);
+  if (edit === 'shiftTwins' && step === 0 && firstTwin === 1)
+    return check(unfit[0]?.reason.includes('told apart') === true, 'a shift is accepted:', unfit);
+  if (edit === 'addField') {
+    check(unfit[0]?.reason.includes('lacks the new') === true, 'a field is accepted:', unfit);
+    const migrate: Migrate = (it) => {
+      (it.children?.['inner'] ?? it).context[next[0]![step]!.field!] = 0;
+      return it;
+    };
+    const migrating = replicate({ m: machineOf(next, isChild) }, { version: 2, migrate });
+    return checkEqual(
+      'what `migrate` leaves unfit',
+      (await findUnfitInstances(migrating, admin)).unfit,
+      [],
+    );
+  }
   if (unfit.length > 0) {
     const hasFired = step === 0 && (old[0]![0]!.timers[0]?.delayMs ?? restMs) < deployMs;
     const isMixed = edit === 'moveAndAddEntry' && step === 0 && old[0]![0]!.entry.length > 0;

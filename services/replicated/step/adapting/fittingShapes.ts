@@ -74,7 +74,7 @@ function statesIn(state: StateConfig, value?: StateValue): StateConfig[] {
   return [state, ...children.flatMap(([key, child]) => statesIn(child, active?.[key]))];
 }
 
-/** Whether the edit leaves the active states, history and children alone, but for delays. */
+/** Whether the edit keeps the active states, history, children and fields, but for delays. */
 function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instance): boolean {
   const [a, b] = [old.skeleton, next.skeleton];
   const value = statusAndValueOf(instance).value as StateValue;
@@ -99,6 +99,7 @@ function isDecidedByShape(old: StoredChart, next: StoredChart, instance: Instanc
       Object.values(Object(it).actors ?? {}).every((child) => isKept(child, child)));
   const hasHistory = statesIn(a.config as never).some(({ type }) => type === 'history');
   return (
+    (old.fields === undefined || isSame(old.fields, next.fields)) &&
     (!hasHistory || keepsStates(a.config as never, b.config as never)) &&
     isSame([a.inline, a.links, before.map(outlineOf)], [b.inline, b.links, after.map(outlineOf)]) &&
     isSame(computedOf(before, a), computedOf(after, b)) &&

@@ -222,6 +222,25 @@ export function pairChangedDelays(
   }
 }
 
+/**
+ * Throws if a fired and a pending timer have the same transitions, and the pairs reverse their
+ * order. From 1 and 3 days to 3 and 7, either 1 has become 7, or both have moved.
+ */
+export function assertTimersUnshifted(pairs: ReadonlyMap<Delayed, Delayed>): void {
+  const orderOf = (a: Delayed, b: Delayed): number => Math.sign(a.delayMs! - b.delayMs!);
+  for (const [next, old] of pairs) {
+    for (const [otherNext, other] of pairs) {
+      if (old.timer !== undefined || other.timer === undefined || old.node !== other.node) continue;
+      const areAlike = old.code === other.code || next.code === otherNext.code;
+      const keepNames = old.delay === next.delay && other.delay === otherNext.delay;
+      if (!areAlike || keepNames || orderOf(old, other) * orderOf(next, otherNext) !== -1) continue;
+      const problem = `${old.name} and ${other.name} in ${old.node.id} cannot be told apart`;
+      const remedy = 'change one delay in each deploy and keep their order, or first name them';
+      throw new Error(`${problem}, and their delays shift; ${remedy} in \`setup({ delays })\``);
+    }
+  }
+}
+
 /** Throws if a new timer may be an old one with which it is not paired. */
 export function assertTimersDistinct({ olds, news, states, pairs }: TimerPairing): void {
   for (const old of olds) {

@@ -33,6 +33,7 @@ import {
   baseLayoutOf,
   type ChartSet,
   type ChartSkeleton,
+  type FieldPath,
   type Reactions,
   reach,
   type StoredChart,
@@ -42,6 +43,7 @@ import { type MachineRelease, publicNameOf, type Releases } from '../machineVers
 import { instance as linkLogic } from '../messages/instanceLogic.js';
 import { logicKindOf } from '../validation/validateMachine.js';
 import { actionLabelsOf, labelsByMachine } from './actionLabels.js';
+import { fieldsByMachine, initialFieldsOf } from './contextFields.js';
 import { conversionsOf } from './droppedConversions.js';
 import { hashOfUse, sitesByMachine, storedSitesOf, twinsIn } from './inlineLogic.js';
 import { reactionsByMachine, reactionsOf } from './reactions.js';
@@ -65,7 +67,8 @@ export function chartSetOf(release: MachineRelease): ChartSet {
     return Object.keys(conversions).map((path) => `${name} ${path}`);
   });
   const id = hashOf([version, charts, transitions, ...converted.sort()]);
-  set = { id, version, charts: charts.map((chart) => withDetails(chart, release)) };
+  const detailed = charts.map((chart) => withDetails(chart, release));
+  set = { id, version, charts: detailed, fieldsId: hashOf(detailed.map((it) => it.fields)) };
   setsByRelease.set(release, set);
   return set;
 }
@@ -75,17 +78,23 @@ function withDetails(chart: StoredChart, release: MachineRelease): StoredChart {
   const { original } = release.machines.get(chart.name)!.chart;
   const reactions: Record<string, Reactions> = {};
   const actions: Record<string, ActionLabels> = {};
+  const fields: Record<string, FieldPath[]> = {};
   const visit = (machine: AnyStateMachine, { actors }: ChartSkeleton, key: string): void => {
     reactions[key] = reactionsOf(machine);
     actions[key] = actionLabelsOf(machine)!;
+    const paths = initialFieldsOf(machine)?.map(({ path }) => path);
+    if (paths !== undefined) fields[key] = paths;
     for (const [src, it] of Object.entries(actors))
       if (typeof it === 'object')
         visit(childLogicsOf(machine).get(src) as never, it, `${key}/${src}`);
   };
   visit(original, chart.skeleton, '');
   const reaches = reachesOf(reactions, reach.exits);
-  const [layout, handlers] = [`${chart.layout}+${hashOf(reaches)}`, hashHandlers(original.root)];
-  return { ...chart, reactions, actions, layout, handlers, ...conversionsOf(release, chart.name) };
+  const hasFields = Object.values(fields).some(({ length }) => length > 0);
+  const layout = [chart.layout, hashOf(reaches), ...(hasFields ? [hashOf(fields)] : [])].join('+');
+  const needsStart = release.explicitMachines?.has(chart.name) === true;
+  const details = { reactions, actions, layout, handlers: hashHandlers(original.root) };
+  return { ...chart, ...details, fields, needsStart, ...conversionsOf(release, chart.name) };
 }
 
 /** Returns the logic of all activities that a worker with this code can run. */
@@ -196,8 +205,7 @@ export function previousReleaseOf(
   if (charts === undefined) return releases.get(version);
   const code = releases.has(version) ? releases.get(version) : releases.newest;
   const stored = charts.chartOf(instance);
-  const isActive =
-    charts.hasActiveLayout(instance) && charts.packed.active.id === chartSetOf(code).id;
+  const isActive = charts.hasActiveLayout(instance) && charts.isActive(chartSetOf(code));
   // The code of `before` must count alike in the check of an upgrade and after its switch.
   const isUsable = (chart: StoredChart): boolean =>
     code === releases.newest
@@ -246,6 +254,10 @@ function machineOf(
   const assumed = chart.handlers === undefined ? reach.exits : reach.mayMove;
   reactionsByMachine.set(machine, chart.reactions?.[key] ?? assumed);
   labelsByMachine.set(machine, chart.actions?.[key]);
+  fieldsByMachine.set(
+    machine,
+    chart.fields?.[key]?.map((path) => ({ path })),
+  );
   const path = [...ancestors, machine];
   for (const [name, logic] of Object.entries(skeleton.actors)) {
     if (skeleton.links?.includes(name)) actors[name] = linkLogic('placeholder');

@@ -9,6 +9,7 @@ import { withErrors } from '../../model/packing/packExtensions.js';
 import { keepingIdentity, link, sharedPathsOf } from '../../model/packing/sharedObjects.js';
 import { running } from '../../sandbox/stepContext.js';
 import { logicKindOf } from '../validation/validateMachine.js';
+import { checkDelaysOf } from './checkedDelays.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 
 export type HostedLogic =
@@ -49,6 +50,7 @@ let canPlan: boolean | undefined;
 
 function hostMachine(original: AnyStateMachine): HostedChart {
   const machine = isolatedCopy(original);
+  checkDelaysOf(machine);
   const isOrderSensitive = hasEventlessRegion(original.root, false);
   canPlan ??= keepsBehaviour(withPlannedTransitions);
   const logic = canPlan ? withPlannedTransitions(machine) : machine;

@@ -24,6 +24,7 @@ import {
   withSelectedTransition,
 } from '../../../../machines/xstate/xstateInternals.js';
 import { RealDate } from '../../sandbox/virtualDate.js';
+import { withCheckedDelay } from './checkedDelays.js';
 import { type ActorUpgrade, eventWithoutData } from './upgradeStep.js';
 
 /** The type of the event that the entry actions get. */
@@ -140,12 +141,12 @@ function transitionOf(
   };
   const startChild = ({ src, id, systemId, input, onSnapshot }: Invocation): unknown =>
     spawnChild(src, { id, systemId, input, syncSnapshot: Boolean(onSnapshot) } as never);
-  const actions = entered.flatMap((node) => [
+  const written = entered.flatMap((node) => [
     ...initialActionsOf(node),
     ...entryActionsOf(node),
     ...delays.filter((it) => it.node === node).map(startTimer),
     ...node.invoke.filter((it) => invocations.includes(it)).map(startChild),
   ]);
-  actions.push(lastAction);
+  const actions = [...written.map(withCheckedDelay), lastAction];
   return { source, eventType: entryEventType, target: undefined, reenter: false, actions } as never;
 }

@@ -44,6 +44,8 @@ export interface StepSemantics {
   readonly keepsValues: boolean;
   /** Whether a deploy runs the entry actions of the states that it makes active. */
   readonly entersStates: boolean;
+  /** Whether a deploy refuses new fields that an instance lacks, and timers that may shift. */
+  readonly refusesGuesses: boolean;
   /** The length from which a state is cached between steps. */
   readonly cachedLengthMin: number;
   /** An action may mutate its event, and a step that is interrupted or discarded runs again. */
@@ -67,6 +69,7 @@ export const currentSteps: StepSemantics = {
   countsInvocations: true,
   keepsValues: true,
   entersStates: true,
+  refusesGuesses: true,
   cachedLengthMin: largeStateLengthMin,
   copy: copyPacked,
   assertStorable(state) {
