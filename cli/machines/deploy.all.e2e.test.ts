@@ -41,7 +41,8 @@ const source = `
   const account = createMachine({
     context: {
       ...(has('order') ? { fee: 0, count: 0 } : { count: 0, fee: 0 }),
-      ...(has('field') && { vip: true }),
+      // A field with a value would need a migration.
+      ...(has('field') && { vip: undefined }),
     },
     initial: open,
     invoke: {
@@ -207,7 +208,7 @@ async function visibleEdits({ clients, http }: Cluster, key: string, dueAtMs: nu
     guard: (await send('large')).handled,
     transition: (await send('cancel')).handled,
     state: (await send('review')).handled && (await send('review')).handled,
-    field: context.vip,
+    field: 'vip' in context,
     order: Object.keys(context)[0] === 'fee',
     delay: timers[0].dueAtMs !== dueAtMs,
     timer: timers.length > 1,
