@@ -1,6 +1,11 @@
+import { firstValueFrom, Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { beginningMs } from '../testSupport/events.fixture.js';
-import { type Program, SimulatedClients } from '../testSupport/simulatedClients.fixture.js';
+import {
+  flushPromises,
+  type Program,
+  SimulatedClients,
+} from '../testSupport/simulatedClients.fixture.js';
 import { type Cron, cron } from './cron.js';
 import { every, type Run, type RunCronOptions, runCron, type Work } from './runCron.js';
 
@@ -117,6 +122,66 @@ describe('a job', () => {
       expect(more).toEqual([]);
       expect(again!.by).not.toBe(first!.by);
       expect(again!.token).toBe(first!.token + 1);
+    },
+  );
+
+  it.each([
+    ['returns', undefined],
+    ['returns', 'atLeastOnce'],
+    ['notices the loss and returns', undefined],
+    ['stops its runner', undefined],
+    ['throws', undefined],
+  ] as const)(
+    'does not repeat a tick whose work blocks beyond its lease and %s (delivery: %s)',
+    async (ending, delivery) => {
+      const cluster = new SimulatedClients({ cron });
+      const [program, controller] = [cluster.program(), new AbortController()];
+      const [ticks, blocked] = [[] as number[], new Subject<void>()];
+      const note = ({ tickMs }: Run) => ticks.push(tickMs - beginningMs);
+      const work = async (run: Run) => {
+        if (note(run) > 1) return;
+        program.pause();
+        await firstValueFrom(blocked);
+        if (ending === 'stops its runner') controller.abort();
+        if (ending === 'throws') throw new Error('broken');
+      };
+      const options = { schedule: every(2_000), delivery };
+      const ended = start(program, work, { ...options, signal: controller.signal }).catch(String);
+      await cluster.runUntil(4_500);
+      if (ending.startsWith('notices')) program.resume();
+      blocked.next();
+      await flushPromises();
+      program.resume();
+      await cluster.runUntil(5_000);
+      void start(cluster.program(), note, options);
+      await cluster.runUntil(6_500);
+      controller.abort();
+      expect(ticks).toEqual([2_000, 4_000, 6_000]);
+      expect(await ended).toBe(ending === 'throws' ? 'Error: broken' : undefined);
+    },
+  );
+
+  it.each([3_000, 4_200])(
+    'skips its finished tick if a repetition dies at %i ms',
+    async (diesMs) => {
+      const cluster = new SimulatedClients({ cron });
+      const [alice, bob] = [cluster.program(), cluster.program()];
+      const [ticks, blocked] = [[] as number[], new Subject<void>()];
+      const options = { schedule: every(2_000) };
+      const work = async ({ tickMs }: Run) => {
+        if (ticks.push(tickMs - beginningMs) > 1) return;
+        alice.pause();
+        await firstValueFrom(blocked);
+      };
+      void start(alice, work, options);
+      await cluster.runUntil(diesMs);
+      const repeated: number[] = [];
+      void start(bob, ({ tickMs }) => repeated.push(tickMs - beginningMs) && bob.kill(), options);
+      await cluster.runUntil(diesMs + 300);
+      blocked.next();
+      alice.resume();
+      await cluster.runUntil(6_500);
+      expect([ticks, repeated]).toEqual([[2_000, 4_000, 6_000], [2_000]]);
     },
   );
 

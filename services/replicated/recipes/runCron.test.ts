@@ -80,7 +80,8 @@ it.each([
     if (steps.push(type) > 9 || (type === 'claim' && fate.startsWith('is stopped')))
       controller.abort();
     const token = type === 'renew' && fate.startsWith('has lost') ? 2 : 1;
-    const run = claim === undefined || fate.startsWith('is ahead') ? undefined : { claim, token };
+    const run =
+      claim === undefined || fate.startsWith('is ahead') ? undefined : { claim, token, tickMs: 0 };
     return { snapshot: { context: { lastMs: -1, lastToken: 0, run } } };
   };
   const work = ({ signal }: { signal: AbortSignal }) => {

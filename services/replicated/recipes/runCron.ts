@@ -30,7 +30,8 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
    * The delivery guarantee. By default, a run is repeated up to three times if its runner dies, or
    * if its work throws after `signal` has aborted. Any other error ends the tick. With
    * `atLeastOnce`, a run is repeated after any error too, without limit, and even if `missed` would
-   * skip it. With `atMostOnce`, it is never repeated.
+   * skip it. With `atMostOnce`, it is never repeated. Work that returns counts as finished, so work
+   * that gives up at `signal` must throw.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
@@ -122,6 +123,8 @@ class CronRunner {
   readonly #client: RecipeClient;
   readonly #leaseTimes: ReturnType<typeof validateLeaseTimes>;
   #claimCount = 0;
+  /** The latest run whose work this runner has ended for good, and the time that it covers. */
+  #ended: { readonly tickMs: number; readonly untilMs: number } | undefined;
 
   constructor(logic: CronLogic, work: Work, options: RunCronOptions) {
     this.#logic = logic;
@@ -140,6 +143,10 @@ class CronRunner {
 
   async #step(context: CronContext): Promise<CronContext> {
     if (context.run !== undefined) return this.#waitForRunEnd(context.run);
+    if (this.#owesEndedTick(context)) {
+      await this.#dismissEndedTick().catch(() => this.#client.backOff('proposal'));
+      return this.#fetchContext();
+    }
     const { clock } = this.#client;
     const tickMs = this.#nextTick(context);
     const waitMs = tickMs - clock.wallMs();
@@ -194,9 +201,7 @@ class CronRunner {
   async #claimTick(previous: CronContext, tickMs: number): Promise<CronContext> {
     const { runner = 'anonymous', delivery } = this.#options;
     const { leaseMs, validForMs } = this.#leaseTimes;
-    // Use a new claim id for each run, so that a delayed earlier claim is not mistaken for this
-    // one.
-    const claim = `${this.#client.claim}.${++this.#claimCount}`;
+    const claim = this.#newClaim();
     const atMs = Math.floor(this.#client.clock.wallMs());
     const limit = delivery === undefined && { repeatsMax: repeatsMaxDefault };
     const repeats = { mayRepeat: delivery !== 'atMostOnce', ...limit };
@@ -216,33 +221,70 @@ class CronRunner {
     return context;
   }
 
+  /** Each run has its own claim id, so that a delayed earlier claim is not mistaken for it. */
+  #newClaim(): string {
+    return `${this.#client.claim}.${++this.#claimCount}`;
+  }
+
   async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
-    if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);
+    if (this.#client.signal?.aborted !== true) return this.#runWork(context, sentMs);
     const { claim, token } = run;
     await this.#logic.execute({ type: 'decline', claim, token }).catch(() => {});
     return context;
   }
 
-  async #runWork(run: CronRun, sentMs: number): Promise<CronContext> {
+  async #runWork(context: CronContext, sentMs: number): Promise<CronContext> {
+    const [run, ended] = [context.run!, this.#ended];
+    // Another runner's repetition of the ended tick has taken on later ticks, which are still owed.
+    const isRest = ended !== undefined && ended.tickMs === run.tickMs;
+    const tickMs = isRest ? this.#options.schedule.next(ended.untilMs) : run.tickMs;
     const lease = this.#createLease(run, sentMs);
     const { signal: callerSignal } = this.#client;
     const signal =
       callerSignal === undefined ? lease.signal : AbortSignal.any([lease.signal, callerSignal]);
     try {
-      await this.#work({ tickMs: run.tickMs, token: run.token, signal });
+      await this.#work({ tickMs, token: run.token, signal });
     } catch (error) {
       // A lease that ends without `done` has its tick repeated.
       const isUnfinished = signal.aborted || this.#options.delivery === 'atLeastOnce';
       if (run.mayRepeat && isUnfinished) lease.end(new Error('the work has failed'));
-      else await lease.release();
+      else await this.#endRun(context, lease);
       throw error;
     }
-    await lease.release();
+    await this.#endRun(context, lease);
     return this.#fetchContext();
   }
 
-  #createLease({ claim, token }: CronRun, sentMs: number): Lease {
+  /** Ends a run for good, even if its lease is lost. Never rejects. */
+  async #endRun({ run, lastMs }: CronContext, lease: Lease): Promise<void> {
+    this.#ended = { tickMs: run!.tickMs, untilMs: lastMs };
+    await (lease.signal.aborted ? this.#reportDone(run!).catch(() => {}) : lease.release());
+  }
+
+  async #reportDone({ claim, token }: CronRun): Promise<void> {
+    const { snapshot } = await this.#logic.execute({ type: 'done', claim, token }, mayBeLate);
+    if (this.#owesEndedTick(snapshot.context)) await this.#dismissEndedTick();
+  }
+
+  /** Whether the job asks for a repetition that covers only what this runner has ended. */
+  #owesEndedTick({ owedMs, lastMs }: CronContext): boolean {
+    const ended = this.#ended;
+    if (ended === undefined || ended.tickMs !== owedMs) return false;
+    return this.#options.schedule.next(ended.untilMs) > lastMs;
+  }
+
+  /** The job takes `done` only under a lease, so this claims the tick and ends it without work. */
+  async #dismissEndedTick(): Promise<void> {
+    const [{ tickMs }, { leaseMs }, claim] = [this.#ended!, this.#leaseTimes, this.#newClaim()];
+    const { runner = 'anonymous' } = this.#options;
+    const terms = { tickMs, atMs: tickMs, leaseMs, mayRepeat: false };
+    const { snapshot } = await this.#logic.execute({ type: 'claim', claim, runner, ...terms });
+    await this.#logic.execute({ type: 'done', claim, token: snapshot.context.lastToken });
+  }
+
+  #createLease(ownRun: CronRun, sentMs: number): Lease {
+    const { claim, token } = ownRun;
     const logic = this.#logic;
     const { leaseMs } = this.#leaseTimes;
     return new Lease({
@@ -255,7 +297,7 @@ class CronRunner {
         const { run } = snapshot.context;
         return run?.claim === claim && run.token === token;
       },
-      giveBack: () => logic.execute({ type: 'done', claim, token }),
+      giveBack: () => this.#reportDone(ownRun),
     });
   }
 }
