@@ -387,7 +387,7 @@ async function repair(
   let cursor = decodeCursor(where, request.cursor);
   do {
     const count = Math.min(limit - instances.length, listLimitMax);
-    const { summaries, next } = await (messages ? scanWithMissing : scan)(
+    const { summaries, next } = await (messages || operation === 'forget' ? scanWithMissing : scan)(
       connection,
       where,
       count,
@@ -431,7 +431,7 @@ async function plan(
   withMessages: boolean,
 ): Promise<RepairOutcome> {
   const receiver =
-    withMessages || operation === 'discard'
+    withMessages || operation === 'discard' || operation === 'forget'
       ? await inspect(connection, { inspect: 'deadLetters', machine, key })
       : null;
   const instance =

@@ -236,7 +236,7 @@ export class ClerkCommands extends ClerkInboxes {
     const applies = {
       discard: hasDeadLetters,
       redeliver: hasDeadLetters && (isRunning || !clerk),
-      forget: clerk,
+      forget: clerk ?? (this.rules >= 10 && hasDeadLetters),
       resume: clerk?.inbox,
       retry: !clerk?.inbox && (clerk?.failure ?? clerk?.task?.failures),
       pause: isRunning || (clerk?.isCatchingUp && clerk.status === 'active'),
@@ -245,7 +245,7 @@ export class ClerkCommands extends ClerkInboxes {
     const isRepeated = this.rules >= 10 && operation === 'send' && !where && this.#receipts.has(id);
     if (!isRepeated && (!isMatch || !applies)) return 'skipped';
     if (operation === 'redeliver') return this.redeliver(key);
-    if (operation === 'discard') {
+    if (operation === 'discard' || (operation === 'forget' && !clerk)) {
       this.dropDeadLetters(key, 'discarded');
       return 'done';
     }

@@ -4,6 +4,7 @@ import {
   burn,
   SimulatedInterrupter,
 } from '../../../../properties/evidence/testSupport/actorProbes/simulatedInterrupter.js';
+import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { createTestCluster } from '../../../../testing/createTestCluster.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import type { Instances } from '../../instances.js';
@@ -376,6 +377,41 @@ describe('a receiver that throws', () => {
     expect([(await admin('deadLetters')).count, drops]).toEqual([3, {}]);
     await admin('forget');
     expect([(await admin('deadLetters')).count, drops]).toEqual([0, { discarded: 3 }]);
+  });
+
+  describe.each([
+    ['has never existed', 'bob', 0],
+    ['has expired', 'ann', 3_700_000],
+    ['has expired, and its key too', 'ann', 8 * 86_400_000],
+  ])('that %s', (_, key, ms) => {
+    it.each([
+      { machine: 'seller', key },
+      { where: { machine: 'seller', prefix: key } },
+      { where: { machine: 'seller', prefix: key, deadLetters: true } },
+    ])('loses its dead letters by forget(%j)', slow, async (request) => {
+      const { admin, bugs, drops, send, cluster, store } = await withDeadLetters(2);
+      bugs.credit = () => true;
+      await send('plain', 'pay', [1, 2], 'bob');
+      await send('seller', 'end');
+      await cluster.advance(ms);
+      const { instances: planned } = await admin('forget', { ...request, dryRun: true });
+      expect([planned, drops]).toMatchObject([[{ key, outcome: 'planned' }], {}]);
+      expect((await admin('forget', request)).instances).toMatchObject([{ key, outcome: 'done' }]);
+      await cluster.advance(1_000);
+      const { outbox, receipts } = store();
+      expect([outbox.deadLetters.of(`seller/${key}`), drops]).toEqual([[], { discarded: 2 }]);
+      expect(receipts.isKeyUsed(`seller/${key}`)).toBe(false);
+    });
+  });
+
+  it('is skipped by an operator’s forget at feature level 9 if it does not exist', async () => {
+    const { admin, bugs, send } = await withDeadLetters(1, 'plain', 'pay', 9);
+    const bob = { machine: 'seller', key: 'bob' };
+    bugs.credit = () => true;
+    await send('plain', 'pay', [1, 2], 'bob');
+    const { instances } = await admin('forget', bob);
+    expect(instances).toEqual([{ ...bob, outcome: 'skipped', reason: 'it does not exist' }]);
+    expect((await admin('deadLetters', bob)).count).toBe(2);
   });
 
   it('loses its dead letters with its expiry at feature level 9', async () => {

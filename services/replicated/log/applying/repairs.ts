@@ -44,18 +44,25 @@ export class Repairs {
 
   /** Applies a program's call of `retry` or `forget`. */
   applyCall(command: OperatorCommand, index: number): Partial<InstanceView> {
-    const { context, upgrader, writer } = this.parts;
+    const { context, upgrader } = this.parts;
     const address = context.addressOf(command);
     upgrader.adapt(address);
-    const instance = context.store.get(address);
     if (command.kind === 'forget') {
-      if (instance !== undefined) writer.forget(instance);
-      else this.parts.deadLetters.drop(address, 'discarded');
-      context.store.receipts.freeKey(address, context.logTimeMs);
+      this.#forget(address);
       return { version: context.store.version };
     }
+    const instance = context.store.get(address);
     if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
     return this.#retry(instance, index);
+  }
+
+  /** Removes whatever an address has: its instance, its dead letters and the record of its key. */
+  #forget(address: string): void {
+    const { context, writer, deadLetters } = this.parts;
+    const instance = context.store.get(address);
+    if (instance !== undefined) writer.forget(instance);
+    else deadLetters.drop(address, 'discarded');
+    context.store.receipts.freeKey(address, context.logTimeMs);
   }
 
   /** Lets an instance catch up, unless it has finished that or an operator has paused it. */
@@ -88,15 +95,13 @@ export class Repairs {
     // The filter must see the state that the event will find.
     if (operation === 'send' && store.get(address)?.pause === undefined)
       timers.fireBeforeEvent(address);
-    const freesKey = operation === 'forget' && command.where === undefined;
-    if (freesKey && store.receipts.freeKey(address, context.logTimeMs)) {
-      this.parts.deadLetters.drop(address, 'discarded');
-      return { outcome: 'done' };
-    }
     const instance = store.get(address);
-    const reason = this.isRepeatedSend(command, address)
-      ? undefined
-      : skipReasonOf(command, instance, summaryAt(store, address));
+    const freesKey =
+      operation === 'forget' && command.where === undefined && store.receipts.isKeyUsed(address);
+    const reason =
+      freesKey || this.isRepeatedSend(command, address)
+        ? undefined
+        : this.skipReasonOf(command, instance, summaryAt(store, address));
     const reply: RepairReply =
       reason === undefined
         ? this.#repair(command, instance, index)
@@ -111,19 +116,37 @@ export class Repairs {
     return this.parts.context.store.receipts.get(address, id) !== undefined;
   }
 
-  /** Only `send` and the operations on dead letters may lack their instance. */
+  protected skipReasonOf(
+    { operation, where }: RepairCommand,
+    instance: Instance | undefined,
+    summary: InstanceSummary | undefined,
+  ): string | undefined {
+    if (instance === undefined && operation === 'send' && where === undefined) return undefined;
+    if (summary === undefined) return missingReason;
+    const isMatch =
+      matchesFilter(summary, where ?? {}) &&
+      (!where?.context || (instance && matchesContext(contextOf(instance), where.context)));
+    if (!isMatch) return 'it has stopped matching the filter';
+    // That pause would end by itself.
+    if (operation === 'pause' && instance?.pause?.isCatchingUp && summary.status === 'active')
+      return undefined;
+    return obstacleOf(operation, summary);
+  }
+
+  /** Only `send`, `forget` and the operations on dead letters may lack their instance. */
   #repair(command: RepairCommand, instance: Instance | undefined, index: number): RepairReply {
     const { operation } = command;
     if (operation === 'redeliver') return this.#redeliverDeadLetters(command);
-    if (operation === 'discard') {
-      this.parts.deadLetters.drop(addressOf(command.machine, command.key), 'discarded');
+    const address = addressOf(command.machine, command.key);
+    if (operation === 'discard' || operation === 'forget') {
+      if (operation === 'forget') this.#forget(address);
+      else this.parts.deadLetters.drop(address, 'discarded');
       return { outcome: 'done' };
     }
     if (operation === 'send' || instance === undefined) return this.#send(command, index);
     const { context, writer, messages, inbox } = this.parts;
-    const [{ store, logTimeMs: atMs }, { address }] = [context, instance];
-    if (operation === 'forget') writer.forget(instance);
-    else if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
+    const { store, logTimeMs: atMs } = context;
+    if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
     else {
       writer.record(address, operation);
       if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
@@ -221,21 +244,4 @@ export class Repairs {
       throw thrown;
     }
   }
-}
-
-function skipReasonOf(
-  { operation, where }: RepairCommand,
-  instance: Instance | undefined,
-  summary: InstanceSummary | undefined,
-): string | undefined {
-  if (instance === undefined && operation === 'send' && where === undefined) return undefined;
-  if (summary === undefined) return missingReason;
-  const isMatch =
-    matchesFilter(summary, where ?? {}) &&
-    (!where?.context || (instance && matchesContext(contextOf(instance), where.context)));
-  if (!isMatch) return 'it has stopped matching the filter';
-  // That pause would end by itself.
-  if (operation === 'pause' && instance?.pause?.isCatchingUp && summary.status === 'active')
-    return undefined;
-  return obstacleOf(operation, summary);
 }

@@ -6,17 +6,21 @@
  * and `isBrief` of a call are ignored. An operator's event for an instance that is not active is
  * skipped for that reason, even if it is a repetition. A message for an instance that has not been
  * started never becomes a dead letter. A group whose ids are full refuses those of all calls.
- * A watcher's batch continues after an event that is refused for overload.
+ * A watcher's batch continues after an event that is refused for overload. An operator's `forget`
+ * skips a receiver of dead letters that does not exist.
  *
  * The error of an activity that is in doubt goes to `onError`, like any other. A cancellation
  * never stops a child, and a child's failure is a plain object.
  * `level9Messages.ts` has the differences for rejected messages.
  */
+
+import type { InstanceSummary } from '../../../operations/admin/actorAdmin.js';
 import { type Packed, pack } from '../../model/packing/pack.js';
 import { plainDataExtension } from '../../model/packing/packExtensions.js';
-import type { Activity, Message } from '../../model/state/instance.js';
+import type { Activity, Instance, Message } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
-import type { SettleCommand } from '../../model/systemCommand.js';
+import type { RepairCommand, SettleCommand } from '../../model/systemCommand.js';
+import { missingReason } from '../../reads/listing/instanceSummary.js';
 import { ClientEvents } from '../applying/clientEvents.js';
 import { MessageDelivery } from '../applying/messageDelivery.js';
 import type { Refusal } from '../applying/rejectedMessages.js';
@@ -91,6 +95,17 @@ class Level9Events extends ClientEvents {
 class Level9Repairs extends Repairs {
   protected override isRepeatedSend(): boolean {
     return false;
+  }
+
+  protected override skipReasonOf(
+    command: RepairCommand,
+    instance: Instance | undefined,
+    summary: InstanceSummary | undefined,
+  ): string | undefined {
+    const isMissing = command.operation === 'forget' && instance === undefined;
+    return (
+      super.skipReasonOf(command, instance, summary) ?? (isMissing ? missingReason : undefined)
+    );
   }
 }
 

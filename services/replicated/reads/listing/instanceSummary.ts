@@ -118,8 +118,8 @@ export function obstacleOf(
     if (deadLetters === undefined) return noDeadLettersReason;
     if (operation === 'discard' || isMissing) return undefined;
   }
-  if (isMissing) return missingReason;
   if (operation === 'forget') return undefined;
+  if (isMissing) return missingReason;
   if (operation === 'resume') return isPaused ? undefined : 'it is not paused';
   if (isPaused) return 'it is paused';
   if (operation === 'retry')
