@@ -368,6 +368,11 @@ export function observersOf(actor: object): Iterable<{ error?: (error: unknown) 
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }
 
+/** Passes the actor's further events to `receive`. XState drops those for an ended actor. */
+export function divertEvents(actor: object, receive: (event: EventObject) => void): void {
+  (actor as Pick<ActorInternals, '_send'>)._send = receive;
+}
+
 /** Whether an event that the actor emits would reach a listener. An ended actor has none. */
 export function hasListener(actor: object, type: string): boolean {
   const { eventListeners } = actor as { readonly eventListeners?: Map<string, Set<unknown>> };

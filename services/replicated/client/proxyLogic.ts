@@ -5,7 +5,12 @@
  */
 import type { AnyActor, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 import { copyValue } from '../../../actors/basics/copyValue.js';
-import { hasListener, observersOf } from '../../../machines/xstate/xstateInternals.js';
+import { errorMessageOf } from '../../../actors/raftError.js';
+import {
+  divertEvents,
+  hasListener,
+  observersOf,
+} from '../../../machines/xstate/xstateInternals.js';
 import { pack, unpack } from '../model/packing/pack.js';
 import type { Unsubscribe } from '../reads/changes/watchable.js';
 import { printRejection } from './unheardRejections.js';
@@ -81,7 +86,7 @@ export class ProxyActors {
         emitLater(scope, internalEvent.rejection);
         return snapshot;
       case 'xstate.replicated.ended':
-        return lastSnapshot(internalEvent.snapshot, scope.self);
+        return this.#lastSnapshot(internalEvent.snapshot, scope.self);
       case 'xstate.stop':
         this.#unsubscribe(scope.self);
         return { ...snapshot, status: 'stopped' } as never;
@@ -102,7 +107,26 @@ export class ProxyActors {
   #end(before: AnyMachineSnapshot, last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
     this.#unsubscribe(self);
     const end = () => sendIfActive(self, { type: 'xstate.replicated.ended', snapshot: last });
-    return this.#port.drain(self, last, end) ? before : lastSnapshot(last, self);
+    return this.#port.drain(self, last, end) ? before : this.#lastSnapshot(last, self);
+  }
+
+  /**
+   * Returns the actor's final snapshot, `last`, and prints the events that it gets from now on. If
+   * `last` is an error snapshot, first gives every observer a no-op error handler. XState rethrows
+   * unobserved errors globally, so a deliberately stopped connection or a failed instance would
+   * otherwise crash every process that watches it.
+   */
+  #lastSnapshot(last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
+    const hasFailed = last.status === 'error';
+    divertEvents(self, (event) => {
+      if (event.type.startsWith('xstate.')) return;
+      const reason = hasFailed ? errorMessageOf(last.error) : 'the instance has ended';
+      printRejection(this.#port.address, event, new Error(reason));
+    });
+    if (!hasFailed) return last;
+    self.subscribe({ error: () => {} });
+    for (const observer of observersOf(self)) observer.error ??= () => {};
+    return last;
   }
 
   #unsubscribe(self: ActorSelf): void {
@@ -154,16 +178,4 @@ function sendIfActive(self: ActorSelf, event: InternalEvent): void {
 
 function emitLater(scope: AnyActorScope, event: EventObject): void {
   scope.defer(() => scope.emit(event as never));
-}
-
-/**
- * Returns the actor's final snapshot, `last`. If it is an error snapshot, first gives every
- * observer a no-op error handler. XState rethrows unobserved errors globally, so a deliberately
- * stopped connection or a failed instance would otherwise crash every process that watches it.
- */
-function lastSnapshot(last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
-  if (last.status !== 'error') return last;
-  self.subscribe({ error: () => {} });
-  for (const observer of observersOf(self)) observer.error ??= () => {};
-  return last;
 }

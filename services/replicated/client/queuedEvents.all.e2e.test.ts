@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { createActor } from 'xstate';
 import { createClient } from '../../../actors/client/createClient.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClientPort.js';
+import { eventually } from '../../../properties/evidence/testSupport/eventually.js';
 import { replicate } from '../replicate.js';
 import { localServer, patient, stoppedLater } from '../server/testSupport/localServer.fixture.js';
 import { connectionKinds, type OpenConnection } from '../testSupport/connectionKinds.fixture.js';
@@ -34,5 +35,24 @@ it.each(Object.entries({ ...connectionKinds, createClient: openClient }))(
     expect(
       print.mock.calls.flat().filter((line) => String(line).includes('applied the event')),
     ).toEqual(['raftchart: m/k has not applied the event "bad": secret']);
+  },
+);
+
+it.each(Object.entries({ ...connectionKinds, createClient: openClient }))(
+  '%s prints the events that a watcher gets after it has stopped',
+  async (_, open) => {
+    const { connection, settled }: OpenConnection = await open(machines);
+    const logic = machines.actor(connection, 'm', 'k');
+    const start = logic.start(patient);
+    await (settled?.(start) ?? start);
+    const print = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => print.mockRestore());
+    const actor = createActor(logic).start();
+    await connection.stop();
+    for (const type of ['first', 'second']) {
+      actor.send({ type });
+      const line = expect.stringContaining(`m/k has not applied the event "${type}"`);
+      await eventually(() => expect(print).toHaveBeenCalledWith(line));
+    }
   },
 );

@@ -69,3 +69,12 @@ it('a stop without a leader prints what remains before it resolves', async () =>
     'raftchart: m/k has not applied the event "add" and 1 more: the connection was stopped',
   ]);
 });
+
+it('an event that is sent after the end of the instance is printed', async () => {
+  const { cluster, actor, add, lines } = await setUp();
+  actor.send({ type: 'close' });
+  await cluster.advance(1_000);
+  add(1);
+  await cluster.advance(1_000);
+  expect(lines).toEqual(['raftchart: m/k has not applied the event "add": the instance has ended']);
+});
