@@ -342,8 +342,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
         this.#leaderTasks?.onHeartbeat(heartbeat);
       },
       onLinkWait: (wait) => this.#memoryGuard.onLinkWait(wait),
-      onFeedProgress: (machine, reader, positions) =>
-        this.#leaderTasks?.feedRetention.onProgress(machine, reader, positions),
+      onFeedProgress: (report) => this.#leaderTasks?.feedRetention.onProgress(report),
       onSeal: () => {
         if (this.#gates === undefined) throw new CannotApply('RAFT_VERSION', hiddenLogReason);
       },

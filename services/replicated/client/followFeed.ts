@@ -116,7 +116,8 @@ export class FeedReader {
   async #ask(group: Group, connection: ActorConnection, signal: AbortSignal): Promise<void> {
     const { machine, limit } = this.#options;
     try {
-      if (group.caughtUp) await this.#awaitChange(connection, group.caughtUp, signal);
+      if (group.caughtUp)
+        await group.progress.idleUntil(this.#awaitChange(connection, group.caughtUp, signal));
       else if (group.error !== undefined && !isStopped(group.error))
         await sleep(this.#clock, backoffMs('unavailable'), signal);
       await group.progress.registered;

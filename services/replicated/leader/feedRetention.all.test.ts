@@ -145,15 +145,51 @@ describe('a connected reader', () => {
     expect(reader.expiredKeys).toEqual(group.endedKeys);
   });
 
-  it('keeps its removals when a leader changes while it is behind', async () => {
-    const { group, reader } = await connected(2);
+  it('frees the removals that it has processed after an idle period', async () => {
+    const { group, reader } = await connected();
+    group.start();
+    await reader.catchUp();
+    const waiting = reader.next();
+    await group.wait(200);
     group.finish();
-    while (!(await reader.next())) {
-      if (reader.expiredKeys.length === 5) group.elect('s2');
-      await group.wait(30);
-    }
+    await waiting;
+    await reader.catchUp();
+    const waitingAgain = reader.next();
+    await group.wait(3);
+    expect([group.isTrimmed, reader.expiredKeys]).toEqual([true, group.endedKeys]);
+    group.start();
+    await waitingAgain;
+  });
+
+  it('keeps its removals while memory is short and its first page takes long', async () => {
+    const { group, reader } = await connected(2);
+    const waiting = reader.next();
+    await group.wait(200);
+    group.elect('s2');
+    group.exceedMemory(-0.2);
+    await group.wait(200);
+    group.finish();
+    await waiting;
+    await group.wait(50);
+    await reader.catchUp();
     expect(reader.expiredKeys).toEqual(group.endedKeys);
   });
+
+  it.each([-0.5, -0.2, 0.1])(
+    'keeps its removals if it is behind at a change of leader (memory: %d)',
+    async (share) => {
+      const { group, reader } = await connected(2);
+      group.finish();
+      while (!(await reader.next())) {
+        if (reader.expiredKeys.length === 5) {
+          group.elect('s2');
+          group.exceedMemory(share);
+        }
+        await group.wait(share < 0 || reader.expiredKeys.length === 5 ? 30 : 1);
+      }
+      expect(reader.expiredKeys).toEqual(group.endedKeys);
+    },
+  );
 
   it('keeps its removals in the group to which they move', async () => {
     const [{ group: home, reader }, away] = [await connected(), new Group()];
@@ -244,6 +280,19 @@ describe('a leader gives up a reader', () => {
     await group.wait(2);
     expect(group.isTrimmed).toBe(true);
     await expect(reader.catchUp()).rejects.toMatchObject(expired);
+  });
+
+  it.each([
+    ['that it has only assumed', async () => new Group()],
+    ['that has just left', () => connected().then((it) => it.reader.stop().then(() => it.group))],
+  ])('%s before memory is full', async (_, createGroup) => {
+    const group = await createGroup();
+    group.finish();
+    await group.wait(10);
+    expect(group.isTrimmed).toBe(false);
+    group.exceedMemory(-0.2);
+    await group.wait(2);
+    expect(group.isTrimmed).toBe(true);
   });
 
   it('that has left, although such readers keep coming', async () => {

@@ -7,8 +7,10 @@
  * command `trimFeed`. A new leader assumes a reader that needs every tombstone, until the real ones
  * have had time to report. A cursor covers all shards, so a report also protects those that arrive.
  *
- * Two limits bound the memory. A reader is forgotten if it does not report within a minute of a
- * change. And no reader keeps a tombstone beyond an age that falls as memory runs short.
+ * Three limits bound the memory. A reader is forgotten if it makes no progress within a minute of a
+ * change. No reader keeps a tombstone beyond an age that falls as memory runs out. And while memory
+ * is short, a reader counts only if it has sent a report or a heartbeat in the last seconds, so the
+ * group refuses no work for the sake of a reader that may not exist.
  */
 import type { LeaderContext } from '../../../actors/applying/leaderContext.js';
 import { supports } from '../../../actors/capabilities.js';
@@ -19,25 +21,32 @@ import { limits } from '../model/limits.js';
 import { type Feed, type Tombstone, trimCountMax } from '../model/state/feeds.js';
 import type { InstanceStore } from '../model/state/instanceStore.js';
 import type { SystemCommand } from '../model/systemCommand.js';
-import type { Position } from '../reads/feeds/feedCursor.js';
+import type { FeedReport } from '../reads/feeds/feedCursor.js';
 
-/** `full` is above the memory limit. `exhausted` is beyond its reserve as well. */
-export type MemoryState = 'free' | 'full' | 'exhausted';
+/** `short` is in the last quarter of the limit, `full` above it, `exhausted` beyond its reserve. */
+export type MemoryState = 'free' | 'short' | 'full' | 'exhausted';
 
 const ageMsMax: Readonly<Record<MemoryState, number>> = {
   free: 3_600_000,
+  short: 3_600_000,
   full: 60_000,
   exhausted: Number.NEGATIVE_INFINITY,
 };
-/** The id that stands for all readers without a recent report. No log entry has this index. */
+/** The id for all readers that the leader does not know. No log entry has this index. */
 const unknownReader = 0;
+/** Beyond this number of leases, idle readers share that of `unknownReader`. */
+const leasesMax = 64;
 
 interface Lease {
   /** By shard, the version after which the reader needs the tombstones. */
   readonly since: readonly number[];
   /** The feed's latest version at the time of the report. */
   readonly head: number;
+  /** Whether the leader only assumes this reader, which has not reported within a lease. */
+  readonly isAssumed: boolean;
   endMs: number;
+  /** When the reader was last heard, or had its first reason to report. */
+  heardMs: number;
 }
 
 /** The readers of one feed. */
@@ -53,31 +62,45 @@ class Readers {
     this.#feed = feed;
     this.#serves = serves;
     this.#head = feed.head;
-    this.renew(unknownReader, () => 0, nowMs);
+    this.renew(unknownReader, () => 0, nowMs, true);
   }
 
   get hasReports(): boolean {
-    return this.#leases.size > Number(this.#leases.has(unknownReader));
+    for (const { isAssumed } of this.#leases.values()) if (!isAssumed) return true;
+    return false;
   }
 
   /**
    * Without a position in a shard, the reader needs its future tombstones. In a shard that arrives
    * later, those may have any version, because each group counts for itself.
    */
-  renew(reader: number, sinceOf: (shard: number) => number | undefined, nowMs: number): void {
+  renew(
+    reader: number,
+    sinceOf: (shard: number) => number | undefined,
+    nowMs: number,
+    isAssumed = false,
+  ): void {
     const { shards, head } = this.#feed;
     const since = shards.map((_, shard) => sinceOf(shard) ?? (this.#serves(shard) ? head : 0));
-    const lease = { since, head, endMs: nowMs + limits.feedLeaseMs };
+    const lease = { since, head, isAssumed, endMs: nowMs + limits.feedLeaseMs, heardMs: nowMs };
     this.#forget(reader);
     this.#leases.set(reader, lease);
     this.#idle.add(lease);
+  }
+
+  /** Returns false if the reader has no lease. */
+  hear(reader: number, nowMs: number): boolean {
+    const lease = this.#leases.get(reader);
+    if (lease !== undefined) lease.heardMs = nowMs;
+    return lease !== undefined;
   }
 
   /** An idle reader sends no reports, so its lease starts over with the change that wakes it. */
   noteChanges(nowMs: number): void {
     if (this.#head === this.#feed.head) return;
     this.#head = this.#feed.head;
-    for (const lease of this.#idle) lease.endMs = nowMs + limits.feedLeaseMs;
+    for (const lease of this.#idle)
+      [lease.endMs, lease.heardMs] = [nowMs + limits.feedLeaseMs, nowMs];
     this.#idle.clear();
   }
 
@@ -86,14 +109,19 @@ class Readers {
     const { head } = this.#feed;
     const ended = [...this.#leases].filter(([, { endMs }]) => endMs <= nowMs);
     for (const [reader] of ended) this.#forget(reader);
-    if (ended.some(([, lease]) => lease.head === head) && !this.#leases.has(unknownReader))
-      this.renew(unknownReader, () => undefined, nowMs);
+    for (const [reader, lease] of ended) {
+      // Under its own id, the lease gives way to the reader's next report.
+      const id = this.#leases.size < leasesMax ? reader : unknownReader;
+      if (lease.head === head && !this.#leases.has(id))
+        this.renew(id, () => undefined, nowMs, true);
+    }
   }
 
-  /** Returns the version up to which no reader needs the tombstones of a shard. */
-  processedUntil(shard: number): number {
+  /** Returns the version up to which no reader that was heard since `fromMs` needs tombstones. */
+  processedUntil(shard: number, fromMs: number): number {
     let version = this.#feed.head;
-    for (const { since } of this.#leases.values()) version = Math.min(version, since[shard]!);
+    for (const { since, heardMs } of this.#leases.values())
+      if (heardMs >= fromMs) version = Math.min(version, since[shard]!);
     return version;
   }
 
@@ -127,12 +155,13 @@ export class FeedRetention {
     this.reconcile();
   }
 
-  onProgress(machine: string, reader: number, positions: readonly Position[]): void {
+  onProgress({ machine, reader, positions, isHeartbeat }: FeedReport): void {
     const feed = this.#getStore().feeds?.byMachine.get(machine);
     if (feed === undefined) return;
     const sinceOf = (shard: number): number | undefined =>
       positions[shard]!.epoch === '' ? undefined : positions[shard]!.since;
-    this.#readersOf(feed).renew(reader, sinceOf, this.#leader.clock.monotonicMs());
+    const [readers, nowMs] = [this.#readersOf(feed), this.#leader.clock.monotonicMs()];
+    if (!(isHeartbeat && readers.hear(reader, nowMs))) readers.renew(reader, sinceOf, nowMs);
   }
 
   /** Call it whenever the state may have changed. */
@@ -177,12 +206,15 @@ export class FeedRetention {
     const { serves } = this.#getStore();
     if (this.#trimming.has(feed) || feed.excessBytes(serves) <= 0) return;
     const readers = this.#readersOf(feed);
-    const keptFromMs = this.#leader.clock.wallMs() - ageMsMax[this.#getMemoryState()];
+    const [{ clock }, memory] = [this.#leader, this.#getMemoryState()];
+    const keptFromMs = clock.wallMs() - ageMsMax[memory];
+    const heardFromMs =
+      memory === 'free' ? -Infinity : clock.monotonicMs() - limits.feedSilenceMsMax;
     const isOld = ({ atMs }: Tombstone): boolean => Math.max(atMs, this.#electedAtMs) < keptFromMs;
     let count = 0;
     const until = feed.shards.map(({ tombstones }, shard) => {
       if (!serves(shard)) return 0;
-      const processed = readers.processedUntil(shard);
+      const processed = readers.processedUntil(shard, heardFromMs);
       const end = partitionPoint(tombstones, (it) => it.version <= processed || isOld(it));
       count += end;
       return tombstones[end - 1]?.version ?? 0;

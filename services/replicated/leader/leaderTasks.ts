@@ -133,7 +133,8 @@ export class LeaderTasks {
       () => feedsCommand(views) ?? restoredCommand(views, leaderContext.restoreTag),
     );
     this.feedRetention = new FeedRetention(leaderContext, getStore, () => {
-      if ((options.getMemory()?.leastFreeBytes ?? 0) >= 0) return 'free';
+      const { usedBytes = 0, leastFreeBytes = 0 } = options.getMemory() ?? {};
+      if (leastFreeBytes >= 0) return leastFreeBytes < usedBytes / 3 ? 'short' : 'free';
       return options.memoryGuard.isBeyondReserve ? 'exhausted' : 'full';
     });
     this.#stopAdopting = adoptNewestSemantics(leaderContext, getStore, options.semanticsLevelMax);

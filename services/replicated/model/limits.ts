@@ -74,4 +74,6 @@ export const limits = {
   patchedLengthMin: 1_024,
   /** How long a leader waits for the next report of a feed's reader, in ms. */
   feedLeaseMs: 60_000,
+  /** How long it waits while memory is short, in ms. A reader at work reports every second. */
+  feedSilenceMsMax: 5_000,
 } as const;

@@ -123,6 +123,8 @@ export interface FeedProgressCommand {
   /** The index of the reader's first report, which lacks this field. */
   readonly reader?: number | undefined;
   readonly cursor: string;
+  /** Says only that the reader is alive. It does not prolong the reader's lease. */
+  readonly isHeartbeat?: boolean | undefined;
 }
 
 /** Tells a leader that a full group awaits one of its instances (`speculation/linkWaits.ts`). */

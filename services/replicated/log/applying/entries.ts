@@ -192,7 +192,8 @@ export class Entries {
       case 'feedProgress': {
         // Every server parses the cursor, so that all of them reject a damaged one.
         const positions = parseCursor(command.cursor);
-        return observer?.onFeedProgress(command.of, command.reader ?? entry.index, positions);
+        const { of: machine, reader = entry.index, isHeartbeat = false } = command;
+        return observer?.onFeedProgress({ machine, reader, positions, isHeartbeat });
       }
       case 'trimFeed':
         return store.feeds?.byMachine.get(command.of)?.trim(store.serves, command.until);

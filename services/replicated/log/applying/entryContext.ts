@@ -7,7 +7,7 @@ import type { Instance, Message } from '../../model/state/instance.js';
 import type { Draft } from '../../model/stepResult.js';
 import type { LinkWait, SettleCommand, SystemCommand } from '../../model/systemCommand.js';
 import type { Heartbeat } from '../../model/workerProtocol.js';
-import type { Position } from '../../reads/feeds/feedCursor.js';
+import type { FeedReport } from '../../reads/feeds/feedCursor.js';
 import { InstanceViews } from '../../reads/instanceViews.js';
 import { directRunner, type StepRunner } from '../../step/stepRunner.js';
 import type { PendingActivity } from './activityClaims.js';
@@ -33,7 +33,7 @@ export interface EntryObserver {
   onOutcome(outcome: SettleCommand): void;
   onHeartbeat(heartbeat: Heartbeat): void;
   onLinkWait(wait: LinkWait): void;
-  onFeedProgress(machine: string, reader: number, positions: readonly Position[]): void;
+  onFeedProgress(report: FeedReport): void;
   onSeal(): void;
   onDigest(check: SystemCommand & { readonly kind: 'check' }, entry: AppliedEntry): void;
 }

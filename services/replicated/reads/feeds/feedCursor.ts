@@ -54,3 +54,11 @@ export function parseCursor(cursor: unknown): Position[] {
   if (positions.length === shardCount && formatCursor(positions) === cursor) return positions;
   throw new RangeError('cursor must come from an earlier page of changes');
 }
+
+/** The command `feedProgress`, with its cursor parsed. */
+export interface FeedReport {
+  readonly machine: string;
+  readonly reader: number;
+  readonly positions: readonly Position[];
+  readonly isHeartbeat: boolean;
+}
