@@ -6,11 +6,13 @@ import Fastify from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createMachine } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
+import { overrideLimits } from '../../properties/evidence/testSupport/actorProbes/limitOverrides.js';
 import { eventually } from '../../properties/evidence/testSupport/eventually.js';
 import type { LiveViewOptions } from '../../services/operations/monitoring/live/nodeLiveRoutes.js';
 import { createMonitoringHandler } from '../../services/operations/monitoring/nodeMonitoringHandler.js';
 import { actorAdmin } from '../../services/replicated/admin/createActorAdmin.js';
 import { replicate } from '../../services/replicated/replicate.js';
+import { activity } from '../../services/replicated/step/activity.js';
 import {
   orderMachines,
   TroubledOrders,
@@ -53,6 +55,27 @@ it('sorts a list, and takes numbers and dates as bounds', async () => {
   expect(await cellsOf('--range due>2026-03-10')).toEqual(['2026-03-20T00:00:00.000Z']);
   for (const line of ['list bill --order-by tax', 'list bill --range total>9 --context total=9'])
     expect(await run(line), line).toMatchObject({ exitCode: 2 });
+});
+
+it('ends the doubt about an activity only with --had-no-effect', async () => {
+  onTestFinished(overrideLimits({ attemptsInDoubtMax: 1 }));
+  const errors = [{ code: 'ECONNRESET' }];
+  const src = activity(() => Promise.reject(errors.pop() ?? new Error('refused')));
+  const states = { charging: { invoke: { src, onError: 'declined' } }, declined: {} };
+  const stateMachine = replicate({ bill: createMachine({ initial: 'charging', states }) });
+  const cluster = await createCluster({ servers: 1, stateMachine });
+  onTestFinished(() => cluster.stop());
+  const { run } = await serve({ actors: actorAdmin(cluster) });
+  for (const line of ['start bill a', 'retry bill a']) {
+    await run(line);
+    await eventually(async () =>
+      expect((await run('list bill')).stdout).toMatch(/charging +failed/u),
+    );
+  }
+  await run('retry bill a --had-no-effect');
+  await eventually(async () =>
+    expect((await run('list bill')).stdout).toMatch(/declined +active/u),
+  );
 });
 
 it('shows and repairs instances in two groups, before and after they move', async () => {

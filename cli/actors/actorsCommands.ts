@@ -94,7 +94,14 @@ export function addActorsCommands(raftchart: Command, actions: Actions): void {
         .requiredOption('--event <event>', 'a type, or JSON: \'{"type":"pay"}\'', eventValue)
         .option('--id <id>', 'an idempotency key: each instance applies the event only once');
     }
-    if (operation === 'retry') command.option('--messages', 'also deliver dead letters again');
+    if (operation === 'retry') {
+      command
+        .option('--messages', 'also deliver dead letters again')
+        .option(
+          '--had-no-effect',
+          'end the doubt about an activity, after checking the other system',
+        );
+    }
     addFilterOptions(command)
       .option('--all', 'instead of keys or a filter: all instances of the machine')
       .option('--dry-run', 'print which instances would be affected, and change nothing')

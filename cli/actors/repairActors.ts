@@ -28,6 +28,7 @@ export interface RepairActorsOptions extends AdminOptions, FilterOptions {
   readonly event?: AdminEvent;
   readonly id?: string;
   readonly messages?: boolean;
+  readonly hadNoEffect?: boolean;
 }
 
 /** The text lists this many instances, those with problems first. `--json` lists all. */
@@ -38,14 +39,14 @@ export async function repairActors(
   { machine, keys }: { readonly machine: string; readonly keys: readonly string[] },
   options: RepairActorsOptions,
 ): Promise<void> {
-  const { all = false, dryRun = false, event, id, messages } = options;
+  const { all = false, dryRun = false, event, id, messages, hadNoEffect } = options;
   const filter = filterOf(options);
   const hasFilter = Object.values(filter).some((value) => value !== undefined);
   if ([keys.length > 0, hasFilter, all].filter(Boolean).length !== 1)
     throw badInput('give either keys, or a filter such as --state, or --all');
   let instances: readonly RepairOutcome[] = [];
   const repair = async (target: RepairRequest) => {
-    const request = { ...target, dryRun, event: event!, id, messages };
+    const request = { ...target, dryRun, event: event!, id, messages, hadNoEffect };
     const result = await withAdmin(options, (admin) => admin[operation](request));
     instances = instances.concat(result.instances);
     return result;

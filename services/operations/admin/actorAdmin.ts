@@ -348,9 +348,14 @@ export interface ActorAdmin {
   /**
    * Resumes a failed instance, or starts the next attempt of an activity without its delay. With
    * `messages`, it then delivers the dead letters again. If any remain, the outcome is `rejected`.
+   * `hadNoEffect` states that the activity which has failed the instance in doubt has had no
+   * effect, so that its next error goes to `onError`.
    */
   retry(
-    request: RepairRequest & { readonly messages?: boolean | undefined },
+    request: RepairRequest & {
+      readonly messages?: boolean | undefined;
+      readonly hadNoEffect?: boolean | undefined;
+    },
   ): Promise<RepairResult>;
   /** Removes the dead letters of an instance. */
   discard(request: RepairRequest): Promise<RepairResult>;

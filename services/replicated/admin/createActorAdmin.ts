@@ -344,7 +344,7 @@ async function start(
 
 const ownFields: Partial<Record<RepairOperation, readonly string[]>> = {
   send: ['event', 'id'],
-  retry: ['messages'],
+  retry: ['messages', 'hadNoEffect'],
 };
 
 async function repair(
@@ -354,12 +354,15 @@ async function repair(
     readonly event?: unknown;
     readonly id?: string | undefined;
     readonly messages?: boolean | undefined;
+    readonly hadNoEffect?: boolean | undefined;
   },
 ): Promise<RepairResult> {
   const targetFields = 'where' in Object(request) ? ['where', ...pageFields] : ['machine', 'key'];
   const isSend = operation === 'send';
   assertFields(request, [...targetFields, 'dryRun', ...(ownFields[operation] ?? [])]);
-  const { dryRun = false, event, id, messages = false } = request;
+  const { dryRun = false, event, id, messages = false, hadNoEffect } = request;
+  if (hadNoEffect !== undefined && typeof hadNoEffect !== 'boolean')
+    throw new RangeError('hadNoEffect must be true or false');
   if (typeof messages !== 'boolean') throw new RangeError('messages must be true or false');
   if (typeof dryRun !== 'boolean') throw new RangeError('dryRun must be true or false');
   if (isSend) assertEvent(request);
@@ -369,7 +372,7 @@ async function repair(
   const execute = ({ machine, key }: InstanceName, where?: AdminFilter) =>
     (messages ? retryWithMessages : executeRepair)(
       connection,
-      copyJson({ ...fields, machine, key, where }) as RepairCommand,
+      copyJson({ ...fields, machine, key, where, hadNoEffect }) as RepairCommand,
     );
   if (!('where' in request)) {
     const name =

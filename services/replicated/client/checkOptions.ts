@@ -11,7 +11,7 @@ const optionsByMethod = {
   start: { input: true, id: true, ...call },
   execute: { id: true, create: true, snapshot: true, rejectUnhandled: true, ...call },
   read,
-  retry: { messages: true, ...call },
+  retry: { messages: true, hadNoEffect: true, ...call },
   result: call,
   forget: call,
   upgrade: call,

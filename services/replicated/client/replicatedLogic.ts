@@ -202,9 +202,15 @@ export interface ReplicatedLogic<
    *
    * With `messages`, it then delivers the dead letters again, also to an instance that has not
    * failed. It rejects if any of them remain. Those that were applied stay applied.
+   *
+   * An activity that has failed the instance in doubt stays in doubt until it succeeds. If the
+   * other system shows no effect, pass `hadNoEffect`: the next error then goes to `onError`.
    */
   retry(
-    options?: CallOptions & { readonly messages?: boolean | undefined },
+    options?: CallOptions & {
+      readonly messages?: boolean | undefined;
+      readonly hadNoEffect?: boolean | undefined;
+    },
   ): Promise<{ readonly index: number; readonly snapshot: S }>;
   /**
    * Removes the instance in any state, with its timers and activities, and frees its key for a
@@ -324,9 +330,13 @@ class InstanceProxy {
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
       result: (options?: ResultOptions) => this.#results.call(options),
-      retry: async (options?: CallOptions & { readonly messages?: boolean }) => {
-        checkCallOptions('retry', options);
-        return options?.messages === true ? this.#retryWithMessages(options) : this.#retry(options);
+      retry: async (given?: Parameters<ReplicatedLogic<AnyStateMachine>['retry']>[0]) => {
+        checkCallOptions('retry', given);
+        const { messages, hadNoEffect, ...options } = given ?? {};
+        const fields = hadNoEffect === true ? { hadNoEffect } : {};
+        return messages === true
+          ? this.#retryWithMessages(fields, options)
+          : this.#retry(fields, options);
       },
       forget: async (callOptions?: CallOptions) => {
         checkCallOptions('forget', callOptions);
@@ -340,19 +350,18 @@ class InstanceProxy {
     };
   }
 
-  async #retry(options?: CallOptions) {
+  async #retry(fields: RetryFields, options?: CallOptions) {
     const deadline = new Deadline(this.#clock, options);
-    const first = await this.#executeOperatorCommand('retry', options);
+    const first = await this.#executeOperatorCommand('retry', options, fields);
     const catchUp = async () => this.#executeOperatorCommand('catchUp', deadline.nextOptions());
     const result = (await awaitCatchUp(first, catchUp)) ?? first;
     return { index: first.index, snapshot: this.#resolveServerState(result.snapshot, result) };
   }
 
-  async #retryWithMessages(given: CallOptions & { readonly messages?: boolean }) {
-    const { messages: _, ...options } = given;
+  async #retryWithMessages(fields: RetryFields, options: CallOptions) {
     const deadline = new Deadline(this.#clock, options);
     const hasFailed = (await this.#query(deadline.nextOptions()))?.snapshot.status === 'error';
-    const retried = hasFailed ? await this.#retry(deadline.nextOptions()) : undefined;
+    const retried = hasFailed ? await this.#retry(fields, deadline.nextOptions()) : undefined;
     const command = { kind: 'repair', operation: 'redeliver', ...this.#instanceQuery() } as const;
     const { outcome, reason, index } = await repairDeadLetters(command, (next) =>
       this.#submit(toStored(next), deadline.nextOptions()),
@@ -585,8 +594,9 @@ class InstanceProxy {
   async #executeOperatorCommand(
     kind: OperatorCommand['kind'] | 'catchUp',
     callOptions?: CallOptions,
+    fields?: RetryFields,
   ): Promise<InstanceResult> {
-    const command = toStored({ kind, ...this.#instanceQuery() });
+    const command = toStored({ kind, ...this.#instanceQuery(), ...fields });
     const result = await this.#submit<InstanceResult>(command, callOptions);
     this.#versionMin = result.version;
     this.#resultCalls?.forgetStart();
@@ -747,6 +757,8 @@ function unsentError(cause: Error): RaftError {
 }
 
 class InstanceRemoved extends Error {}
+
+type RetryFields = Pick<OperatorCommand, 'hadNoEffect'>;
 
 /** Emitted when the actor has missed changes and skipped to the instance's latest state. */
 export interface CompactedEvent {

@@ -206,6 +206,8 @@ export interface OperatorCommand {
   readonly kind: 'retry' | 'forget';
   readonly machine: string;
   readonly key: string;
+  /** Lets a `retry` end the doubt about an activity. Below feature level 10, none is marked. */
+  readonly hadNoEffect?: boolean | undefined;
 }
 
 /** Continues a repair (`applying/inbox.ts`), or does nothing without a key. It needs level 8. */
@@ -229,6 +231,7 @@ export interface RepairCommand extends Pick<SendCommand, 'machine' | 'key' | 'id
   readonly where?: AdminFilter;
   /** The event of a `send`. */
   readonly event?: Packed;
+  readonly hadNoEffect?: OperatorCommand['hadNoEffect'];
 }
 
 export interface SettleCommand {

@@ -28,7 +28,9 @@ export function unstorableResult(problem: string): Error {
 /** The error for an activity that may have had its effect. No `onError` gets it. */
 export class ActivityInDoubt extends UnhandledActivityError {
   constructor({ id }: Activity, problem: string) {
-    const remedy = 'It may have had its effect: retry runs it again under the same id';
+    const remedy =
+      'It may have had its effect: retry runs it again under the same id. If the other system ' +
+      'shows no effect, retry with hadNoEffect (--had-no-effect) passes its next error to onError';
     const message = `the outcome of activity ${id} is unknown (${problem}). ${remedy}`;
     const fields = { code: 'ACTIVITY_IN_DOUBT', outcome: 'unknown' };
     super(message, { cause: Object.assign(new Error(message), fields) });
@@ -67,8 +69,9 @@ export function markFailed(
 /**
  * Restores a failed instance to its state before the failure. Its activities are renumbered from
  * `lastNumber + 1`, so that the leader runs them again. Throws if there is nothing to retry.
+ * `hadNoEffect` ends the doubt about the activity that has failed the instance, and about no other.
  */
-export function restoreFailed(instance: Instance, lastNumber: number) {
+export function restoreFailed(instance: Instance, lastNumber: number, hadNoEffect = false) {
   const { address, failure } = instance;
   if (failure === undefined)
     throw new Rejection('invalid', `${address} has not failed: there is nothing to retry`);
@@ -90,8 +93,9 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   const activities = failure.activities.map((activity) => {
     // Keep the idempotency key, but reset the counts of failed and interrupted attempts.
     const { claim: _, failures: _failures, interruptions: _count, ...rest } = activity;
-    const { lastError: _error, ...unclaimed } = rest;
-    return { ...unclaimed, number: ++activityNumber };
+    const { lastError: _error, hasFailedInDoubt, ...unclaimed } = rest;
+    const cleared = hadNoEffect && hasFailedInDoubt && { attemptsWithoutEffect: rest.attempt ?? 1 };
+    return { ...unclaimed, ...cleared, number: ++activityNumber };
   });
   const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });
   const restored = { ...instance, text, timers, activities, failure: undefined, reason: undefined };

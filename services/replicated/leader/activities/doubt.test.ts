@@ -5,7 +5,7 @@ import { overrideLimits } from '../../../../properties/evidence/testSupport/acto
 import { slow } from '../../../../properties/evidence/testSupport/sampling.js';
 import { actorAdmin } from '../../admin/createActorAdmin.js';
 import { replicate } from '../../replicate.js';
-import type { ActivityOptions } from '../../step/activity.js';
+import { type ActivityOptions, activity } from '../../step/activity.js';
 import { instance } from '../../step/messages/instanceLogic.js';
 import { atLevel } from '../../testSupport/atLevel.fixture.js';
 import { Jobs } from '../../testSupport/jobs.fixture.js';
@@ -36,8 +36,8 @@ it.each<[string, object, unknown, boolean]>([
   ['a refusal after a clear failure', { attempt: 2, failures: 1 }, refusal, false],
   ['a refusal after a lost attempt', { attempt: 3, failures: 1 }, refusal, true],
   ['a refusal after doubt', { attempt: 2, failures: 1, lastError: earlierDoubt }, refusal, true],
-  ['a refusal after a repair', { attempt: 4, attemptsBeforeRepair: 3 }, refusal, false],
-  ['no host after a repair', { attempt: 4, attemptsBeforeRepair: 3 }, failure('ENOTFOUND'), true],
+  ['a refusal after a repair', { attempt: 4 }, refusal, true],
+  ['a refusal after a check', { attempt: 4, attemptsWithoutEffect: 3 }, refusal, false],
 ])('%s, of the activity %j', (_, fields, error, expected) => {
   expect(isInDoubt({ id: 'a', source: 'a', number: 1, ...fields }, error)).toBe(expected);
 });
@@ -59,7 +59,7 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (runner) => {
       }
       return jobs.admin('describe');
     };
-    return { jobs, wait, reject };
+    return { jobs, wait, reject, code };
   }
   const [reset, closed] = [failure('ECONNRESET'), failure('ECONNREFUSED')];
 
@@ -82,16 +82,25 @@ describe.each(['the leader', 'a worker'])('an activity on %s', (runner) => {
     ]);
   });
 
-  it(
-    'stays in doubt until an operator retries it and the other system responds',
+  it.each(['the admin', 'a filter', 'a client', 'a client with messages'])(
+    'stays in doubt after a retry, until %s says that it had no effect',
     slow,
-    async () => {
-      const { jobs, reject } = await start();
+    async (caller) => {
+      const { jobs, reject, code } = await start();
       expect(await reject(reset, closed, refusal)).toMatchObject(held);
       await jobs.admin('retry');
-      expect(await reject(closed, closed, closed)).toMatchObject(held);
-      await jobs.admin('retry');
-      expect(await reject(refusal)).toMatchObject({ value: 'failed', status: 'active' });
+      expect(await reject(refusal, refusal, refusal)).toMatchObject(held);
+      const { connection } = jobs.deployment;
+      const target =
+        caller === 'a filter' ? { where: { machine: 'm' } } : { machine: 'm', key: 'k' };
+      const options = { hadNoEffect: true, messages: caller.endsWith('messages') };
+      await jobs.settle<unknown>(
+        caller.startsWith('a client')
+          ? code.actor(connection, 'm', 'k').retry(options)
+          : actorAdmin(connection).retry({ ...target, ...options }),
+      );
+      const { value, context } = await reject(refusal);
+      expect([value, context.error.$error.outcome]).toEqual(['failed', undefined]);
       expect(jobs.calls.map(({ id }) => id)).toEqual(Array(7).fill(jobs.last.id));
     },
   );
@@ -202,3 +211,58 @@ it('a parent waits for the repair of a child that is in doubt', slow, async () =
     { value: 'paying', status: 'active' },
   ]);
 });
+
+/** Starts an instance with the activities `a` and `b`, whose `onError` takes only a refusal. */
+async function startPair(options: ActivityOptions) {
+  const attempts = new Map<string, (error: unknown) => void>();
+  const regionOf = (id: string) => {
+    const src = activity(() => new Promise((_, reject) => attempts.set(id, reject)), options);
+    const onError = {
+      guard: ({ event }: any) => event.error.status === 402 && !event.error.outcome,
+      target: 'declined',
+    };
+    return {
+      initial: 'working',
+      states: { working: { invoke: { id, src, onError } }, declined: {} },
+    };
+  };
+  const m = createMachine({ type: 'parallel', states: { a: regionOf('a'), b: regionOf('b') } });
+  const jobs = await new Jobs().serve(replicate({ m }));
+  await jobs.start('k');
+  const reject = async (id: string, error: unknown) => {
+    attempts.get(id)!(error);
+    return jobs.settle().then(() => jobs.admin('describe'));
+  };
+  const admin = actorAdmin(jobs.deployment.connection);
+  const retry = (hadNoEffect: boolean) =>
+    jobs.settle(admin.retry({ machine: 'm', key: 'k', hadNoEffect }));
+  return { reject, retry };
+}
+
+it.each([
+  ['keeps the doubt of an error that no onError took', failure('EPIPE'), 'working'],
+  ['raises no doubt after a clear failure', new Error('broken'), 'declined'],
+])('a plain retry %s', slow, async (_, error, expected) => {
+  const { reject, retry } = await startPair({ retry: { attempts: 1 } });
+  expect((await reject('a', error)).status).toBe('error');
+  await retry(false);
+  expect((await reject('a', refusal)).value.a).toBe(expected);
+});
+
+it(
+  'hadNoEffect ends the doubt only about the activity that has failed its instance',
+  slow,
+  async () => {
+    onTestFinished(overrideLimits({ attemptsInDoubtMax: 1 }));
+    const { reject, retry } = await startPair({});
+    expect((await reject('a', failure('EPIPE'))).error).toMatch(
+      /retry runs it again.*--had-no-effect/u,
+    );
+    await retry(true);
+    await reject('a', refusal);
+    expect(await reject('b', refusal)).toMatchObject({
+      status: 'error',
+      value: { a: 'declined', b: 'working' },
+    });
+  },
+);

@@ -5,8 +5,8 @@
  * after one that was in doubt or has ended without an outcome. For example, a bank takes the money
  * and crashes. The next attempt finds its port closed, which says nothing about the first one.
  *
- * Only a success or an operator's `retry` ends the doubt. Even after that `retry`, an attempt that
- * cannot connect is in doubt, because the operator may have been too early.
+ * Only a success ends the doubt, or an operator who has asked the other system and retries with
+ * `hadNoEffect`. A plain `retry` does not, because the operator may have been too early.
  */
 import type { Activity } from '../../model/state/instance.js';
 
@@ -21,29 +21,19 @@ const brokenCodes: ReadonlySet<unknown> = new Set([
   'UND_ERR_BODY_TIMEOUT',
 ]);
 
-/** The codes for a connection that was never open. */
-const unreachableCodes: ReadonlySet<unknown> = new Set([
-  'ECONNREFUSED',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'UND_ERR_CONNECT_TIMEOUT',
-]);
-
 const causesMax = 8;
 
 /** `activity` is the record under which the attempt that has thrown `error` began. */
 export function isInDoubt(activity: Activity, error: unknown): boolean {
-  const { attempt = 1, failures = 0, attemptsBeforeRepair = 0, lastError } = activity;
-  const lostCount = attempt - 1 - failures - attemptsBeforeRepair;
-  if (lostCount > 0 || lastError?.outcome === 'unknown') return true;
+  const { attempt = 1, failures = 0, attemptsWithoutEffect = 0, lastError } = activity;
+  // These attempts have ended without an outcome, or were in doubt when the instance failed.
+  const doubtedCount = attempt - 1 - failures - attemptsWithoutEffect;
+  if (doubtedCount > 0 || lastError?.outcome === 'unknown') return true;
   try {
     let cause = error;
     for (let depth = 0; depth <= causesMax && Object(cause) === cause; depth++) {
       const { name, code, outcome, cause: next } = cause as Readonly<Record<string, unknown>>;
       if (outcome === 'unknown' || name === 'TimeoutError' || brokenCodes.has(code)) return true;
-      if (attemptsBeforeRepair > 0 && unreachableCodes.has(code)) return true;
       cause = next;
     }
   } catch {

@@ -120,7 +120,12 @@ export class ActivityCommands {
     let error: Error | undefined;
     if (typeof unstorable === 'string') error = unstorableResult(unstorable);
     else if (typeof doubt === 'string') error = new ActivityInDoubt(activity, doubt);
-    const source = { number, activity: this.toRerun(activity), cause: 'activity', error } as const;
+    const source = {
+      number,
+      activity: this.toRerun(activity, outcome),
+      cause: 'activity',
+      error,
+    } as const;
     steps.setCause(activity.trace);
     steps.applyInternalEvent(
       { ...instance, activities },
@@ -130,8 +135,11 @@ export class ActivityCommands {
   }
 
   /** Returns what `retry` runs again if the activity's error fails the instance. */
-  protected toRerun(activity: Activity): Activity {
-    return { ...activity, attemptsBeforeRepair: activity.attempt ?? 1 };
+  protected toRerun(activity: Activity, { doubt, error }: SettleCommand): Activity {
+    const { outcome } = Object(Object(error).$error ?? error) as { readonly outcome?: unknown };
+    const isInDoubt = doubt !== undefined || outcome === 'unknown';
+    if (isInDoubt) return { ...activity, hasFailedInDoubt: true };
+    return { ...activity, attemptsWithoutEffect: activity.attempt ?? 1 };
   }
 
   /** Applies outcomes within the entry's budget. The leader proposes the others again. */

@@ -53,7 +53,7 @@ export class Repairs {
     }
     const instance = context.store.get(address);
     if (instance === undefined) throw new Rejection('invalid', `there is no instance ${address}`);
-    return this.#retry(instance, index);
+    return this.#retry(instance, index, command.hadNoEffect === true);
   }
 
   /** Removes whatever an address has: its instance, its dead letters and the record of its key. */
@@ -146,7 +146,8 @@ export class Repairs {
     if (operation === 'send' || instance === undefined) return this.#send(command, index);
     const { context, writer, messages, inbox } = this.parts;
     const { store, logTimeMs: atMs } = context;
-    if (operation === 'retry' && instance.failure !== undefined) this.#retry(instance, index);
+    if (operation === 'retry' && instance.failure !== undefined)
+      this.#retry(instance, index, command.hadNoEffect === true);
     else {
       writer.record(address, operation);
       if (operation === 'retry') store.change(withoutBackoff(instance, store.lastNumber));
@@ -193,12 +194,12 @@ export class Repairs {
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Throws, with no effect, if the instance fails again.
    */
-  #retry(instance: Instance, index: number): InstanceView {
+  #retry(instance: Instance, index: number, hadNoEffect: boolean): InstanceView {
     const { address, failure, pause } = instance;
     if (pause !== undefined) throw new Rejection('paused', pausedError(address, pause).message);
     let view: InstanceView;
     try {
-      view = this.#restore(instance, index);
+      view = this.#restore(instance, index, hadNoEffect);
     } catch (thrown) {
       if (failure?.event !== undefined)
         this.parts.writer.recordRejection(address, 'retry', failure.event, thrown);
@@ -214,10 +215,14 @@ export class Repairs {
     return this.#currentView(instance.address);
   }
 
-  #restore(instance: Instance, index: number): InstanceView {
+  #restore(instance: Instance, index: number, hadNoEffect: boolean): InstanceView {
     const { context, writer, events } = this.parts;
     const [{ store }, { address, failure }] = [context, instance];
-    const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
+    const {
+      instance: restored,
+      event,
+      lastNumber,
+    } = restoreFailed(instance, store.lastNumber, hadNoEffect);
     const recorded = failure!.to === noActor ? {} : { event };
     const draft = this.#redeliver({ ...restored, lastNumber }, failure!, seedOf(index, address));
     if (draft !== undefined) writer.store(draft);

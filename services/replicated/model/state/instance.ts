@@ -85,8 +85,10 @@ export interface Activity {
   readonly failures?: number;
   /** The error of the latest of those attempts, without its stack. It needs feature level 5. */
   readonly lastError?: ErrorDescription;
-  /** The value of `attempt` when the activity last failed its instance. It needs level 10. */
-  readonly attemptsBeforeRepair?: number;
+  /** How many attempts before a `retry` are known to have had no effect. It needs level 10. */
+  readonly attemptsWithoutEffect?: number;
+  /** Marks the activity that has failed its instance in doubt, until `retry`. It needs level 10. */
+  readonly hasFailedInDoubt?: true;
   /** The log time before which the next attempt does not start, in ms. */
   readonly notBeforeMs?: number;
   /** The number of attempts that ended because their leader or their worker was lost. */
