@@ -107,8 +107,10 @@ export class DoubtTest {
       check(order.wasInDoubt || world.hasFaults, 'an order has failed without doubt:', key);
       world.reach(situations.failed);
       // The operator may be too early.
-      order.script = dice.pick<Mishap[]>([[], [], ['isDown']]);
-      await logic.retry();
+      order.script = dice.pick<Mishap[]>([[], [], ['isDown'], ['isBusy']]);
+      // The operator asks the bank. Under faults, a lost attempt may reach the bank later.
+      const isUncharged = !order.isCovered || (order.chargeIds.size === 0 && !world.hasFaults);
+      await logic.retry({ hadNoEffect: isUncharged && !dice.oneIn(4) });
       await wait(world, hasSettled, 'a repaired order settles');
     }
     const count = snapshot.value === 'paid' ? 1 : 0;
