@@ -35,6 +35,9 @@ interface PlainTimer {
 const timerLaw = 'Timers Fire in Order';
 const createEffects = (): Effects => ({ running: new Map(), effects: [] });
 
+/** XState drops an activity that a last step spawns, and an instance refuses that step. */
+const isLateSpawn = (message = ''): boolean => message.includes('would never run');
+
 /** A plain actor whose clock follows the history of an instance. */
 class PlainTwin {
   readonly effects = createEffects();
@@ -74,6 +77,7 @@ class PlainTwin {
   async follow(history: readonly HistoryEntry[]): Promise<void> {
     while (this.isComparable && this.#stepCount < history.length) {
       const entry = history[this.#stepCount++]!;
+      if (isLateSpawn(entry.error)) return void (this.isComparable = false);
       this.#nowMs = entry.atMs;
       this.#take(entry);
       // A promise reports in a microtask.
@@ -102,10 +106,8 @@ class PlainTwin {
     check(this.report !== undefined, 'no activity has reported', event);
     const [path, choice] = this.report!;
     const [kind, value] = reportOf(path, choice);
-    // The error of an `activity` arrives as a plain object.
-    const isPlain = kind === 'error' && path.endsWith('activity');
     this.report = undefined;
-    this.effects.running.get(path)!.report(kind, isPlain ? { message: value.message } : value);
+    this.effects.running.get(path)!.report(kind, value);
   }
 }
 
@@ -216,7 +218,15 @@ export function chartWorkload(dice: Dice): Workload {
       return differenceOf(key, effectsOf(hosted), effectsOf(twin.effects)) === undefined;
     };
     const client = upgrade === 'none' ? first : second;
-    if ((await outcomeOf(logicOf(first).start({ input: { path: key } }))) !== 'applied')
+    const started = logicOf(first).start({ input: { path: key } });
+    if (
+      await started.then(
+        () => false,
+        (error: Error) => isLateSpawn(error.message),
+      )
+    )
+      twin.isComparable = false;
+    else if ((await outcomeOf(started)) !== 'applied')
       checkEqual('the status of a refused start', twin.actor.start().getSnapshot().status, 'error');
     return async () => {
       if (!twin.isComparable) return;
